@@ -72,7 +72,7 @@ def python_problem() -> str:
     )
 
 
-def problem() -> str:
+def import_problem() -> str:
     """The reason why chainsim can't import its other packages; empty if it can."""
     return python_problem() or misplaced({name: location_of(name) for name in PACKAGES})
 
@@ -91,7 +91,7 @@ class _FirstUse:
         package, _, module = name.partition(".")
         if self._is_ready or package != "chainsim" or not module or module in SELF_CONTAINED:
             return None
-        if message := problem():
+        if message := import_problem():
             raise ImportError(message, name=name)
         self._is_ready = True
         if module != "_compat":
@@ -112,7 +112,7 @@ class _NameClash:
             stem = folder.joinpath(*module.split("."))
             if not (stem.is_dir() or stem.with_suffix(".py").is_file()):
                 continue
-            if message := problem():  # the user's package won, and the module is chainsim's
+            if message := import_problem():  # the user's package won, and the module is chainsim's
                 raise ModuleNotFoundError(message, name=name)
             if not Path(root, "chainsim", "__init__.py").exists():  # else it is another release
                 raise ModuleNotFoundError(

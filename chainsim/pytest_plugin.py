@@ -132,7 +132,7 @@ def cluster(request: pytest.FixtureRequest, chainsim_seed: int) -> Callable[...,
     """``chainsim.testing.cluster`` under the test's seed; failures can be replayed."""
     from chainsim import testing
 
-    return _for_test(testing.cluster, request, chainsim_seed)
+    return _seeded_cluster_factory(testing.cluster, request, chainsim_seed)
 
 
 @pytest.fixture
@@ -148,14 +148,14 @@ def network(request: pytest.FixtureRequest, chainsim_seed: int) -> NetworkClock:
     from chainsim.testing.trio_tests.network import make_network
 
     def notify(message: str) -> None:
-        with _uncaptured(request.config):
+        with _capture_disabled(request.config):
             sys.stderr.write(f"\nchainsim: {request.node.nodeid}: {message}\n")
             sys.stderr.flush()
 
-    return NetworkClock(_for_test(make_network, request, chainsim_seed), notify)
+    return NetworkClock(_seeded_cluster_factory(make_network, request, chainsim_seed), notify)
 
 
-def _for_test(
+def _seeded_cluster_factory(
     create: Callable[..., _C], request: pytest.FixtureRequest, chainsim_seed: int
 ) -> Callable[..., _C]:
     """Gives a factory of clusters the test's seed, and keeps its clusters for the report."""
@@ -181,9 +181,9 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object
     if outcome.excinfo is None or pyfuncitem not in _CLUSTERS:
         return
     if pyfuncitem.get_closest_marker("trio") and hasattr(outcome, "force_exception"):
-        from chainsim.testing.errors import ungrouped
+        from chainsim.testing.errors import unwrap_exception_group
 
-        outcome.force_exception(ungrouped(outcome.excinfo[1]))
+        outcome.force_exception(unwrap_exception_group(outcome.excinfo[1]))
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -249,10 +249,10 @@ def _set_current_test(config: pytest.Config, test: str) -> None:
 
     used_clusters.begin(test)
     # The black box is the crash recorder, which prints the replay hint if the process is killed.
-    if black_box.begin(test, lambda: _uncaptured(config)):
+    if black_box.begin(test, lambda: _capture_disabled(config)):
         config.add_cleanup(black_box.close)
 
 
-def _uncaptured(config: pytest.Config) -> AbstractContextManager[None]:
+def _capture_disabled(config: pytest.Config) -> AbstractContextManager[None]:
     capture = config.pluginmanager.getplugin("capturemanager")
     return nullcontext() if capture is None else capture.global_and_fixture_disabled()

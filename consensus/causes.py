@@ -1,7 +1,7 @@
 """Causes of view changes (PBFT), round changes (QBFT) and halts.
 
-A replica records the text of a cause in the run's trace, and ``cause_of`` parses it again. Runs are
-compared by the hash of their trace, so the texts must never be reworded.
+A replica records the text of a cause in the run's trace, and ``parse_cause`` parses it again. Runs
+are compared by the hash of their trace, so the texts must never be reworded.
 """
 
 from __future__ import annotations
@@ -49,6 +49,6 @@ _FIELDS: Final = {"number": r"\d+", "count": r"\d+", "client": ".+", "damage": "
 _PATTERNS: Final = {c: re.compile(re.sub(r"[()]", r"\\\g<0>", c.text(**_FIELDS))) for c in Cause}
 
 
-def cause_of(text: str) -> Cause | None:
+def parse_cause(text: str) -> Cause | None:
     """Parse a recorded cause. Return None for any other text, such as a custom protocol's."""
     return next((cause for cause, pattern in _PATTERNS.items() if pattern.fullmatch(text)), None)

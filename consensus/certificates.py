@@ -81,11 +81,11 @@ def prepared_certificate_is_valid(
     if backups.bit_count() != committee.quorum - 1:
         return False
     return all(
-        _prepares(vote, certificate) and authentic(vote) for vote in certificate.prepares
+        _matches_prepared(vote, certificate) and authentic(vote) for vote in certificate.prepares
     ) and (authentic(proposal))
 
 
-def _prepares(vote: Prepare, certificate: PreparedCertificate) -> bool:
+def _matches_prepared(vote: Prepare, certificate: PreparedCertificate) -> bool:
     return (
         vote.view == certificate.view
         and vote.sequence == certificate.sequence
@@ -100,10 +100,10 @@ def commit_certificate_is_valid(
     votes = certificate.votes
     if certificate.epoch != committee.epoch or not are_a_quorum(votes, committee):
         return False
-    return all(_decides(vote, certificate) and authentic(vote) for vote in votes)
+    return all(_matches_decision(vote, certificate) and authentic(vote) for vote in votes)
 
 
-def _decides(vote: Vote, certificate: Certificate) -> bool:
+def _matches_decision(vote: Vote, certificate: Certificate) -> bool:
     return (
         vote.epoch == certificate.epoch
         and vote.view == certificate.view

@@ -34,7 +34,7 @@ class CheckpointState(msgspec.Struct, frozen=True, dict=True):
     def digest(self) -> Digest:
         scheduled = None
         if self.scheduled is not None:
-            scheduled = (self.scheduled.effective, _named(self.scheduled.members))
+            scheduled = (self.scheduled.effective, _ids_and_keys(self.scheduled.members))
         # Without a proposer the field is left out of the hash altogether.
         optional_fields = () if self.proposer is msgspec.UNSET else (self.proposer,)
         return digest_of(
@@ -42,7 +42,7 @@ class CheckpointState(msgspec.Struct, frozen=True, dict=True):
             self.header_hash,
             self.reply_root,
             self.epoch,
-            _named(self.members),
+            _ids_and_keys(self.members),
             scheduled,
             self.sequence,
             *optional_fields,
@@ -63,5 +63,5 @@ class CheckpointState(msgspec.Struct, frozen=True, dict=True):
         return Committee(self.epoch, self.members)
 
 
-def _named(members: tuple[Member, ...]) -> tuple[tuple[str, bytes], ...]:
+def _ids_and_keys(members: tuple[Member, ...]) -> tuple[tuple[str, bytes], ...]:
     return tuple((member.id, member.public_key) for member in members)

@@ -61,7 +61,7 @@ class Conduct(msgspec.Struct, frozen=True, kw_only=True):
         return max(interval_us, min(on_grid_us, self.empty_block_us))
 
 
-def configured(parameters: Parameters) -> Conduct:
+def configured_conduct(parameters: Parameters) -> Conduct:
     """The validator behaviour that ``[consensus.qbft]`` selects; without that table, PBFT's."""
     options = parameters.qbft
     build_us = parameters.block_interval_us * (options.max_build_percent or 0) // 100

@@ -23,7 +23,7 @@ import msgspec
 
 from consensus.accountability.evidence import Judge, Rules, public_rules
 from consensus.accountability.forensics import Forensics
-from consensus.conduct import Conduct, configured
+from consensus.conduct import Conduct, configured_conduct
 from consensus.crypto import Verifier
 from consensus.messages import (
     MESSAGE_TYPES,
@@ -42,7 +42,7 @@ from consensus.messages import (
     Request,
     ViewChange,
     Vote,
-    union_of,
+    message_union,
 )
 from consensus.parameters import Parameters
 from consensus.records import LogRecord
@@ -80,7 +80,7 @@ def rotating(committee: Committee, view: View, _last: NodeId) -> NodeId:
     return committee.primary(view)
 
 
-def the_primary(committee: Committee, view: View) -> tuple[NodeId, ...]:
+def contact_primary(committee: Committee, view: View) -> tuple[NodeId, ...]:
     """PBFT's contact rule: a client sends a new request to the primary only."""
     return (committee.primary(view),)
 
@@ -123,11 +123,11 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Whether a variant of PBFT or QBFT lets ``leader`` decide who leads: its replicas, clients,
     certificates and proofs then follow that function. Without this, the variant's own code must
     implement the order. Under PBFT, the function must not depend on the last proposer."""
-    contacts: Contacts = the_primary
+    contacts: Contacts = contact_primary
     """Maps (committee, last known view) to the recipients of a client's new request."""
     rounds: bool = False
     """Whether views are rounds: they count from 0 again after each block."""
-    conduct: Callable[[Parameters], Conduct] = configured
+    conduct: Callable[[Parameters], Conduct] = configured_conduct
     """Maps the settings to a ``consensus.conduct.Conduct``: whether validators relay, resend and
     remember votes, how their time-outs grow, and when a block is due."""
 
@@ -279,7 +279,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     def say(self, text: str) -> str:
         """Translate PBFT's terms in ``text`` to this protocol's, and drop PBFT rule numbers."""
-        return _translate(text, tuple(self.words.items())) if self.words else text
+        return _translate_terms(text, tuple(self.words.items())) if self.words else text
 
     @lazy
     def types(self) -> Mapping[str, type[Message]]:
@@ -301,7 +301,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def message(self) -> Any:
         """The union type of all messages that the protocol's replicas and clients send."""
-        return union_of(self.messages, self.certificate)
+        return message_union(self.messages, self.certificate)
 
     @lazy
     def decoder(self) -> msgspec.msgpack.Decoder[Any]:
@@ -314,7 +314,7 @@ _RULES = re.compile(r" \(PBFT rules? [^()]*\)")
 
 
 @lru_cache(1024)
-def _translate(text: str, words: tuple[tuple[str, str], ...]) -> str:
+def _translate_terms(text: str, words: tuple[tuple[str, str], ...]) -> str:
     terms, text = dict(words), _RULES.sub("", text)
 
     def translated(match: re.Match[str]) -> str:

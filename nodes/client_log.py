@@ -71,7 +71,7 @@ class ClientLog:
         for record in records:
             match record:
                 case Opened():
-                    self._take(record)
+                    self._note_opened(record)
                 case Settled(number=number):
                     self.open.pop(number, None)
                     self._settled += 1
@@ -80,7 +80,7 @@ class ClientLog:
                 case Followed(certified=certified):
                     self.ends.append(certified)
 
-    def _take(self, record: Opened) -> None:
+    def _note_opened(self, record: Opened) -> None:
         self.open[record.request.number] = record
         self.number = record.request.number + 1
         self.ticket = max(self.ticket, record.ticket)
@@ -88,7 +88,7 @@ class ClientLog:
     def opened(self, request: Request, ticket: int, via: str = "") -> Persist:
         """Return the write that records a new request before it is sent."""
         record = Opened(request, ticket, via or msgspec.UNSET)
-        self._take(record)
+        self._note_opened(record)
         return Persist("log", record)
 
     def settled(self, number: int) -> Persist | Compact:

@@ -106,7 +106,7 @@ class RetrySchedule:
 
     def on_sent(self, now_us: int) -> list[Effect]:
         """Set the timer for new requests, unless it fires by their due time anyway."""
-        return self._fire_within(now_us, self.timeout_us)
+        return self._arm_timer_within(now_us, self.timeout_us)
 
     def on_result(self, number: int, now_us: int) -> None:
         self._highest_answered_number = max(self._highest_answered_number, number)
@@ -132,9 +132,9 @@ class RetrySchedule:
         interval_us = self.timeout_us << MAX_DOUBLINGS
         for pending in self._outstanding.values():
             pending.due_us = min(pending.due_us, now_us + interval_us)
-        return self._fire_within(now_us, interval_us)
+        return self._arm_timer_within(now_us, interval_us)
 
-    def _fire_within(self, now_us: int, interval_us: int) -> list[Effect]:
+    def _arm_timer_within(self, now_us: int, interval_us: int) -> list[Effect]:
         if self.timer_due_us is not None and self.timer_due_us <= now_us + interval_us:
             return []
         self.timer_due_us = now_us + interval_us
@@ -214,7 +214,7 @@ class RetrySchedule:
         """Tell the simulator that the client only repeats itself, and with which period. Return
         None while the interval may still grow."""
         # A request gets the longest interval only when it is next due, so allow two more intervals.
-        if self._silent_us(now_us) <= self._time_to_max_interval_us + 2 * self._max_retry_us:
+        if self._outage_length_us(now_us) <= self._time_to_max_interval_us + 2 * self._max_retry_us:
             return None
         # The simulator moves the clock only if this state stays the same for a whole period.
         state = [(number, len(pending.answers)) for number, pending in self._outstanding.items()]
@@ -235,7 +235,7 @@ class RetrySchedule:
         """Whether all requests are repeated at the longest interval."""
         if not all(pending.sent > 2 or pending.skipped for pending in self._outstanding.values()):
             return False
-        return self._silent_us(now_us) > self._time_to_max_interval_us
+        return self._outage_length_us(now_us) > self._time_to_max_interval_us
 
     def repeat_until(self, now_us: int) -> tuple[list[tuple[Request, int]], int]:
         """Count the retransmissions that were due before ``now_us``, while the timer was stopped.
@@ -259,7 +259,7 @@ class RetrySchedule:
         self.timer_due_us = min(pending.due_us for pending in self._outstanding.values())
         return repeats, self.timer_due_us - now_us
 
-    def _silent_us(self, now_us: int) -> int:
+    def _outage_length_us(self, now_us: int) -> int:
         """The length of the outage so far."""
         since_us = max((pending.first_due_us for pending in self._outstanding.values()), default=0)
         return now_us - max(since_us, self._quiet_until_us)

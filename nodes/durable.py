@@ -92,7 +92,7 @@ class Found(msgspec.Struct, frozen=True):
         return self.files["blocks"].records if "blocks" in self.files else ()
 
 
-def write_superblock(superblock: Superblock) -> bytes:
+def encode_superblock(superblock: Superblock) -> bytes:
     """Encode a superblock. It fits one sector, which a disk writes atomically."""
     key = FileId(superblock.owner, SUPERBLOCK).header_key
     return wal.MAGIC + wal.frame(key, 0, encode(superblock))
@@ -105,7 +105,7 @@ def read_superblock(data: bytes, owner: str) -> Superblock | None:
     payload = wal.payload_at(data, len(wal.MAGIC), FileId(owner, SUPERBLOCK).header_key, 0)
     if payload is None or len(wal.MAGIC) + wal.OVERHEAD + len(payload) != len(data):
         return None
-    superblock: Superblock | None = wal.decoded(payload, _SUPERBLOCKS)
+    superblock: Superblock | None = wal.decode_or_none(payload, _SUPERBLOCKS)
     return superblock if superblock is not None and superblock.owner == owner else None
 
 
@@ -124,7 +124,7 @@ def find(image: Mapping[str, bytes], owner: str, known: Mapping[Area, Format]) -
     repaired = []
     torn = any(image.get(area + NEW_SUFFIX) for area in known)
     for area, format_ in known.items():
-        files[area] = reading = _read(image.get(area, b""), superblock, area, format_)
+        files[area] = reading = _read_area(image.get(area, b""), superblock, area, format_)
         if reading.damage and format_.binds:
             return Found({}, f"its vote {area} is damaged: {reading.damage}")
         if format_.binds and reading.records and not superblock.booted:
@@ -138,7 +138,7 @@ def find(image: Mapping[str, bytes], owner: str, known: Mapping[Area, Format]) -
     return Found(files, repaired="; ".join(repaired))
 
 
-def _read(data: bytes, superblock: Superblock, area: Area, format_: Format) -> Reading:
+def _read_area(data: bytes, superblock: Superblock, area: Area, format_: Format) -> Reading:
     mark = superblock.marks.get(area)
     if mark is None:  # a disk from before there was such a file
         return Reading(0, (), 0, torn=len(data))

@@ -23,7 +23,7 @@ from nodes.block import HEADERS, Block, Header
 from nodes.ledger.store.state import key_bytes
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import NO_BALANCE, Balance
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 _RECEIPTS: Final = msgspec.msgpack.Decoder(Receipt)
 _BALANCES: Final = msgspec.msgpack.Decoder(Balance)
@@ -33,7 +33,7 @@ def chained(pieces: Items[bytes], last: Sequence, hash_: Digest) -> tuple[Header
     """Decode headers that form a hash chain ending at block ``last`` with ``hash_``; else None."""
     headers: list[Header] = []
     for piece in reversed(pieces):
-        header = decoded(piece, HEADERS)
+        header = decode_or_none(piece, HEADERS)
         if header is None or header.height != last or header.hash != hash_:
             return None
         headers.append(header)
@@ -43,7 +43,7 @@ def chained(pieces: Items[bytes], last: Sequence, hash_: Digest) -> tuple[Header
 
 def receipt_under(header: Header, evidence: ReceiptEvidence) -> Receipt | None:
     """Verify a receipt and its request against the header's roots; return the receipt or None."""
-    receipt = decoded(evidence.receipt, _RECEIPTS)
+    receipt = decode_or_none(evidence.receipt, _RECEIPTS)
     if receipt is None or receipt.height != header.height or evidence.height != header.height:
         return None
     if not merkle.verify_inclusion(
@@ -68,7 +68,7 @@ def receipt_under(header: Header, evidence: ReceiptEvidence) -> Receipt | None:
     return receipt
 
 
-def balance_under(header: Header, proof: BalanceProof) -> Balance | None:
+def proven_balance(header: Header, proof: BalanceProof) -> Balance | None:
     """The balance proven under the header's state root (zero if absent); None if invalid."""
     levels = tuple(state_tree.Level(bitmap, others) for bitmap, others in proof.levels)
     value = proof.value or None
@@ -79,7 +79,7 @@ def balance_under(header: Header, proof: BalanceProof) -> Balance | None:
         state_tree.Proof(levels, proof.neighbour),
     ):
         return None
-    return NO_BALANCE if value is None else decoded(value, _BALANCES)
+    return NO_BALANCE if value is None else decode_or_none(value, _BALANCES)
 
 
 def concerns(receipt: Receipt, subject: str) -> bool:
@@ -91,10 +91,10 @@ def evidence_of(block: Block, subject: str) -> tuple[ReceiptEvidence, ...]:
     """The block's receipts that concern ``subject``, each with its proof."""
     receipts = (*block.receipts, *block.system_receipts)
     places = [place for place, receipt in enumerate(receipts) if concerns(receipt, subject)]
-    return evidence_at(block, places) if places else ()
+    return receipt_proofs_at(block, places) if places else ()
 
 
-def evidence_at(block: Block, places: Items[int]) -> tuple[ReceiptEvidence, ...]:
+def receipt_proofs_at(block: Block, places: Items[int]) -> tuple[ReceiptEvidence, ...]:
     """The receipts at these leaves of the block's tree of receipts, each with its proof."""
     receipts = (*block.receipts, *block.system_receipts)
     leaves = [receipt.digest for receipt in receipts]

@@ -31,7 +31,7 @@ TOTAL_LIMIT: Final = DEFAULT_LIMITS.pool_total
 PROPOSED_LIMIT: Final = DEFAULT_LIMITS.pool_proposed
 
 
-def _anything(_request: Request) -> bool:
+def _accept_any(_request: Request) -> bool:
     return True
 
 
@@ -49,13 +49,13 @@ def _byte_limit(parameters: Parameters) -> tuple[int, Callable[[Request], int]]:
     return (BATCH_BYTES, _content_bytes) if max_bytes is None else (max_bytes, _wire_bytes)
 
 
-def block_room(parameters: Parameters, request: Request) -> int:
+def requests_per_block(parameters: Parameters, request: Request) -> int:
     """The number of requests of this size that fit into a block's bytes."""
     limit, size_of = _byte_limit(parameters)
     return max(1, limit // max(1, size_of(request)))
 
 
-def limit_reached(parameters: Parameters, requests: Sequence[Request]) -> str:
+def reached_limit_name(parameters: Parameters, requests: Sequence[Request]) -> str:
     """The name of the size limit that a block of ``requests`` has reached; "" if it has room."""
     if len(requests) >= parameters.block_max_txs:
         return "block_max_txs"
@@ -98,7 +98,7 @@ class Mempool:
 
     def __init__(
         self,
-        acceptable: Callable[[Request], bool] = _anything,
+        acceptable: Callable[[Request], bool] = _accept_any,
         per_client_limit: int | None = None,
         total_limit: int | None = None,
         parameters: Parameters = Parameters(),  # noqa: B008 - it is frozen
@@ -261,7 +261,7 @@ class Mempool:
             if queue is None or pooled is None:
                 continue
             # Either this very request was executed, or another one has used up its number.
-            if pooled.digest == request.digest or not self._usable(pooled):
+            if pooled.digest == request.digest or not self._is_usable(pooled):
                 self._drop(client, queue, pooled)
             elif not _contains(queue.fresh, number):
                 # The block had another request with this number, which failed without using the
@@ -299,9 +299,9 @@ class Mempool:
         """Each client's highest waiting request number (rule 20)."""
         return {client: queue.numbers[-1] for client, queue in self._queues.items()}
 
-    def _usable(self, held: Request) -> bool:
+    def _is_usable(self, held: Request) -> bool:
         """Whether a pooled request can still execute; False if there is no ledger to ask."""
-        return self._acceptable is not _anything and self._acceptable(held)
+        return self._acceptable is not _accept_any and self._acceptable(held)
 
     def _make_selectable(self, client: NodeId, queue: _Queue, number: int) -> None:
         insort(queue.fresh, number)

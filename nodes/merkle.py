@@ -32,10 +32,10 @@ def root(leaves: Sequence[bytes]) -> Digest:
     """The Merkle tree hash of ``leaves`` (RFC 9162, section 2.1.1)."""
     if len(leaves) == 1:
         return leaf_hash(leaves[0])
-    return _fold([sha256(b"\x00" + leaf).digest() for leaf in leaves])
+    return _root_of_hashes([sha256(b"\x00" + leaf).digest() for leaf in leaves])
 
 
-def _fold(level: list[Digest]) -> Digest:
+def _root_of_hashes(level: list[Digest]) -> Digest:
     """The root of a list of leaf hashes, paired level by level; an odd last hash is promoted.
 
     That is the RFC's split at the largest power of two below n, seen from the bottom.
@@ -66,7 +66,7 @@ def inclusion_proof(index: int, leaves: Sequence[bytes]) -> tuple[Digest, ...]:
         sibling = index ^ 1
         if sibling < len(level):
             path.append(level[sibling])
-        level = [_fold(level[i : i + 2]) for i in range(0, len(level), 2)]
+        level = [_root_of_hashes(level[i : i + 2]) for i in range(0, len(level), 2)]
         index >>= 1
     return tuple(path)
 

@@ -62,7 +62,7 @@ _SENT: Final = " sent "
 """Separates the node's name from its offence in the text of a ``liar-caught`` milestone."""
 
 
-def blamed(cause: str) -> NodeId:
+def blamed_node(cause: str) -> NodeId:
     """Return the blamed node's name from the text of a ``liar-caught`` milestone (a trace event).
     A separate field for the name would change the hashes of recorded traces."""
     return cause.partition(_SENT)[0]

@@ -20,7 +20,7 @@ from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Header
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import PARTITIONS, Balance
-from nodes.light_proofs import balance_under, chained, concerns, receipt_under
+from nodes.light_proofs import chained, concerns, proven_balance, receipt_under
 from nodes.proof_server import MAX_HEADERS
 from nodes.state_tree import EMPTY_ROOT
 
@@ -122,7 +122,7 @@ class Round:
 
     def add_balance(self, answer: BalanceProof) -> str:
         """Verify and store the next wanted balance; return the reason for a rejection, if any."""
-        balance = balance_under(self.tip, answer)
+        balance = proven_balance(self.tip, answer)
         if balance is None:
             return f"a balance of {answer.account} that the state root doesn't hold"
         self.balances[self.wanted.pop(0)] = balance

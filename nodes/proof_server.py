@@ -72,9 +72,9 @@ class ProofServer:
         self._answers: Final = Answers(interval_us)
         self._trees: Final[dict[Sequence, StateTree]] = {}
         self._table: Final[dict[type[Message], Callable[[int, Any], Message]]] = {
-            FetchHeaders: self._headers,
-            FetchReceipts: self._receipts,
-            FetchBalance: self._balance,
+            FetchHeaders: self._answer_headers,
+            FetchReceipts: self._answer_receipts,
+            FetchBalance: self._answer_balance,
         }
 
     def keep(self, sequence: Sequence, tree: StateTree) -> None:
@@ -114,19 +114,19 @@ class ProofServer:
         self.leases.grant(question.sender, leased, now_us)
         return self._table[type(question)](epoch, question)
 
-    def _headers(self, epoch: int, question: FetchHeaders) -> Message:
+    def _answer_headers(self, epoch: int, question: FetchHeaders) -> Message:
         first = max(question.first, question.last - MAX_HEADERS + 1)
-        blocks = self._between(first, question.last)
+        blocks = self._blocks_between(first, question.last)
         if blocks and blocks[-1].header.height != question.last:
             blocks = ()
         headers = tuple(encode(block.header) for block in blocks)
         return Headers(self._chain, epoch, self._id, question.last, headers)
 
-    def _receipts(self, epoch: int, question: FetchReceipts) -> Message:
+    def _answer_receipts(self, epoch: int, question: FetchReceipts) -> Message:
         last = min(question.last, question.first + MAX_HEADERS - 1)
         through = question.first - 1
         receipts: list[ReceiptEvidence] = []
-        for block in self._between(question.first, last):
+        for block in self._blocks_between(question.first, last):
             if block.header.height != through + 1:
                 break  # the first blocks of the range were pruned
             evidence = evidence_of(block, question.subject)
@@ -137,7 +137,7 @@ class ProofServer:
         head = (self._chain, epoch, self._id, question.first, through, question.subject)
         return ReceiptProof(*head, tuple(receipts))
 
-    def _balance(self, epoch: int, question: FetchBalance) -> Message:
+    def _answer_balance(self, epoch: int, question: FetchBalance) -> Message:
         tree = self._trees.get(question.sequence, StateTree())
         key = key_bytes(("balance", question.account, question.asset))
         proof = tree.prove(key)
@@ -145,7 +145,7 @@ class ProofServer:
         head = (self._chain, epoch, self._id, question.sequence, question.account, question.asset)
         return BalanceProof(*head, tree.get(key) or b"", levels, proof.neighbour)
 
-    def _between(self, first: Sequence, last: Sequence) -> Items[Block]:
+    def _blocks_between(self, first: Sequence, last: Sequence) -> Items[Block]:
         return self._blocks(max(1, first), last) if last >= max(1, first) else ()
 
 

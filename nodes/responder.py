@@ -74,7 +74,7 @@ class Responder:
         self.table: Final[dict[type[Message], Callable[[Any, int], list[Effect] | None]]] = {
             Request: self._answer_again,
             FetchProof: self._prove_committees,
-            **dict.fromkeys(QUESTIONS, self._prove),
+            **dict.fromkeys(QUESTIONS, self._answer_with_proof),
         }
         """Handlers of (message, local time) by type; a None result defers to the replica."""
 
@@ -102,7 +102,7 @@ class Responder:
             and earlier_reply.result == result
             and earlier_reply.epoch == self._replica.committee.epoch
         ):
-            return [Send(request.sender, self._as_sent(earlier_reply))]
+            return [Send(request.sender, self._apply_reply_hook(earlier_reply))]
         payload = request.signing_bytes
         if not self._verify(request.public_key, payload, request.signature):
             self._reject("bad-signature")
@@ -138,7 +138,7 @@ class Responder:
         cost = Compute(signatures=1, verifications=verifications)
         return [Send(to, self.signed(proof)), cost]
 
-    def _prove(self, question: Message, now_us: int) -> list[Effect]:
+    def _answer_with_proof(self, question: Message, now_us: int) -> list[Effect]:
         """Answer a light observer's query with a signed proof (rule 29)."""
         answer = self.proofs.answer(question, self._replica.committee.epoch, now_us)
         if answer is None:
@@ -163,12 +163,12 @@ class Responder:
                 if signer is not None:
                     reply.sign_in_place(signer.sign)
                     self._replies[request.digest] = reply
-                replies.append(Send(to, self._as_sent(reply)))
+                replies.append(Send(to, self._apply_reply_hook(reply)))
         while len(self._replies) > self._limits.replies_kept:
             self._replies.popitem(last=False)
         return replies
 
-    def _as_sent(self, reply: Reply) -> Reply:
+    def _apply_reply_hook(self, reply: Reply) -> Reply:
         """Pass a reply through the replica's optional hook ``before_replying``, and sign it again
         if the hook changed it."""
         changed = rewritten(reply, self._before_replying, "before_replying")

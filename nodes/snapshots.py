@@ -26,7 +26,7 @@ from nodes import tree_pieces
 from nodes.block import HEADERS, Header
 from nodes.state_tree import StateTree
 from nodes.tree_pieces import TreeAssembler, cut
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 Trees = tuple[StateTree, StateTree]
 """The state tree and the reply table's tree."""
@@ -159,10 +159,10 @@ class Snapshots:
         return False
 
     def _add_header(self, piece: bytes) -> bool:
-        header = decoded(piece, HEADERS)
+        header = decode_or_none(piece, HEADERS)
         if self._target is None or header is None:
             return False
-        if not tree_pieces.is_right(header.hash, self._target.header_hash):
+        if not tree_pieces.is_expected_hash(header.hash, self._target.header_hash):
             return False
         self._header = header
         self._entries = TreeAssembler(header.state_root, *self._local_trees(0))

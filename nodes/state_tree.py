@@ -168,7 +168,7 @@ class StateTree:
         node = self.top
         while isinstance(node, Branch):
             position = _POSITION[path[len(levels)]]
-            positions = positions_of(node.bitmap)
+            positions = child_positions(node.bitmap)
             others = (
                 hash_ for at, hash_ in zip(positions, node.hashes, strict=True) if at != position
             )
@@ -191,7 +191,7 @@ def _differences(before: Node | None, after: Node | None) -> tuple[_Entry, ...]:
     return tuple(changes)
 
 
-def positions_of(bitmap: int) -> list[int]:
+def child_positions(bitmap: int) -> list[int]:
     """The positions of the children that a branch with this bitmap has."""
     return [position for position in range(WIDTH) if bitmap >> position & 1]
 
@@ -214,7 +214,7 @@ def _add_differences(before: Node | None, after: Node | None, changes: list[_Ent
         news: Sequence[Node | None] = after.children
         # Equal first bytes mean equal bitmaps, in which case the children pair up as they are.
         if not before.hashed.startswith(after.hashed[:_HASHES_START]):
-            olds, news = _aligned(before, after)
+            olds, news = _aligned_children(before, after)
         elif before.hashed == after.hashed:
             return
         for old, new in zip(olds, news, strict=True):
@@ -231,7 +231,7 @@ def _add_differences(before: Node | None, after: Node | None, changes: list[_Ent
         changes += [(key, None) for key in old_values]
 
 
-def _aligned(before: Branch, after: Branch) -> tuple[list[Node | None], list[Node | None]]:
+def _aligned_children(before: Branch, after: Branch) -> tuple[list[Node | None], list[Node | None]]:
     """The children of two branches, with None at the positions that only the other one has."""
     had, has = before.bitmap, after.bitmap
     olds: list[Node | None] = list(before.children)
@@ -248,9 +248,9 @@ def _aligned(before: Branch, after: Branch) -> tuple[list[Node | None], list[Nod
 def _merge(node: Node | None, items: list[_Change], depth: int) -> Node | None:
     """Apply the changes ``items``, sorted by path, to the subtree ``node`` that contains them."""
     if not isinstance(node, Branch):
-        return build(_with_leaf(node, items), depth)
+        return build(_updated_leaves(node, items), depth)
     bitmap, children, hashed = node.bitmap, list(node.children), bytearray(node.hashed)
-    for bit, start, end in _groups(items, depth):
+    for bit, start, end in _group_by_digit(items, depth):
         index, had = (bitmap & (bit - 1)).bit_count(), bool(bitmap & bit)
         before = children[index] if had else None
         if end - start == 1:
@@ -273,7 +273,7 @@ def _merge_one(node: Node | None, change: _Change, depth: int) -> Node | None:
         leaf = change[1]
         if node is None or (leaf is not None and node[0] == leaf[0]):
             return leaf
-        return build(_with_leaf(node, [change]), depth)
+        return build(_updated_leaves(node, [change]), depth)
     hashed, children = node.hashed, list(node.children)
     bitmap, bit = hashed[1] << 8 | hashed[2], _BIT[change[0][depth]]
     index = (bitmap & (bit - 1)).bit_count()
@@ -299,7 +299,7 @@ def _make_node(children: list[Node], hashed: bytes) -> Node | None:
     return children[0] if children else None
 
 
-def _with_leaf(leaf: Leaf | None, items: list[_Change]) -> list[tuple[str, Leaf]]:
+def _updated_leaves(leaf: Leaf | None, items: list[_Change]) -> list[tuple[str, Leaf]]:
     """The sorted leaves that result from applying ``items`` to a subtree of at most one leaf."""
     leaves = [(path, item) for path, item in items if item is not None]
     if leaf is not None and (leaf_path := path_of(leaf[0])) not in map(_PATH, items):
@@ -317,13 +317,13 @@ def _build_nonempty(leaves: list[tuple[str, Leaf]], depth: int) -> Node:
     if len(leaves) == 1:
         return leaves[0][1]
     bitmap, children = 0, []
-    for bit, start, end in _groups(leaves, depth):
+    for bit, start, end in _group_by_digit(leaves, depth):
         bitmap |= bit
         children.append(_build_nonempty(leaves[start:end], depth + 1))
     return branch_of(bitmap, children)
 
 
-def _groups(items: Sequence[_Change], depth: int) -> list[tuple[int, int, int]]:
+def _group_by_digit(items: Sequence[_Change], depth: int) -> list[tuple[int, int, int]]:
     """Split sorted ``items`` by their path digit at ``depth``, as (child's bit, start, end)."""
     groups = []
     start, digit = 0, items[0][0][depth]
@@ -356,13 +356,13 @@ def verify(root: Digest, key: bytes, value: bytes | None, proof: Proof) -> bool:
             return False
         subtree_hash = _leaf_hash(bytes.fromhex(other), value_hash)
     for depth in reversed(range(len(proof.levels))):
-        subtree_hash = _climb(proof.levels[depth], _POSITION[path[depth]], subtree_hash)
+        subtree_hash = _parent_hash(proof.levels[depth], _POSITION[path[depth]], subtree_hash)
         if subtree_hash is None:
             return False
     return (EMPTY_ROOT if subtree_hash is None else subtree_hash) == root
 
 
-def _climb(level: Level, position: int, child: Digest | None) -> Digest | None:
+def _parent_hash(level: Level, position: int, child: Digest | None) -> Digest | None:
     """Compute a branch's hash from one level of a proof and the hash of its ``child`` at
     ``position`` (None if it has no child there). Returns None if the level is malformed."""
     has_child = bool(level.bitmap >> position & 1)

@@ -169,20 +169,20 @@ class StoreFile:
         safe = records
         if self._backs is not None:
             safe = records[: _count_safe_records(records, log, self._owner, self._backs)]
-        start = self._read(safe, log)
+        start = self._start_from_records(safe, log)
         self._stored_height = start.blocks[-1].header.height if start.blocks else 0
         if len(safe) < len(records) and start.reset is None:
             return msgspec.structs.replace(start, reset=Compact(tuple(safe), "blocks"))
         return start
 
-    def _read(self, records: Sequence[Any], log: Iterable[Any]) -> Start:
-        index, certified, epochs = _last_stable(records, log)
+    def _start_from_records(self, records: Sequence[Any], log: Iterable[Any]) -> Start:
+        index, certified, epochs = _last_stable_snapshot(records, log)
         self._recorded = frozenset(
             r.state.sequence for r in records[max(index, 0) :] if isinstance(r, SnapshotRecord)
         )
         if certified is None:
             return Start(None, None, (), [], _blocks_after(records, 0))
-        snapshot = self._fold(records[: index + 1])
+        snapshot = self._rebuild_snapshot(records[: index + 1])
         if snapshot is None:
             self._recorded = frozenset()
             blocks = _blocks_after(records, 0)
@@ -193,7 +193,7 @@ class StoreFile:
             snapshot,
             certified,
             epochs,
-            _leading(records, snapshot.header),
+            _blocks_up_to(records, snapshot.header),
             _blocks_after(records[index:], base),
         )
 
@@ -221,7 +221,7 @@ class StoreFile:
         self._stored_height = first.header.height - 1
         return Compact(earlier_records, "blocks")
 
-    def _fold(self, records: Sequence[Any]) -> Snapshot | None:
+    def _rebuild_snapshot(self, records: Sequence[Any]) -> Snapshot | None:
         """Rebuild the last snapshot from the deltas; None if the result has the wrong roots."""
         trees = self._opening
         last: SnapshotRecord | None = None
@@ -264,7 +264,7 @@ def _count_safe_records(
     return len(records)
 
 
-def _last_stable(
+def _last_stable_snapshot(
     records: Sequence[Any], log: Iterable[Any]
 ) -> tuple[int, CertifiedState | None, tuple[CertifiedState, ...]]:
     """The last stable snapshot's index (-1 if none), its proof, and past epochs' checkpoints."""
@@ -290,7 +290,7 @@ def _blocks_after(records: Sequence[Any], base: int) -> list[Block]:
     return blocks
 
 
-def _leading(records: Sequence[Any], base: Header) -> list[Block]:
+def _blocks_up_to(records: Sequence[Any], base: Header) -> list[Block]:
     """The consecutive blocks that end at ``base``. They are matched by hash, because a validator
     that diverged (PBFT rule 11) also has blocks of another chain."""
     blocks: list[Block] = []

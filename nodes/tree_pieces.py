@@ -27,12 +27,12 @@ from nodes.state_tree import (
     branch_hash,
     branch_of,
     build,
+    child_positions,
     hash_of,
     leaves_of,
     path_of,
-    positions_of,
 )
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 PIECE_BYTES: Final = DEFAULT_LIMITS.piece_bytes
 DIGITS: Final = "0123456789abcdef"
@@ -54,7 +54,7 @@ def cut(tree: StateTree, prefix: str, piece_bytes: int = PIECE_BYTES) -> bytes |
     """Encode the piece of ``tree`` at ``prefix``; None if the prefix is invalid or unused."""
     if len(prefix) > MAX_DEPTH or any(digit not in DIGITS for digit in prefix):
         return None
-    node = _find(tree, prefix)
+    node = _find_subtree(tree, prefix)
     if node is None:
         return None
     leaves: list[tuple[bytes, bytes]] = []
@@ -67,7 +67,7 @@ def cut(tree: StateTree, prefix: str, piece_bytes: int = PIECE_BYTES) -> bytes |
     return encode(Piece(tuple(leaves)))
 
 
-def _find(tree: StateTree, prefix: str) -> Node | None:
+def _find_subtree(tree: StateTree, prefix: str) -> Node | None:
     """The subtree with the keys whose paths begin with ``prefix``; None if there are none."""
     node = tree.top
     for digit in prefix:
@@ -79,7 +79,7 @@ def _find(tree: StateTree, prefix: str) -> Node | None:
     return node
 
 
-def is_right(found: Digest, wanted: Digest) -> bool:
+def is_expected_hash(found: Digest, wanted: Digest) -> bool:
     """Whether a received piece's hash equals the one that the signed checkpoint implies."""
     return found == wanted
 
@@ -97,7 +97,7 @@ class TreeAssembler:
         self._found: Final[dict[Digest, Node]] = {}
         """The complete subtrees, fetched or local, by their hash."""
         if root != EMPTY_ROOT:
-            self._need("", root)
+            self._require_subtree("", root)
 
     @property
     def missing(self) -> Iterator[str]:
@@ -115,7 +115,7 @@ class TreeAssembler:
         missing = list(self._missing.items())
         self._missing.clear()
         for prefix, hash_ in missing:
-            self._need(prefix, hash_)
+            self._require_subtree(prefix, hash_)
 
     def add(self, prefix: str, data: bytes) -> bool:
         """Add a fetched piece; False if it isn't the one missing at ``prefix``.
@@ -123,41 +123,41 @@ class TreeAssembler:
         Never raises, whatever the bytes.
         """
         wanted = self._missing.get(prefix)
-        piece = decoded(data, _DECODER)
+        piece = decode_or_none(data, _DECODER)
         if wanted is None or piece is None:
             return False
         if piece.leaves:
             node = _build_subtree(piece.leaves, prefix)
-            if node is None or not is_right(hash_of(node), wanted):
+            if node is None or not is_expected_hash(hash_of(node), wanted):
                 return False
             self._found[wanted] = node
             del self._missing[prefix]
             return True
-        if not _is_branch(piece):
+        if not _is_valid_branch(piece):
             return False
-        if not is_right(branch_hash(piece.bitmap, piece.children), wanted):
+        if not is_expected_hash(branch_hash(piece.bitmap, piece.children), wanted):
             return False
         del self._missing[prefix]
         self._branches[wanted] = piece
-        self._expand(prefix, piece)
+        self._require_children(prefix, piece)
         return True
 
-    def _expand(self, prefix: str, piece: Piece) -> None:
-        for position, child in zip(positions_of(piece.bitmap), piece.children, strict=True):
-            self._need(prefix + DIGITS[position], child)
+    def _require_children(self, prefix: str, piece: Piece) -> None:
+        for position, child in zip(child_positions(piece.bitmap), piece.children, strict=True):
+            self._require_subtree(prefix + DIGITS[position], child)
 
-    def _need(self, prefix: str, hash_: Digest) -> None:
+    def _require_subtree(self, prefix: str, hash_: Digest) -> None:
         """Mark a subtree as missing, unless it was fetched already or exists locally."""
         if hash_ in self._found:
             return
         for tree in self._local_trees:
-            node = _find(tree, prefix)
+            node = _find_subtree(tree, prefix)
             if node is not None and hash_of(node) == hash_:
                 self._found[hash_] = node
                 return
         known = self._branches.get(hash_)
         if known is not None:
-            self._expand(prefix, known)
+            self._require_children(prefix, known)
         else:
             self._missing[prefix] = hash_
 
@@ -176,7 +176,7 @@ class TreeAssembler:
         return branch_of(piece.bitmap, [self._assemble(child) for child in piece.children])
 
 
-def _is_branch(piece: Piece) -> bool:
+def _is_valid_branch(piece: Piece) -> bool:
     return (
         0 < piece.bitmap < 1 << WIDTH
         and len(piece.children) == piece.bitmap.bit_count()

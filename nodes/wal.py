@@ -135,7 +135,7 @@ def read(
     data: bytes, owner: str, area: str, mark: Mark, decoder: msgspec.msgpack.Decoder[Any]
 ) -> Reading:
     """Decode a file's records, treating loss below ``mark`` as damage. Never raises."""
-    parsed = _header(data, FileId(owner, area))
+    parsed = _decode_header(data, FileId(owner, area))
     if parsed is None:
         return Reading(0, (), 0, "the header can't be read")
     header, start = parsed
@@ -153,11 +153,11 @@ def read(
 
 def generation(data: bytes, owner: str, area: str) -> int:
     """The generation in a file's header; 0 if the header is unreadable."""
-    parsed = _header(data, FileId(owner, area))
+    parsed = _decode_header(data, FileId(owner, area))
     return 0 if parsed is None else parsed[0].generation
 
 
-def ends(data: bytes) -> list[int]:
+def frame_end_offsets(data: bytes) -> list[int]:
     """The end offset of each frame of an undamaged file, starting with the header."""
     result = []
     position = len(MAGIC)
@@ -167,7 +167,7 @@ def ends(data: bytes) -> list[int]:
     return result
 
 
-def decoded(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T | None:
+def decode_or_none(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T | None:
     """Decode ``payload``, or return None if it is malformed."""
     try:
         return decoder.decode(payload)
@@ -175,12 +175,12 @@ def decoded(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T | None:
         return None  # broken UTF-8 and deep nesting raise non-msgspec errors
 
 
-def _header(data: bytes, id_: FileId) -> tuple[FileHeader, int] | None:
+def _decode_header(data: bytes, id_: FileId) -> tuple[FileHeader, int] | None:
     """Decode a file's header and return it with the first record's offset; None if damaged."""
     if data[: len(MAGIC)] != MAGIC:
         return None
     payload = payload_at(data, len(MAGIC), id_.header_key, 0)
-    header = None if payload is None else decoded(payload, _HEADERS)
+    header = None if payload is None else decode_or_none(payload, _HEADERS)
     if payload is None or header is None:
         return None
     return header, len(MAGIC) + OVERHEAD + len(payload)
@@ -195,7 +195,7 @@ def _records(
         payload = payload_at(data, start, id_.key, len(records) + 1)
         if payload is None:
             return records, start, "can't be read"
-        record = decoded(payload, decoder)
+        record = decode_or_none(payload, decoder)
         if record is None:
             return records, start, "is of no kind that is known here"
         records.append(record)

@@ -2,7 +2,7 @@
 
 A protocol's *declaration* states its messages, leader rule and fault model. The *plan* is the list
 of transactions (*steps*) that the scenario sends. The functions that list nodes must also work on a
-scenario with errors, so they skip entries that are not ``whole`` (validly parsed).
+scenario with errors, so they skip entries that failed to parse.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from consensus.declaring.lookup import known
 from consensus.protocol import Parameters
 from consensus.types import FaultBound
 from scenarios.schema import Cpu, Disk, Network, Observer, Scenario, Validator
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.settings import settings_of
 from scenarios.values.units import HOUR_US
 
@@ -28,27 +28,29 @@ LONG_RUN_US: Final = HOUR_US
 SIMULATED_QUORUM: Final = "consensus.quorum is only for simulations; remove it to run real nodes"
 
 
-def declared(scenario: Scenario) -> Declaration:
+def protocol_declaration(scenario: Scenario) -> Declaration:
     """The declaration of the scenario's protocol, or PBFT's if the protocol is unknown."""
     return known(scenario.consensus.protocol)
 
 
-def configured_bound(scenario: Scenario) -> FaultBound:
+def configured_fault_bound(scenario: Scenario) -> FaultBound:
     """The protocol's rule for f and the quorum size, as changed by ``consensus.quorum``.
 
     Validators and metrics use this. The limit on Byzantine faults ignores ``consensus.quorum``.
     """
-    return msgspec.structs.replace(declared(scenario).fault_bound, quorum=scenario.consensus.quorum)
+    return msgspec.structs.replace(
+        protocol_declaration(scenario).fault_bound, quorum=scenario.consensus.quorum
+    )
 
 
-def simulated_quorum(scenario: Scenario) -> str:
+def real_node_quorum_error(scenario: Scenario) -> str:
     """The error for running real nodes with ``consensus.quorum``; empty if that isn't set."""
     return "" if scenario.consensus.quorum is None else SIMULATED_QUORUM
 
 
 def conduct(scenario: Scenario) -> Conduct:
     """What the checks may expect of honest validators, such as whether they resend votes."""
-    return declared(scenario).conduct(settings_of(Parameters, scenario.consensus))
+    return protocol_declaration(scenario).conduct(settings_of(Parameters, scenario.consensus))
 
 
 def last_planned_us(scenario: Scenario) -> int:
@@ -59,12 +61,12 @@ def last_planned_us(scenario: Scenario) -> int:
     return scenario.duration
 
 
-def is_cut(scenario: Scenario) -> bool:
+def ends_before_plan(scenario: Scenario) -> bool:
     """Whether a run ends before its plan does."""
     return last_planned_us(scenario) > scenario.duration
 
 
-def is_long(scenario: Scenario) -> bool:
+def is_long_run(scenario: Scenario) -> bool:
     """Whether a run may last so long that its cost depends on skipping idle time."""
     return scenario.duration > LONG_RUN_US
 
@@ -72,27 +74,27 @@ def is_long(scenario: Scenario) -> bool:
 def seats(scenario: Scenario) -> list[Validator]:
     """Return the validators, skipping entries that failed to parse."""
     validators = entries("validators", scenario.validators, Validator)
-    return [validator for _, validator in validators if whole(validator.id)]
+    return [validator for _, validator in validators if is_fully_converted(validator.id)]
 
 
-def followers(scenario: Scenario) -> list[Observer]:
+def full_observers(scenario: Scenario) -> list[Observer]:
     """Return the full (not light) observers, skipping entries that failed to parse."""
     observers = entries("observers", scenario.observers, Observer)
-    return [o for _, o in observers if whole(o.id) and o.light is not True]
+    return [o for _, o in observers if is_fully_converted(o.id) and o.light is not True]
 
 
 def light_observers(scenario: Scenario) -> list[Observer]:
     """Return the light observers, skipping entries that failed to parse."""
     observers = entries("observers", scenario.observers, Observer)
-    return [o for _, o in observers if whole(o.id) and o.light is True]
+    return [o for _, o in observers if is_fully_converted(o.id) and o.light is True]
 
 
 def ledger_nodes(scenario: Scenario) -> list[Validator]:
     """Return the nodes that keep a ledger: validators in proposer order, then full observers."""
-    return [*seats(scenario), *followers(scenario)]
+    return [*seats(scenario), *full_observers(scenario)]
 
 
-def own_settings(node: Validator) -> Iterator[tuple[str, str, Any]]:
+def overridden_settings(node: Validator) -> Iterator[tuple[str, str, Any]]:
     """Yield (table, field, value) for each setting in which a node overrides its scenario."""
     tables = ("cpu", Cpu, node.cpu), ("disk", Disk, node.disk), ("network", Network, node)
     for table, cls, overrides in tables:
@@ -105,6 +107,6 @@ def own_values(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
     """Yield (path, node id, setting) for each hardware setting that a node overrides."""
     for field in ("validators", "observers"):
         for index, node in enumerate(getattr(scenario, field)):
-            for table, key, _ in own_settings(node):
+            for table, key, _ in overridden_settings(node):
                 name = f"{table}.{key}".removeprefix("network.")
                 yield f"{field}[{index}].{name}", node.id, name

@@ -45,7 +45,7 @@ class ScenarioError(msgspec.Struct, frozen=True):
         )
         first, *rest = self.message.split("\n") if self.has_lines else [self.message]
         head = f"{self.path}{line}: {first}" if rest else f"{where}{first}{line}"
-        return "\n    ".join(map(printable, (head, *rest)))
+        return "\n    ".join(map(escape_unprintable, (head, *rest)))
 
 
 class ScenarioErrors(Exception):
@@ -92,24 +92,24 @@ def option_advice(option: str) -> str:
 def did_you_mean(wrong: str, known: Iterable[str]) -> str:
     """The end of an error about an unknown name: its right spelling, or else the known names."""
     names = sorted(set(known))
-    return typing_hint(wrong, names) or _known_names(wrong, names)
+    return typo_hint(wrong, names) or _known_names_hint(wrong, names)
 
 
-def _known_names(wrong: str, names: list[str]) -> str:
+def _known_names_hint(wrong: str, names: list[str]) -> str:
     """A hint that lists the known names or, if they are too many, those most like ``wrong``."""
     if len(names) <= MAX_LISTED:
         return f"; known: {', '.join(names)}" if names else ""
-    word = _spelling(wrong)
+    word = _normalise_name(wrong)
 
     def likeness(name: str) -> tuple[bool, int]:
-        spelling = _spelling(name)
-        return word in spelling, _shared_length(word, spelling)
+        spelling = _normalise_name(name)
+        return word in spelling, _common_prefix_length(word, spelling)
 
     chosen = sorted(nlargest(MAX_LISTED // 2, names, key=likeness))
     return f"; known: {', '.join(chosen)} and {len(names) - len(chosen):,} more"
 
 
-def typing_hint(wrong: str, known: Iterable[str]) -> str:
+def typo_hint(wrong: str, known: Iterable[str]) -> str:
     """A hint such as ``; did you mean "mof"?`` if ``wrong`` misspells a name; otherwise "".
 
     A hint is given only if exactly one name is one typing error away or has another ending. Users
@@ -118,9 +118,9 @@ def typing_hint(wrong: str, known: Iterable[str]) -> str:
     names = sorted(known)
     near = [name for name in names if is_mistyped(wrong, name)]
     near = near or [name for name in names if _has_other_ending(wrong, name)]
-    same = [name for name in near if _spelling(name) == _spelling(wrong)]
+    same = [name for name in near if _normalise_name(name) == _normalise_name(wrong)]
     candidates = same or near
-    if len(set(map(_spelling, candidates))) != 1:
+    if len(set(map(_normalise_name, candidates))) != 1:
         return ""
     # A name may be known in several forms, such as "finality_p99" and "finality p99".
     meant = max(candidates, key=lambda name: len(set(name) & set(wrong)))
@@ -130,10 +130,10 @@ def typing_hint(wrong: str, known: Iterable[str]) -> str:
 def is_mistyped(wrong: str, right: str) -> bool:
     """Whether words differ in at most one letter or one swap of neighbours. Case doesn't count,
     nor whether a space, a hyphen or an underscore separates their parts."""
-    wrong, right = _spelling(wrong), _spelling(right)
+    wrong, right = _normalise_name(wrong), _normalise_name(right)
     if max(len(wrong), len(right)) <= 2:  # Nearly all such names are one letter apart.
         return wrong == right
-    shared = _shared_length(wrong, right)
+    shared = _common_prefix_length(wrong, right)
     wrong, right = wrong[shared:], right[shared:]
     # After the common beginning, the words must differ by one extra letter, a swap, one missing
     # letter or one changed letter.
@@ -144,14 +144,14 @@ def is_mistyped(wrong: str, right: str) -> bool:
 def _has_other_ending(wrong: str, right: str) -> bool:
     """Whether one name is the plural of the other, as ``currencies`` is of ``currency``, or
     ``wrong`` only lacks a short ending (at most a third of its own length)."""
-    wrong, right = _spelling(wrong), _spelling(right)
+    wrong, right = _normalise_name(wrong), _normalise_name(right)
     if wrong.removesuffix("y") + "ies" == right or right.removesuffix("y") + "ies" == wrong:
         return True
     missing = right.removeprefix(wrong)
     return right.startswith(wrong) and " " not in missing and 3 * len(missing) <= len(wrong)
 
 
-def _shared_length(first: str, second: str) -> int:
+def _common_prefix_length(first: str, second: str) -> int:
     """The number of letters with which both words begin."""
     length = 0
     while length < min(len(first), len(second)) and first[length] == second[length]:
@@ -159,11 +159,11 @@ def _shared_length(first: str, second: str) -> int:
     return length
 
 
-def _spelling(name: str) -> str:
+def _normalise_name(name: str) -> str:
     return name.lower().replace("_", " ").replace("-", " ")
 
 
-def by_group(groups: Mapping[str, Sequence[str]]) -> list[str]:
+def lines_by_group(groups: Mapping[str, Sequence[str]]) -> list[str]:
     """A line for each group of valid words that is not empty."""
     return [f"{title}: {', '.join(words)}" for title, words in groups.items() if words]
 
@@ -181,7 +181,7 @@ _JOINER: Final = re.compile("(?<=[\u0600-\u0dff])[\u200c\u200d]")
 """A zero-width joiner or non-joiner in Arabic or Indic script, where it is part of the spelling."""
 
 
-def printable(text: str) -> str:
+def escape_unprintable(text: str) -> str:
     """Escape newlines and control characters, so that ``text`` is safe to print."""
     if text.isprintable():
         return text
@@ -201,7 +201,7 @@ def join(path: str, key: str) -> str:
     return f"{path}.{name}" if path else name
 
 
-def kind_of(value: Any) -> str:
+def toml_type_name(value: Any) -> str:
     """The name of a TOML value's type for error messages, such as "an integer"."""
     for types, name in (
         (bool, "a boolean"),
@@ -221,7 +221,7 @@ def kind_of(value: Any) -> str:
 def quoted(value: Any) -> str:
     """Format a value for an error message: truncated, with strings in quotes."""
     if isinstance(value, dict | list):
-        return kind_of(value)
+        return toml_type_name(value)
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, datetime.datetime):

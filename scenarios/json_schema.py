@@ -45,7 +45,7 @@ def json_schema() -> dict[str, Any]:
         }
     for cls in _structs([Scenario, *members]):
         _write_defaults(cls, definitions[cls.__name__])
-        _describe(cls, definitions[cls.__name__])
+        _add_descriptions(cls, definitions[cls.__name__])
         if issubclass(cls, Steady):  # the loader derives a missing ``stop`` from the opening hours
             definitions[cls.__name__]["required"].remove("stop")
     _allow_shorthands(definitions["Scenario"])
@@ -58,7 +58,7 @@ def json_schema() -> dict[str, Any]:
     advisory = definitions["ExpectAdvisory"]["properties"]
     advisory.update({key: definitions["Expect"]["properties"][key] for key in advisory})
     _describe_tuning(definitions["Consensus"]["properties"]["tuning"])
-    definitions = _as_written(definitions)
+    definitions = _with_toml_types(definitions)
     # A commodity's price is an amount of money, which has too many notations for a pattern.
     del definitions["SeriesSpec"]["properties"]["price"]["pattern"]
     _allow_extension(definitions)
@@ -122,13 +122,13 @@ def _partial(schema: dict[str, Any], path: str, definitions: dict[str, Any]) -> 
     return relaxed
 
 
-def _as_written(schema: Any) -> Any:
+def _with_toml_types(schema: Any) -> Any:
     """Replace in-memory types in a schema with the types written in TOML, and drop nulls."""
     if isinstance(schema, list):
-        return [_as_written(item) for item in schema if item != {"type": "null"}]
+        return [_with_toml_types(item) for item in schema if item != {"type": "null"}]
     if not isinstance(schema, dict):
         return schema
-    result = {key: _as_written(value) for key, value in schema.items()}
+    result = {key: _with_toml_types(value) for key, value in schema.items()}
     # The types in ``units`` set these markers. "x-file" allows a data file instead of the value,
     # and "x-unit" is the JSON type in which a quantity is written.
     if "x-file" in result:
@@ -181,7 +181,7 @@ def _write_defaults(cls: type, definition: dict[str, Any]) -> None:
             schema["default"] = shown if isinstance(shown, str) else float(shown)
 
 
-def _describe(cls: type, definition: dict[str, Any]) -> None:
+def _add_descriptions(cls: type, definition: dict[str, Any]) -> None:
     """Add the docstrings of a struct and its fields to its schema definition."""
     definition["description"] = as_text(cls.__doc__ or "")
     texts = descriptions(cls)
@@ -202,7 +202,7 @@ def _describe_tuning(table: dict[str, Any]) -> None:
             cls = with_settings(settings)(Table)
             definition = msgspec.json.schema_components([cls])[1][cls.__name__]
             _write_defaults(cls, definition)
-            _describe(cls, definition)
+            _add_descriptions(cls, definition)
             for key, schema in definition["properties"].items():
                 table["properties"][key] = schema
                 schema["description"] = f"{schema.get('description', '')} Of `{name}`."

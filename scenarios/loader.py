@@ -32,20 +32,20 @@ from pathlib import Path
 import msgspec
 
 from nodes.ledger.versions import RULES_V1
-from scenarios.derived_facts import declared
-from scenarios.errors import ScenarioError, ScenarioErrors, printable
+from scenarios.derived_facts import protocol_declaration
+from scenarios.errors import ScenarioError, ScenarioErrors, escape_unprintable
 from scenarios.files.references import named_files
 from scenarios.files.summary import FileSummary, Report
-from scenarios.loading.stage1_read.saved_by import is_saved, states_defaults
+from scenarios.loading.stage1_read.saved_by import looks_saved_by_chainsim, states_defaults
 from scenarios.loading.stage1_read.sources import Source, read_text
 from scenarios.loading.stage1_read.stage import LoadRequest, read_file
 from scenarios.loading.stage2_convert import older_schemas
-from scenarios.loading.stage2_convert.stage import convert, expand
+from scenarios.loading.stage2_convert.stage import convert_document, expand_document
 from scenarios.loading.stage3_check.stage import Checked, Valid, accept, check
-from scenarios.loading.stage4_warn.stage import warn
+from scenarios.loading.stage4_warn.stage import report_scenario_warnings
 from scenarios.loading.user_notation.scenario_toml import brief_toml, resolved_toml
 from scenarios.market.genesis import first_business_day
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan import needed_days
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped, shipped_text
@@ -57,13 +57,13 @@ __all__ = [
     "ScenarioError",
     "ScenarioErrors",
     "brief_toml",
-    "files_of",
+    "data_files_of",
     "load",
     "load_text",
     "resolved_toml",
     "shipped",
     "shipped_text",
-    "stored_settings",
+    "stored_chain_overrides",
 ]
 
 
@@ -149,8 +149,8 @@ def _load(request: LoadRequest, guess: older_schemas.DayGuess) -> Scenario:
 
     # Warnings come after the errors, so that their rules can rely on a valid scenario.
     if request.report is not None:
-        warn(valid, request.report)
-    return _finish(valid)
+        report_scenario_warnings(valid, request.report)
+    return _fill_late_values(valid)
 
 
 def _read_and_check(
@@ -162,16 +162,16 @@ def _read_and_check(
     read = read_file(request)
     # Short forms and data files become ordinary tables first. A payment from a spreadsheet thus
     # gets the same checks as one that was typed in.
-    expanded = expand(read, guess, added_days, _load_base)
+    expanded = expand_document(read, guess, added_days, _load_base)
     # Times become microseconds and amounts minor units, so that a run computes with exact integers.
-    converted = convert(expanded)
+    converted = convert_document(expanded)
     # Fields that are valid alone can still conflict, as when a fault names an unknown node.
     return check(converted)
 
 
 def _load_base(base: Source) -> Scenario:
     """Load a base by itself, to learn the length of day that a file inherits from it."""
-    # ``expand`` gets this as an argument, because importing the loader would be a cycle.
+    # ``expand_document`` gets this as an argument, because importing the loader would be a cycle.
     return load_text(base.text, base.name, folder=base.folder)
 
 
@@ -188,21 +188,21 @@ def _days_to_add(checked: Checked) -> Raw | None:
     return days
 
 
-def _finish(valid: Valid) -> Scenario:
+def _fill_late_values(valid: Valid) -> Scenario:
     """Write into a valid scenario the values that could not be decided earlier."""
     scenario = valid.scenario
     # The default first day depends on the holidays of the genesis (the ledger's initial state).
     # Stating it gives the plan, the ledger and a saved copy of the scenario the same date.
-    first = first_business_day(scenario, merged(scenario))
+    first = first_business_day(scenario, merged_genesis(scenario))
     calendar = msgspec.structs.replace(scenario.calendar, start=first)
     # A fault may name PBFT's message types under any protocol. They are translated here, so that
     # the simulator can compare them with the messages that are really sent.
-    protocol = declared(scenario)
+    protocol = protocol_declaration(scenario)
     faults = tuple(fault.meant_for(protocol) for fault in scenario.faults)
     # A misread data file gives wrong figures without any error. Its warnings are therefore kept in
     # the scenario, so that the run's summary can repeat them.
     doubts = [text for summary in valid.expanded.data_files.summaries for text in _doubts(summary)]
-    warnings = (*(scenario.warnings or ()), *map(printable, doubts)) or None
+    warnings = (*(scenario.warnings or ()), *map(escape_unprintable, doubts)) or None
     return msgspec.structs.replace(scenario, calendar=calendar, faults=faults, warnings=warnings)
 
 
@@ -210,7 +210,7 @@ def _is_saved_run(parsed: Source, scenario: Scenario) -> bool:
     """Whether chainsim itself wrote the file of this valid scenario, as a record of a run."""
     # Saved files carry no mark, so they are recognised by their layout. There are two: a full one
     # that states every default, and a brief one.
-    if not is_saved(parsed.text):
+    if not looks_saved_by_chainsim(parsed.text):
         return False
     if states_defaults(parsed.text):
         return True
@@ -230,7 +230,7 @@ def _doubts(summary: FileSummary) -> list[str]:
     return [f"{name}: {warning}" for warning in summary.warnings]
 
 
-def stored_settings(rules_version: int | None) -> list[str]:
+def stored_chain_overrides(rules_version: int | None) -> list[str]:
     """The overrides needed to load the scenario of a stored chain with this version of the rules.
 
     The ledger's rules are versioned, and amounts depend on the version. A scenario of version 1
@@ -239,7 +239,7 @@ def stored_settings(rules_version: int | None) -> list[str]:
     return [f"genesis.rules_version={RULES_V1}"] if rules_version == RULES_V1 else []
 
 
-def files_of(argument: str, overrides: Iterable[str] = ()) -> list[Path]:
+def data_files_of(argument: str, overrides: Iterable[str] = ()) -> list[Path]:
     """The data files that loading this scenario would read."""
     folder = Path() if argument in shipped() else Path(argument).parent
     document = Source(read_text(argument), argument, folder).document

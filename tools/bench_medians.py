@@ -29,4 +29,4 @@ def medians(names: Sequence[str], measure: Callable[[str], BenchRow]) -> tuple[B
 
 if __name__ == "__main__":
     published = [row.name for row in runner.read(SAVED).rows]
-    SAVED.write_bytes(runner.encoded(medians(published, runner.measured)))
+    SAVED.write_bytes(runner.encode_bench_rows(medians(published, runner.measured)))

@@ -36,11 +36,11 @@ def load_with_warnings(
     summaries."""
     read: list[FileSummary | str] = []
     loaded = loading.load(source, changes, seed, command=command, to_run=to_run, report=read.append)
-    warn_of(read)
+    issue_loader_warnings(read)
     return loaded, [item for item in read if not isinstance(item, str)]
 
 
-def warn_of(read: Iterable[FileSummary | str]) -> None:
+def issue_loader_warnings(read: Iterable[FileSummary | str]) -> None:
     """Issues each distinct warning among the loader's reports once, as a Python warning."""
     doubtful = (item for item in read if isinstance(item, str) or item.run_warnings)
     for text in dict.fromkeys(item if isinstance(item, str) else str(item) for item in doubtful):

@@ -22,7 +22,7 @@ from chainsim.report.drawing.templates import environment
 from chainsim.results.figures.validators.coalitions import Prospect
 from chainsim.runs.long_runs.idle_cost import long_test_warning
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
-from chainsim.studies.attack.findings import findings_of, leaders_without_members
+from chainsim.studies.attack.findings import attack_findings, leaders_without_members
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.attack.plans import AttackPlan, Planner, untried
 from chainsim.studies.attack.values import (
@@ -171,7 +171,7 @@ class AttackJob:
 
     def save(self) -> AttackWording:
         """Write the sheet on the results so far, and return its findings and sentences."""
-        findings = findings_of(self.market, list(self.rows.values()), self._leader_remedy)
+        findings = attack_findings(self.market, list(self.rows.values()), self._leader_remedy)
         wording = AttackWording(findings, self.market.scenario)
         templates = environment("chainsim.studies.attack", "chainsim.studies.stress.page")
         # The sheet shows the parties' full names.

@@ -25,11 +25,11 @@ from chainsim.studies.planning.variation import Limit, Point, Search, parse_limi
 from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
-from chainsim.support.text.quantities import long_duration, per_second, rounded_us, seconds
+from chainsim.support.text.quantities import format_rate, long_duration, rounded_us, seconds
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
-from scenarios.tables.metric_text import shown
+from scenarios.tables.metric_text import show_figure_value
 from scenarios.tables.metrics import METRICS
 
 
@@ -41,7 +41,7 @@ class SearchInterrupted(KeyboardInterrupt):
         self.so_far: Final = so_far
 
 
-def search(
+def search_capacity(
     load: Callable[[int | None, Point], Scenario],
     path: str,
     ends: tuple[str, str],
@@ -82,7 +82,7 @@ def search(
     finished: dict[int, OneSeed] = {}
     try:
         with time_limit(limit_s), workers(jobs, on_fallback=on_fallback) as (executor, _):
-            for result in _finished(
+            for result in _run_seed_searches(
                 executor, [seed_search.steps(Search(*ends)) for seed_search in searches.values()]
             ):
                 finished[result.seed] = result
@@ -103,7 +103,7 @@ def search(
     return capacity_from([finished[seed] for seed in searches])
 
 
-def _finished(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterator[OneSeed]:
+def _run_seed_searches(executor: Executor, searches: Sequence[Steps[OneSeed]]) -> Iterator[OneSeed]:
     """Runs all seeds' searches on ``executor``, and yields the result of each.
 
     A search is a generator that yields a task to run, and is sent that task's result.
@@ -198,7 +198,7 @@ class Capacity(Variation):
             margin = "; includes a safety margin" if self.lowest.has_margin else ""
             if served := self.lowest.collapses_to:
                 margin = f", but may never catch up once behind: an overload served about {served}"
-            yield f"at {passed.value}", _evidence(passed) + margin
+            yield f"at {passed.value}", _passed_trial_text(passed) + margin
         if failed is not None:
             yield f"at {failed.value}", self._reason(failed)
         if not self.is_finished:
@@ -208,7 +208,7 @@ class Capacity(Variation):
             measured = f"once behind, the network served about {overloaded}"
             if (row := self.lowest.overload) is not None and row.backlog is not None:
                 run = f"{parse_setting(row.point[0]).value} for {long_duration(row.load_us or 0)}"
-                growth = per_second(row.backlog.growth_per_hour)
+                growth = format_rate(row.backlog.growth_per_hour)
                 measured = f"at {run}, the backlog grew by {growth}"
             caution = f"as a precaution the search counts only rates up to {overloaded}"
             why = "higher ones passed, but may not catch up once behind"
@@ -238,7 +238,7 @@ class Capacity(Variation):
             is_time = METRICS[metric].unit == "duration"
             # Round a duration only if it can still be told apart from the limit.
             is_clear = is_time and rounded_us(value) != rounded_us(self.limit.bound)
-            text = seconds(value) if is_clear else shown(metric, value)
+            text = seconds(value) if is_clear else show_figure_value(metric, value)
             reason = f"{metric} is {'over ' if metric in row.rising else ''}{text}"
             reason += row.bound_note(metric)
         return reason + (f" in {long_duration(row.load_us)} of load" if row.load_us else "")
@@ -252,7 +252,7 @@ class Capacity(Variation):
         return f"{low} to {high} with {len(self.seeds)} seeds; the lowest counts"
 
 
-def _evidence(trial: Trial) -> str:
+def _passed_trial_text(trial: Trial) -> str:
     """Says what a passed trial shows, to qualify the reported capacity."""
     written_us, load_us = trial.written_us, trial.row.load_us
     if load_us is None:

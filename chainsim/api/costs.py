@@ -24,7 +24,7 @@ from chainsim.studies.planning.horizon import MAX_YEARS, YEAR_DAYS, Period, hori
 from chainsim.studies.planning.trades import Kind, Trades
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 from scenarios.workload.days import Days
@@ -97,7 +97,7 @@ class Costs(Outcome):
             report.years[-1], **{name: sum(self.table[name]) for name in summed}
         )
         """The totals of ``table`` over all years."""
-        self.overload: Final = "" if report.sustained else _overload(report)
+        self.overload: Final = "" if report.sustained else _overload_warning(report)
         """A warning if the network fell behind, so that the figures are too low."""
         self.assumptions: Final = tuple(_assumptions(report, scenario))
         """The assumptions behind the cost figures, as (label, text)."""
@@ -134,7 +134,7 @@ class Costs(Outcome):
         return self.table
 
 
-def _overload(costs: Figures) -> str:
+def _overload_warning(costs: Figures) -> str:
     """The warning that the network fell behind the load."""
     limit = f" Measured: {costs.bottleneck.description}." if costs.bottleneck else ""
     if costs.trades_per_day is None:
@@ -172,8 +172,8 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
         yield "other hours", f"{idle}; CPU busy and traffic per transaction leave them out"
     if costs.failed:
         yield "refused", f"{plural(costs.failed, 'transaction')}, which add nothing to the state"
-    yield from _storage(costs)
-    if declared(scenario).opaque:
+    yield from _storage_notes(costs)
+    if protocol_declaration(scenario).opaque:
         unpruned = "this protocol keeps every block when simulated, as the archive does"
         yield "disk", f"assumes PBFT's pruning and the vote log of this run; {unpruned}"
     is_fast = scenario.consensus.signatures == "fast"
@@ -184,7 +184,7 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
         yield "checks", "expect.checks is not applied; chainsim run applies it"
 
 
-def _storage(costs: Figures) -> Iterator[tuple[str, str]]:
+def _storage_notes(costs: Figures) -> Iterator[tuple[str, str]]:
     """Explains the largest parts of a validator's disk after a year."""
     entries, disk = costs.state_entries_after_a_year, costs.validator_disk_after_a_year
     if not (entries and costs.blocks):

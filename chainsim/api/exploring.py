@@ -21,25 +21,31 @@ import msgspec
 
 from chainsim import __version__
 from chainsim.api.findings import Observer, Saver, keep_regression
-from chainsim.api.loading import for_full_runs, load
+from chainsim.api.loading import adapt_for_full_runs, load
 from chainsim.api.sweep_plan import Plan, job_for
-from chainsim.api.worst_attacks import worst_of
-from chainsim.explore.generate.budget import explorable
+from chainsim.api.worst_attacks import shrink_and_save_worst
+from chainsim.explore.generate.budget import scenario_for_search
 from chainsim.explore.sweep.executors import require_importable, workers
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.journal import Journal, folder_of, namesakes
+from chainsim.explore.sweep.journal import Journal, folder_of, similar_sweep_folders
 from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import AttackSearch
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.runs.baseline import SHARED
 from chainsim.runs.folder_writing.new_folder import require_room
-from chainsim.support.exit_codes import ExitCode, decisive
-from chainsim.support.stopping import Abandoned, is_interrupted, left_s, shorten_limit, time_limit
+from chainsim.support.exit_codes import ExitCode, decisive_exit_code
+from chainsim.support.stopping import (
+    Abandoned,
+    is_interrupted,
+    shorten_time_limit,
+    time_left_s,
+    time_limit,
+)
 from chainsim.support.text.quantities import plural
 from chainsim.users_protocols.external.protocol_code import UNKNOWN
-from scenarios.derived_facts import is_long
+from scenarios.derived_facts import is_long_run
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
 
@@ -83,9 +89,9 @@ def explore(
             drawn=behaviours,
         ) as pool:
             for job, (row, _) in zip(jobs, bases, strict=True):
-                run = _search if job.goal else _sweep
+                run = _search_worst_attacks if job.goal else _run_sweep
                 # The sweeps share the remaining time evenly, less what is reserved for shrinking.
-                share_s = (left_s() - reserved_s) / (len(jobs) - len(done))
+                share_s = (time_left_s() - reserved_s) / (len(jobs) - len(done))
                 with time_limit(share_s):
                     result, progress = run(job, row, plan, *pool, observer)
                 reserved_s += _shrinking_time_s(progress, plan, share_s)
@@ -111,8 +117,8 @@ def _shrinking_time_s(so_far: Sweep, plan: Plan, limit_s: float) -> float:
 
 def _explorable(loaded: Scenario, observer: Observer) -> Scenario:
     """Adapts a scenario for a sweep, and tells the observer what that changes."""
-    loaded = for_full_runs(loaded, lambda text: observer.note(f"note: {text}"))
-    base = explorable(loaded)
+    loaded = adapt_for_full_runs(loaded, lambda text: observer.note(f"note: {text}"))
+    base = scenario_for_search(loaded)
     if base is not loaded:
         observer.note(
             f"Liveness is not judged: depending on the seed, the faults of {base.name} may leave "
@@ -121,7 +127,7 @@ def _explorable(loaded: Scenario, observer: Observer) -> Scenario:
     return base
 
 
-def _search(
+def _search_worst_attacks(
     job: Job,
     row: dict[str, str],
     plan: Plan,
@@ -131,14 +137,14 @@ def _search(
 ) -> tuple[SweepReport, Sweep]:
     """Sweeps for the worst attacks, then shrinks and saves them."""
     SHARED.forget()
-    if is_long(job.base):  # the first line of progress may be minutes away
+    if is_long_run(job.base):  # the first line of progress may be minutes away
         attacks = plural(plan.last - plan.first, "attack")
         observer.note(f"Running {job.base.name} as it is, and then under up to {attacks}.")
     search = AttackSearch(job)
-    with time_limit(left_s() * (SEARCH_SHARE if plan.shrink else 1)):
-        _, progress = _sweep(search.job, row, plan, executor, jobs, observer, search)
-    shrink_s = left_s() if plan.shrink else 0
-    worst = worst_of(search, progress, folder_of(plan.out, job), shrink_s, observer)
+    with time_limit(time_left_s() * (SEARCH_SHARE if plan.shrink else 1)):
+        _, progress = _run_sweep(search.job, row, plan, executor, jobs, observer, search)
+    shrink_s = time_left_s() if plan.shrink else 0
+    worst = shrink_and_save_worst(search, progress, folder_of(plan.out, job), shrink_s, observer)
     progress.findings.add(search.failures)
     progress.failures = min(progress.failures + len(search.failures), max(1, progress.runs))
     untried = tuple(name for name in search.attacks.methods if name not in search.tried)
@@ -146,7 +152,7 @@ def _search(
     return msgspec.structs.replace(result, worst=worst, never_seen=untried), progress
 
 
-def _sweep(
+def _run_sweep(
     job: Job,
     row: dict[str, str],
     plan: Plan,
@@ -166,7 +172,7 @@ def _sweep(
         )
     elif plan.resume and (notice := _resumption_notice(journal, job, plan, title)):
         observer.note(notice)
-    limit_s, reserved_s = left_s(), 0.0
+    limit_s, reserved_s = time_left_s(), 0.0
     with closing(journal), observer.watching_sweep(title, last - first) as show:
 
         def on_progress(progress: Sweep) -> None:
@@ -178,7 +184,7 @@ def _sweep(
                 for group in progress.findings.groups:
                     Saver(job, out, observer).record(group)
                 needed_s = _shrinking_time_s(progress, plan, limit_s)
-                shorten_limit(needed_s - reserved_s)
+                shorten_time_limit(needed_s - reserved_s)
                 reserved_s = needed_s
 
         progress = sweep(
@@ -212,7 +218,7 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
         )
     if not journal.is_new:
         reason = "its journal has no result for this range of seeds"
-    elif others := namesakes(plan.out, job):
+    elif others := similar_sweep_folders(plan.out, job):
         reason = f"the journal in {others[0]} is of another scenario text or other settings"
     else:
         reason = f"{plan.out} has no journal of it"
@@ -251,7 +257,7 @@ def _save_failures(
             if plan.shrink and not (done.interrupted or group.needs_hash_seed):
                 waiting.append((saver, group))
     while waiting:
-        limit_s = left_s() / len(waiting)
+        limit_s = time_left_s() / len(waiting)
         saver, group = waiting.popleft()
         try:
             saver.shrink(group, limit_s)
@@ -274,10 +280,10 @@ def _finish(
     undecided: list[str] = []
     with suppress(Abandoned):
         for seed in progress.undecided[:UNDECIDED_SAVED]:
-            if not undecided or left_s() > 0:
+            if not undecided or time_left_s() > 0:
                 toml = progress.undecided_scenarios.get(seed, "")
                 undecided.append(saver.run_folder(scenario_of(job, seed, toml)))
     if is_interrupted():
-        code = decisive((ExitCode(done.exit_code), ExitCode.INTERRUPTED))
+        code = decisive_exit_code((ExitCode(done.exit_code), ExitCode.INTERRUPTED))
         done = msgspec.structs.replace(done, interrupted=True, exit_code=int(code))
     return msgspec.structs.replace(done, undecided_runs=tuple(undecided))

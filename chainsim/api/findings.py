@@ -26,14 +26,14 @@ from chainsim.explore.shrink.shrinker import ShrinkStep, Shrunk, shrink
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import folder_of
-from chainsim.explore.sweep.ledger_run import needed_for, run_on_ledger
+from chainsim.explore.sweep.ledger_run import needed_disturbances, run_on_ledger
 from chainsim.explore.sweep.outcome import Found, NothingFails, fault_kinds, run_scenario
 from chainsim.explore.sweep.recorded_failures import load_recorded, run_again
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import scenario_of
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.storage.run_folder import as_argument
+from chainsim.results.storage.run_folder import as_path_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation
 from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
@@ -42,9 +42,9 @@ from chainsim.simulation.status import Progress
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import writing
 from chainsim.support.output_files import write_or_refuse
-from chainsim.support.stopping import Abandoned, checkpoint, grace
+from chainsim.support.stopping import Abandoned, checkpoint, grace_period
 from chainsim.users_protocols.external import hash_seed
-from chainsim.users_protocols.external.commands import flag
+from chainsim.users_protocols.external.commands import exec_flag
 from consensus.declaring.lookup import is_external
 from scenarios.loader import brief_toml, resolved_toml
 from scenarios.schema import Scenario
@@ -104,7 +104,7 @@ class Saver:
                 is_announced = True
                 self._observer.note(f"Saving seed {scenario.seed}, which runs again for its trace.")
 
-        return run_folder(scenario, self._out, self._job.further, progress, gives_up=True)
+        return run_into_folder(scenario, self._out, self._job.further, progress, gives_up=True)
 
     def confirm(self, group: Group) -> None:
         """Check whether a failure that an earlier chainsim version found still occurs.
@@ -118,7 +118,7 @@ class Saver:
             if not group.ledger_only and fault_kinds(scenario) != group.faults:
                 return  # this version draws different faults from the seed
         failure = Found(group.check, group.kind, "", group.category, exception=group.exception)
-        with suppress(Abandoned), grace():
+        with suppress(Abandoned), grace_period():
             checkpoint()
             if run_again(self._job, scenario, ledger_only=group.ledger_only).fails_like(failure):
                 group.scenario, group.recorded_by = resolved_toml(scenario), ""
@@ -165,14 +165,14 @@ class Saver:
                 if run_scenario(small.scenario).fails_like(failure):
                     group.run_dir, group.repeat = self.run_folder(small.scenario), ""
                 else:
-                    needs = needed_for(failure, small.scenario)
+                    needs = needed_disturbances(failure, small.scenario)
         target = Path(group.run_dir) / SMALLEST
         if group.repeat:
             target = self._file(group, scenario, f"-{SMALLEST}")
             group.repeat = self._command(group, target, small.scenario)
         ledger_command = group.repeat if group.ledger_only else ""
         resume_command = ledger_command or _shrink_command(small, target, observer)
-        _write(small, target, resume_command)
+        _write_scenario_file(small, target, resume_command)
         group.shrunk, group.shrunk_failure = target.as_posix(), as_told(failure, small.scenario)
         lines = [f"Shrunk the violation of {group.check}.", *remaining_lines(small.scenario)]
         lines += (f"It also needs {condition}." for condition in needs)
@@ -197,11 +197,13 @@ class Saver:
         if group.ledger_only:
             verb = "explore"
             options = f" --strategy {LEDGER} --seeds {scenario.seed}:{scenario.seed + 1}"
-        options += flag(scenario.consensus.protocol)
-        return f"{self._observer.invocation()} {verb} {shell.quote(as_argument(file))}{options}"
+        options += exec_flag(scenario.consensus.protocol)
+        return (
+            f"{self._observer.invocation()} {verb} {shell.quote(as_path_argument(file))}{options}"
+        )
 
 
-def run_folder(
+def run_into_folder(
     scenario: Scenario,
     out: Path,
     further: tuple[str, ...] = (),
@@ -221,7 +223,7 @@ def run_folder(
         return simulation.run(with_progress_limit(simulation, progress) if gives_up else progress)
 
     try:
-        with grace(), watchdog(lambda: built[0].world.now_us if built else None):
+        with grace_period(), watchdog(lambda: built[0].world.now_us if built else None):
             return run_recorded(scenario, out, "milestones", further=further, run=run).run_dir
     except RunFailed as failed:
         return failed.folder.as_posix()
@@ -235,10 +237,10 @@ def _with_time_for_steps(scenario: Scenario) -> Scenario:
 
 def write_shrunk(small: Shrunk, target: Path, observer: Observer) -> None:
     """Writes a shrunk scenario; if shrinking is unfinished, a comment says how to resume it."""
-    _write(small, target, _shrink_command(small, target, observer))
+    _write_scenario_file(small, target, _shrink_command(small, target, observer))
 
 
-def _write(small: Shrunk, target: Path, continuation: str) -> None:
+def _write_scenario_file(small: Shrunk, target: Path, continuation: str) -> None:
     lines = ["Unfinished: shrinking reached its limit. Continue with:", *continuation.splitlines()]
     header = "" if small.complete else "".join(f"# {line}\n" for line in lines) + "\n"
     header = hash_seed.header(small.scenario.consensus.protocol) + header
@@ -247,9 +249,9 @@ def _write(small: Shrunk, target: Path, continuation: str) -> None:
 
 def _shrink_command(small: Shrunk, target: Path, observer: Observer) -> str:
     """The command that resumes shrinking the scenario in ``target``."""
-    file = shell.quote(as_argument(target))
+    file = shell.quote(as_path_argument(target))
     options = f"--check {small.check}" + ("" if target.name == SMALLEST else f" -o {file}")
-    options += flag(small.scenario.consensus.protocol)
+    options += exec_flag(small.scenario.consensus.protocol)
     return f"{observer.invocation()} shrink {file} {options}"
 
 

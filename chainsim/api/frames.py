@@ -24,12 +24,12 @@ def as_csv(frame: Any) -> str:
     rows, gaps = (source.itertuples(index=False, name=None) for source in (table, table.isna()))
     for row, missing in zip(rows, gaps, strict=True):
         writer.writerow(
-            "" if gap else _cell(value) for value, gap in zip(row, missing, strict=True)
+            "" if gap else _format_cell(value) for value, gap in zip(row, missing, strict=True)
         )
     return text.getvalue()
 
 
-def _cell(value: Any) -> str:
+def _format_cell(value: Any) -> str:
     """Formats a value as a data file has it; a decimal number gets no exponent."""
     if isinstance(value, datetime.timedelta):
         return f"{value // datetime.timedelta(microseconds=1)}us"

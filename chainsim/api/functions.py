@@ -20,9 +20,9 @@ from chainsim.api.arguments import (
     MAX_JOBS,
     MAX_VARIED_SEEDS,
     duration_us,
+    issue_loader_warnings,
     load_with_warnings,
     time_limit_s,
-    warn_of,
     whole_number,
 )
 from chainsim.api.attack import AttackJob, AttackTest
@@ -32,17 +32,17 @@ from chainsim.api.results import Sweep, Variation, VariationInterrupted
 from chainsim.api.run import load, open_run, run
 from chainsim.api.stress import Options, StressJob, StressTest
 from chainsim.api.sweep_plan import MAX_VALIDATORS, Plan
-from chainsim.api.values import Settings, as_text, overrides, plain
+from chainsim.api.values import Settings, as_text, plain, settings_as_overrides
 from chainsim.explore.sweep.executors import require_importable
 from chainsim.results.storage import run_folder
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.confirmation import ScreenedRuns
-from chainsim.studies.stress.findings.notes import unchecked_runs
+from chainsim.studies.stress.findings.notes import unchecked_runs_note
 from chainsim.studies.stress.outages.ranges import is_range
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.runs import MAX_SEED, Runs
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.hints import explains_mistakes
+from chainsim.support.text.hints import with_keyword_hints
 from chainsim.users_protocols.external import commands
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
@@ -51,7 +51,7 @@ from scenarios.support import shell
 __all__ = ["attack", "load", "open_run", "run", "stress", "sweep", "vary"]
 
 
-@explains_mistakes
+@with_keyword_hints
 def vary(
     scenario: Source,
     values: Mapping[str, Iterable[object]],
@@ -82,10 +82,10 @@ def vary(
         whole_number("seeds", seeds, MAX_VARIED_SEEDS),
         whole_number("jobs", jobs, MAX_JOBS),
     )
-    varied = {path: _choices(path, choices) for path, choices in values.items()}
+    varied = {path: _choices_by_text(path, choices) for path, choices in values.items()}
     # The result's table shows the caller's own values instead of their texts.
     given = {f"{path}={text}": value for path in varied for text, value in varied[path].items()}
-    fixed, read = overrides(settings), list[FileSummary | str]()
+    fixed, read = settings_as_overrides(settings), list[FileSummary | str]()
 
     def load(point: Point) -> Scenario:
         changes = (*fixed, *point)
@@ -100,27 +100,27 @@ def vary(
         start, is_seeded = f"chainsim run {shell.quote_path(name)}", seed is not None or seeds > 1
         repeat = partial(variants.command, start, fixed, seeded=is_seeded)
         ranking = runs.ranking(asks_screening=screen)
-        if gap := unchecked_runs(ranking):
-            warn_of([gap])
+        if gap := unchecked_runs_note(ranking):
+            issue_loader_warnings([gap])
         return Variation(runs.rows, given, ranking, repeat if name else lambda _row: None)
 
     def warn_of_size(variants: Variants) -> None:
         if not screen and (warning := variants.long_run_warning(seeds, jobs)):
-            warn_of([warning])
+            issue_loader_warnings([warning])
 
     with commands.temporary_permissions():
         texts = [(path, list(choices)) for path, choices in varied.items()]
         variants = Variants(load, texts, rank, reloads=not screen, on_size=warn_of_size)
-        warn_of(read)
+        issue_loader_warnings(read)
         require_importable(variants.scenarios.values(), jobs)
         runs = ScreenedRuns(variants, seeds) if screen else Runs(variants, seeds)
-        with _keeping(runs, result):
+        with _attach_runs_on_stop(runs, result):
             runs.run(jobs)
     return result()
 
 
 @contextmanager
-def _keeping(runs: Runs, result: Callable[[], Variation]) -> Iterator[None]:
+def _attach_runs_on_stop(runs: Runs, result: Callable[[], Variation]) -> Iterator[None]:
     """Give the finished runs to the exception of Ctrl-C or of a lost worker, as ``so_far``."""
     try:
         yield
@@ -134,7 +134,7 @@ def _keeping(runs: Runs, result: Callable[[], Variation]) -> Iterator[None]:
         raise
 
 
-@explains_mistakes
+@with_keyword_hints
 def attack(
     scenario: Source,
     who: str | Iterable[str],
@@ -160,7 +160,7 @@ def attack(
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
     members = [who] if isinstance(who, str) else list(map(str, who))
-    changes = overrides(settings)
+    changes = settings_as_overrides(settings)
     job = AttackJob(
         load(scenario, changes),
         members,
@@ -168,12 +168,12 @@ def attack(
         lambda more: loading.load(scenario, (*changes, more)),
     )
     if warning := job.long_run_warning():
-        warn_of([warning])
+        issue_loader_warnings([warning])
     job.run(jobs)
     return AttackTest(job.save(), job.folder)
 
 
-@explains_mistakes
+@with_keyword_hints
 def stress(
     scenario: Source,
     settings: Settings = (),
@@ -201,11 +201,11 @@ def stress(
     in a new folder if the scenario or a data file has changed.
     """
     jobs = whole_number("jobs", jobs, MAX_JOBS)
-    varied = {path: _choices(path, choices) for path, choices in (vary or {}).items()}
+    varied = {path: _choices_by_text(path, choices) for path, choices in (vary or {}).items()}
     given = {f"{path}={text}": value for path in varied for text, value in varied[path].items()}
     options = Options(
         scenario=loading.argument_for(scenario),
-        overrides=tuple(overrides(settings)),
+        overrides=tuple(settings_as_overrides(settings)),
         varied=[(path, list(choices)) for path, choices in varied.items()],
         targets=tuple(targets.split(",") if isinstance(targets, str) else targets),
         length_us=duration_us("for_", for_),
@@ -219,15 +219,15 @@ def stress(
     with commands.temporary_permissions():
         load = partial(loading.load, scenario, to_run=True, report=read.append)
         job = StressJob(options, load, Path(out), say=notes.append)
-        warn_of(read)
+        issue_loader_warnings(read)
         require_importable(job.variants.scenarios.values(), jobs)
         result = partial(StressTest, job, given, notes)
-        with _keeping(job.runs, result):
+        with _attach_runs_on_stop(job.runs, result):
             job.run(jobs, executor, None, resume=resume)
         return result()
 
 
-@explains_mistakes
+@with_keyword_hints
 def sweep(
     scenario: Source,
     settings: Settings = (),
@@ -264,11 +264,11 @@ def sweep(
         jobs=whole_number("jobs", jobs, MAX_JOBS),
         strategy=strategy,
         limit_s=time_limit_s(time),
-        sizes=_joined(sizes, "sizes"),
-        kinds=_joined(kinds, "kinds"),
-        behaviours=_joined(behaviours, "behaviours"),
+        sizes=_join_with_commas(sizes, "sizes"),
+        kinds=_join_with_commas(kinds, "kinds"),
+        behaviours=_join_with_commas(behaviours, "behaviours"),
         worst=worst,
-        attackers=_attackers(attackers),
+        attackers=_attackers_option_text(attackers),
         no_evidence=no_evidence,
         stop_on_failure=stop_on_failure,
         fail_late=fail_late,
@@ -277,12 +277,12 @@ def sweep(
         out=Path(out),
     )
     with commands.temporary_permissions():
-        base, _ = load_with_warnings(scenario, overrides(settings), None, command)
+        base, _ = load_with_warnings(scenario, settings_as_overrides(settings), None, command)
         [(_, report)] = exploring.explore([({}, base)], plan, Observer())
     return Sweep(report)
 
 
-def _choices(path: str, choices: object) -> dict[str, object]:
+def _choices_by_text(path: str, choices: object) -> dict[str, object]:
     """Maps the text of each value of a varied setting to that value."""
     by_text = {}
     if isinstance(choices, str) and is_range(path, choices):
@@ -294,14 +294,14 @@ def _choices(path: str, choices: object) -> dict[str, object]:
     return by_text
 
 
-def _attackers(attackers: int | Iterable[str] | None) -> str | None:
+def _attackers_option_text(attackers: int | Iterable[str] | None) -> str | None:
     """Converts the ``attackers`` argument of ``sweep`` to the text of ``--attackers``."""
     if isinstance(attackers, Iterable):
-        return _joined(attackers, "attackers")
+        return _join_with_commas(attackers, "attackers")
     return None if attackers is None else str(whole_number("attackers", attackers, MAX_VALIDATORS))
 
 
-def _joined(items: Iterable[object], argument: str) -> str:
+def _join_with_commas(items: Iterable[object], argument: str) -> str:
     return (
         items if isinstance(items, str) else ",".join(str(plain(item, argument)) for item in items)
     )

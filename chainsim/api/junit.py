@@ -18,7 +18,7 @@ from chainsim.report.wording.settlements import money as wording
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from scenarios.tables.expect_spec import Expect
 
 if TYPE_CHECKING:
@@ -53,10 +53,10 @@ def unfinished(name: str, status: Status, message: str) -> Suite:
     return Suite(name, [Case("run", status, message)])
 
 
-def of_run(name: str, summary: RunSummary, expect: Expect) -> Suite:
+def suite_of_run(name: str, summary: RunSummary, expect: Expect) -> Suite:
     """A JUnit suite with a case for each check and each expectation of a run."""
-    cases = [_check(check, expect) for check in summary.checks]
-    cases += [_expectation(line, summary) for line in summary.expectations]
+    cases = [_case_of_check(check, expect) for check in summary.checks]
+    cases += [_case_of_expectation(line, summary) for line in summary.expectations]
     if summary.ended == "interrupted":
         # In an unfinished run, keep the violated checks and skip all other cases. A coverage check
         # only demands that something happens at some time, so its failure is not final either.
@@ -79,7 +79,7 @@ def _money(money: Settlements) -> Iterator[str]:
         yield f"{line.due.count:,} due ({wording.value(money, line.due, line.asset)}): {outcomes}"
 
 
-def _check(check: CheckLine, expect: Expect) -> Case:
+def _case_of_check(check: CheckLine, expect: Expect) -> Case:
     name = f"check {check.name}"
     if not check.ok and tolerated(check, expect):
         return Case(name, "skipped", f"violated, as the scenario allows: {check.detail}")
@@ -90,7 +90,7 @@ def _check(check: CheckLine, expect: Expect) -> Case:
     return Case(name, "passed")
 
 
-def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
+def _case_of_expectation(line: ExpectationLine, summary: RunSummary) -> Case:
     name, message = f"expect {line.name}", f"wanted {line.shown.wanted}, got {line.shown.got}"
     if not line.applicable:
         return Case(name, "skipped", f"not applicable: {message}")
@@ -108,7 +108,7 @@ def _expectation(line: ExpectationLine, summary: RunSummary) -> Case:
     return Case(name, "passed" if line.asked and not is_vacuous else "skipped", message)
 
 
-def of_rows(
+def suite_of_rows(
     name: str, rows: Sequence[RunRow], planned: int = 0, *, is_interrupted: bool = False
 ) -> Suite:
     """A JUnit suite with a case for each run of ``run --vary``.
@@ -117,7 +117,7 @@ def of_rows(
     than ``planned``, or some rows are only quick estimates (*screened*) that no full run has
     confirmed.
     """
-    cases = [_row(row) for row in rows]
+    cases = [_case_of_row(row) for row in rows]
     if len(rows) < planned:
         message = f"interrupted: only {len(rows):,} of {planned:,} runs are included"
         cases.append(Case("run", "error", message))
@@ -127,7 +127,7 @@ def of_rows(
     return Suite(name, cases, output="\n".join(harms))
 
 
-def _row(row: RunRow) -> Case:
+def _case_of_row(row: RunRow) -> Case:
     if row.is_screened:
         return Case(row.title, "skipped", "screened: only the market ran, and nothing was checked")
     if row.exit_code:
@@ -143,13 +143,13 @@ def _row(row: RunRow) -> Case:
     return Case(row.title, "passed")
 
 
-def of_sweep(name: str, report: SweepReport) -> Suite:
+def suite_of_sweep(name: str, report: SweepReport) -> Suite:
     """A JUnit suite with a case for each kind of property, and one for the sweep's completion."""
     from chainsim.explore.sweep.terminal import caveats, headline  # a single run needs no sweeps
 
-    cases = [_kind(report, kind) for kind in report.property_kinds]
+    cases = [_case_of_property_kind(report, kind) for kind in report.property_kinds]
     if report.failures_by_kind.get("error"):
-        cases.append(Case("run", "error", _findings(report, "error")))
+        cases.append(Case("run", "error", _failures_text(report, "error")))
     elif report.interrupted:
         cases.append(Case("run", "error", report.lost or "the sweep was interrupted"))
     elif report.nothing_decided:
@@ -168,10 +168,10 @@ def of_sweep(name: str, report: SweepReport) -> Suite:
     return Suite(name, cases, report.wall_s, "\n".join((headline(report), *caveats(report))))
 
 
-def _kind(report: SweepReport, kind: str) -> Case:
+def _case_of_property_kind(report: SweepReport, kind: str) -> Case:
     """The case for one kind of property, such as safety or liveness, over all runs of a sweep."""
     if report.failures_by_kind.get(kind):
-        return Case(kind, "failure", _findings(report, kind))
+        return Case(kind, "failure", _failures_text(report, kind))
     if ("safety" if kind == "money" else kind) in report.not_judged:
         return Case(kind, "skipped", "not judged: the scenario allows a violation")
     if report.interrupted:
@@ -185,15 +185,15 @@ def _kind(report: SweepReport, kind: str) -> Case:
     return Case(kind, "passed")
 
 
-def _findings(report: SweepReport, kind: str) -> str:
+def _failures_text(report: SweepReport, kind: str) -> str:
     """Describes a sweep's failures of one ``kind``, a line for each group of similar failures. If
     no group has that kind, all groups are listed."""
     groups = [group for group in report.groups if group.kind == kind] or report.groups
     count = f"{report.failures_by_kind[kind]} of {report.runs} seeds fail"
-    return "\n".join((count, *map(_group, groups)))
+    return "\n".join((count, *map(_failure_group_line, groups)))
 
 
-def _group(group: Group) -> str:
+def _failure_group_line(group: Group) -> str:
     path = group.repeat or group.shrunk or group.run_dir
     saved = f" ({path})" if path and not group.is_mismatch else ""
     return f"seed {group.seed} violates {group.check}: {group.detail}{saved}"
@@ -214,11 +214,11 @@ def to_xml(suites: Sequence[Suite]) -> bytes:
                 element, "testcase", classname=name, name=title, time="0"
             )
             if case.status != "passed":
-                text = harmless(case.message)
+                text = sanitise_text(case.message)
                 first = " ".join(text.replace(":\n", ": ").partition("\n")[0].split())
                 ElementTree.SubElement(child, case.status, message=first).text = text
         if suite.output:
-            ElementTree.SubElement(element, "system-out").text = harmless(suite.output)
+            ElementTree.SubElement(element, "system-out").text = sanitise_text(suite.output)
     ElementTree.indent(root)
     document: bytes = ElementTree.tostring(root, encoding="utf-8", xml_declaration=True)
     return document + b"\n"
@@ -236,6 +236,6 @@ def _totals(suites: Sequence[Suite]) -> dict[str, str]:
 def _distinct(names: Iterable[str]) -> Iterator[str]:
     """Adds numbers to repeated test case names, because some JUnit readers drop duplicates."""
     seen = Counter[str]()
-    for name in map(harmless, names):
+    for name in map(sanitise_text, names):
         seen[name] += 1
         yield name if seen[name] == 1 else f"{name} ({seen[name]})"

@@ -18,7 +18,7 @@ import msgspec
 
 from chainsim.api.table import Table
 from chainsim.chain import queries
-from chainsim.chain.database import Database, opened
+from chainsim.chain.database import Database, open_database
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import Row
 from chainsim.results.tables.log_table import LogLine
@@ -28,7 +28,7 @@ from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
-from scenarios.values.money import places_of
+from scenarios.values.money import decimal_places_of
 
 _T = TypeVar("_T")
 _AMOUNT: Final = ("amount_minor", "amount_major")
@@ -49,7 +49,7 @@ class Ledger:
         rows = self._read(queries.transactions)
         return Table.of(
             (*head, "source", "target", "asset", *_AMOUNT, "digest", "body"),
-            ((*row, *self._payment(body), digest, body) for *row, digest, body in rows),
+            ((*row, *self._payment_cells(body), digest, body) for *row, digest, body in rows),
         )
 
     def postings(self) -> Table:
@@ -89,7 +89,11 @@ class Ledger:
                 day = due and datetime.date.fromisoformat(due)
                 split = (*self._amount(tax, currency), *self._amount(net, currency))
                 # ``quantity`` counts a commodity's unit, or else the face value of a security.
-                places = places_of(unit, {}) if unit in COMMODITY_UNITS else self._places.get(unit)
+                places = (
+                    decimal_places_of(unit, {})
+                    if unit in COMMODITY_UNITS
+                    else self._decimal_places.get(unit)
+                )
                 major = None if places is None else Decimal(f"{quantity}E-{places}")
                 yield (*row[: len(head)], *cash, quantity, day, *rest, *split, major, unit)
 
@@ -125,7 +129,7 @@ class Ledger:
     def _daily(self, stored: Table) -> Table:
         """Converts a table of amounts by day, party and currency."""
         amounts = [column for column in stored if column not in _PARTY_DAY]
-        stored["date"] = [day and _local(day) for day in stored["date"]]
+        stored["date"] = [day and _parse_local_date(day) for day in stored["date"]]
         return self._with_units(stored, **dict.fromkeys(amounts, stored["currency"]))
 
     def _with_units(self, stored: Table, **assets: Sequence[str]) -> Table:
@@ -145,10 +149,10 @@ class Ledger:
         empty. Dates and local times become ``datetime`` objects."""
         stored = self._columns(name)
         if not stored:
-            raise not_recorded(name)
+            raise not_recorded_error(name)
         table = Table.of(columns or stored, self._rows(name, columns))
         for column in [heading for heading in table if heading.endswith("_at")]:
-            table[column] = [stamp and _local(stamp) for stamp in table[column]]
+            table[column] = [stamp and _parse_local_date(stamp) for stamp in table[column]]
         return table
 
     def log(self) -> Table:
@@ -176,7 +180,7 @@ class Ledger:
         )
 
     def _read(self, query: Callable[[Database], Iterable[_T]]) -> list[_T]:
-        with opened(self._path) as database:
+        with open_database(self._path) as database:
             return list(query(database))
 
     def _columns(self, table: str) -> list[str]:
@@ -185,7 +189,7 @@ class Ledger:
     def _rows(self, table: str, columns: Sequence[str] = ()) -> list[Row]:
         return self._read(lambda database: database.rows(table, columns))
 
-    def _payment(self, content: str) -> tuple[object, ...]:
+    def _payment_cells(self, content: str) -> tuple[object, ...]:
         """Extracts (source, target, asset, minor units, major units) from a transaction's body."""
         try:
             body = queries.decoded_body(content)
@@ -204,11 +208,11 @@ class Ledger:
         """Converts a stored amount (text if it exceeds 64 bits) to minor and major units."""
         if minor is None:
             return None, None
-        places = self._places.get(asset)
+        places = self._decimal_places.get(asset)
         return int(minor), None if places is None else Decimal(f"{minor}E-{places}")
 
     @cached_property
-    def _places(self) -> dict[str, int]:
+    def _decimal_places(self) -> dict[str, int]:
         """The decimal places of each currency, and of each security's face value."""
         with without_users_code():  # the units don't depend on the protocol
             genesis = make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
@@ -218,15 +222,17 @@ class Ledger:
             series.append((body["id"], body["instrument"], body.get("currency", PKR)))
         units = {code: code for code in genesis.currencies}
         units |= {name: code for name, instrument, code in series if instrument != "commodity"}
-        return {asset: places_of(code, dict(genesis.decimals)) for asset, code in units.items()}
+        return {
+            asset: decimal_places_of(code, dict(genesis.decimals)) for asset, code in units.items()
+        }
 
 
-def _local(stamp: str) -> datetime.date:
+def _parse_local_date(stamp: str) -> datetime.date:
     """Parses a stored local date, or a date with a time."""
     return (datetime.datetime if " " in stamp else datetime.date).fromisoformat(stamp)
 
 
-def not_recorded(what: str) -> Refused:
+def not_recorded_error(what: str) -> Refused:
     """The error for a table that is missing because an earlier version stored the run."""
     return Refused(
         f"this run has no {what}, because an earlier version of chainsim recorded it; "

@@ -16,7 +16,7 @@ import msgspec
 
 from chainsim.api.values import plain
 from chainsim.results.storage import run_folder
-from chainsim.results.storage.run_folder import as_argument
+from chainsim.results.storage.run_folder import as_path_argument
 from chainsim.runs.assembly.vote_times import timeout_warning
 from chainsim.runs.long_runs.idle_cost import long_run_warning
 from chainsim.support.exit_codes import Refused
@@ -58,9 +58,9 @@ def load(
     to_end = to_run and not is_watched
     try:
         changes = [*command_setting, *commands.resolved(overrides)]
-        scenario = _loaded(source, changes, seed, report, stored=stored, to_end=to_end)
+        scenario = _load_source(source, changes, seed, report, stored=stored, to_end=to_end)
     except ScenarioErrors as errors:
-        raise Refused(listed(errors)) from None
+        raise Refused(format_scenario_errors(errors)) from None
     if to_run:
         commands.require_allowed(scenario.consensus.protocol)
     if report is not None and (warning := timeout_warning(scenario)):
@@ -70,7 +70,7 @@ def load(
     return scenario
 
 
-def _loaded(
+def _load_source(
     source: Source,
     overrides: list[str],
     seed: int | None,
@@ -88,7 +88,7 @@ def _loaded(
     if isinstance(source, Mapping):
         return _generated(load_text, to_toml(plain(source, "")), "scenario")
     if isinstance(source, os.PathLike):
-        return load_file(as_argument(Path(source)), stored=stored)
+        return load_file(as_path_argument(Path(source)), stored=stored)
     if not isinstance(source, str):
         raise Refused(
             f"expected a scenario's name, path, text or dict, got {type(source).__name__}"
@@ -109,16 +109,16 @@ def _generated(load_text: Callable[[str, str], Scenario], text: str, name: str) 
 
 def load_recorded(folder: Path, *, command: str | None = None, to_run: bool = False) -> Scenario:
     """The scenario of the run in ``folder``, under the ledger rules that it ran with."""
-    from chainsim.runs.replay import as_recorded
+    from chainsim.runs.replay import with_recorded_settings
 
-    settings = loader.stored_settings(run_folder.rules_version(folder))
+    settings = loader.stored_chain_overrides(run_folder.rules_version(folder))
     scenario = load(
         folder / run_folder.SCENARIO, settings, command=command, to_run=to_run, stored=True
     )
-    return as_recorded(scenario, folder)
+    return with_recorded_settings(scenario, folder)
 
 
-def for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
+def adapt_for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
     """Adapts a scenario for full runs, which have a ledger and clients. Raises ``Refused``.
 
     A scenario with a *schedule* lists events for the consensus protocol alone, and has no workload.
@@ -143,22 +143,22 @@ def for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scenario:
     return load(network)
 
 
-def keep_inputs(folder: Path, source: Source, overrides: Iterable[str]) -> None:
+def copy_input_files(folder: Path, source: Source, overrides: Iterable[str]) -> None:
     """Copies a scenario file's data files into a run folder, for reference. Raises ``OSError``."""
     from chainsim.runs.folder_writing import new_folder
 
     if argument := argument_for(source):
-        new_folder.keep_inputs(folder, loader.files_of(argument, overrides))
+        new_folder.keep_inputs(folder, loader.data_files_of(argument, overrides))
 
 
 def argument_for(source: Source) -> str:
     """The name or path by which a command loads a scenario; empty if it exists only in memory."""
     if isinstance(source, os.PathLike):
-        return as_argument(Path(source))
+        return as_path_argument(Path(source))
     return source if isinstance(source, str) and "\n" not in source else ""
 
 
-def listed(errors: ScenarioErrors) -> str:
+def format_scenario_errors(errors: ScenarioErrors) -> str:
     """Formats scenario errors as ``source: n errors``, followed by one line per error."""
     count = len(errors.errors)
     lines = [f"{errors.source}: {count} error{'s' if count != 1 else ''}"]

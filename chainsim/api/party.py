@@ -24,9 +24,9 @@ from chainsim.processes.deployed.orders import Order, order_of, orders_of, read_
 from chainsim.processes.deployed.shared_client import SharedClient, connected
 from chainsim.processes.deployed.submit import OperatorClient, submit
 from chainsim.processes.deployed.turns import NoTurn, turns_of
-from chainsim.support.advisories import warn
+from chainsim.support.advisories import warn_at_user_line
 from chainsim.support.exit_codes import Refused, require_real_nodes
-from chainsim.support.text.hints import GivesHints, refuse_unknown
+from chainsim.support.text.hints import GivesHints, raise_unknown_attribute
 from scenarios.loading.user_notation.verb_amounts import amounts_of, plain_amount
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.units import UnitError, parse_duration
@@ -59,7 +59,7 @@ class _DeployedParty(GivesHints):
                     f"only simulated parties can {name}(), because it may sign with other "
                     "parties' keys. Send each party's own transactions with submit()"
                 )
-            return refuse_unknown(self, name, PARTY_GROUPS)
+            return raise_unknown_attribute(self, name, PARTY_GROUPS)
 
     @cached_property
     def _names(self) -> Names:
@@ -187,7 +187,7 @@ class Party(_DeployedParty):
         """Sends ``orders``, or with None only waits for pending requests. Threads that share the
         folder take turns, so this first waits for the folder to be free."""
         _refuse_inside_trio()
-        _warn(orders or ())
+        _issue_order_warnings(orders or ())
         cosigner_folders = [Folder(Path(other)) for other in cosigners]
         turns = turns_of(self._folder.path)
         this_thread = turns.own()
@@ -202,7 +202,7 @@ class Party(_DeployedParty):
             # Other threads kept the folder until the time-out, so nothing was sent.
             if orders is None:
                 raise
-            this_thread.unsent = [outcomes.unsent(order) for order in orders]
+            this_thread.unsent = [outcomes.unsent_result(order) for order in orders]
             return this_thread.unsent
         if client.failure is not None:
             raise client.failure
@@ -276,7 +276,7 @@ class AsyncParty(_DeployedParty):
         return await reading.receipt(self._connected(), key, self._timeout_us)
 
     async def _send(self, orders: Sequence[Order], cosigners: Iterable[Place]) -> list[Result]:
-        _warn(orders)
+        _issue_order_warnings(orders)
         cosigner_folders = [Folder(Path(other)) for other in cosigners]
         return await self._connected().send(orders, cosigner_folders, self._timeout_us)
 
@@ -288,10 +288,10 @@ class AsyncParty(_DeployedParty):
         return self._client
 
 
-def _warn(orders: Iterable[Order]) -> None:
+def _issue_order_warnings(orders: Iterable[Order]) -> None:
     for order in orders:
         for warning in order.warnings:
-            warn(warning)
+            warn_at_user_line(warning)
 
 
 def _is_inside_trio() -> bool:

@@ -19,20 +19,20 @@ from chainsim.api.arguments import (
     time_limit_s,
     whole_number,
 )
-from chainsim.api.capacity import Capacity, search
+from chainsim.api.capacity import Capacity, search_capacity
 from chainsim.api.costs import Costs, price
 from chainsim.api.loading import Source
 from chainsim.api.seats import Seats
-from chainsim.api.values import Settings, as_text, overrides
+from chainsim.api.values import Settings, as_text, settings_as_overrides
 from chainsim.studies.planning.trades import Kind
 from chainsim.studies.planning.variation import Point
-from chainsim.support.advisories import warn
-from chainsim.support.text.hints import explains_mistakes
+from chainsim.support.advisories import warn_at_user_line
+from chainsim.support.text.hints import with_keyword_hints
 from chainsim.users_protocols.external import commands
 from scenarios.schema import Scenario
 
 
-@explains_mistakes
+@with_keyword_hints
 def seats(
     scenario: Source,
     settings: Settings = (),
@@ -57,14 +57,16 @@ def seats(
         for change in (add, remove, move)
     )
     with commands.temporary_permissions():
-        loaded, _ = load_with_warnings(scenario, overrides(settings), None, command, to_run=False)
+        loaded, _ = load_with_warnings(
+            scenario, settings_as_overrides(settings), None, command, to_run=False
+        )
         result = Seats(loaded, *changes)
     for warning in result.warnings:
-        warn(warning)
+        warn_at_user_line(warning)
     return result
 
 
-@explains_mistakes
+@with_keyword_hints
 def costs(
     scenario: Source,
     settings: Settings = (),
@@ -86,15 +88,15 @@ def costs(
     unit = "/day" if is_count else ""
     volume = None if trades is None else f"{trades}{unit}"
     with commands.temporary_permissions():
-        loaded, _ = load_with_warnings(scenario, overrides(settings), None, command)
-        loaded = loading.for_full_runs(loaded, warn)
+        loaded, _ = load_with_warnings(scenario, settings_as_overrides(settings), None, command)
+        loaded = loading.adapt_for_full_runs(loaded, warn_at_user_line)
         source = f"the scenario {loaded.name}"
         if loaded.expect.checks:
-            warn("expect.checks is not applied; chainsim.run applies it")
+            warn_at_user_line("expect.checks is not applied; chainsim.run applies it")
         return price(loaded, source, volume, kind, years, market_hours, business_days)
 
 
-@explains_mistakes
+@with_keyword_hints
 def capacity(
     scenario: Source,
     path: str,
@@ -122,7 +124,7 @@ def capacity(
     """
     seeds = whole_number("seeds", seeds, MAX_VARIED_SEEDS)
     jobs = whole_number("jobs", jobs, MAX_JOBS)
-    fixed, ends = overrides(settings), (as_text(low, path), as_text(high, path))
+    fixed, ends = settings_as_overrides(settings), (as_text(low, path), as_text(high, path))
 
     def load(trial_seed: int | None, point: Point) -> Scenario:
         chosen = seed if trial_seed is None else trial_seed
@@ -131,6 +133,6 @@ def capacity(
     with commands.temporary_permissions():
         # Load once here, so that warnings are issued once and not for every trial.
         load_with_warnings(scenario, (*fixed, f"{path}={ends[0]}"), seed, command)
-        return search(
+        return search_capacity(
             load, path, ends, limit, seeds=seeds, jobs=jobs, burst=burst, limit_s=time_limit_s(time)
         )

@@ -13,7 +13,7 @@ from chainsim.chain.browse import values
 from chainsim.chain.proofs import wording
 from chainsim.chain.proofs.making import MadeProof, Subject, checkpoint_remedy, make_proof
 from chainsim.chain.walk import Progress
-from chainsim.results.storage.run_folder import is_validator
+from chainsim.results.storage.run_folder import is_node_folder
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.prose import first_few
 from nodes.ledger.genesis import Genesis
@@ -24,9 +24,9 @@ def prove(
 ) -> tuple[MadeProof, list[str]]:
     """Returns a proof of ``shown``, and caveats for the user. Raises ``Refused`` and ``Damage``."""
     with block_source(folder) as source:
-        subject = _subject(shown, source.origin.genesis)
+        subject = _subject_to_prove(shown, source.origin.genesis)
         extra_checkpoints = {}
-        if is_validator(folder):
+        if is_node_folder(folder):
             from chainsim.processes.deployed.stored_chain import StoredChain, journal_checkpoints
 
             # Without the checkpoints in the validator's own records, a proof needs every header
@@ -50,7 +50,7 @@ def prove(
     return made, [*notes, wording.DISCLOSURE]
 
 
-def _subject(shown: values.Shown, genesis: Genesis) -> Subject:
+def _subject_to_prove(shown: values.Shown, genesis: Genesis) -> Subject:
     """The fact to prove about ``shown``. Raises ``Refused`` unless there is exactly one."""
     match shown:
         case values.Transaction(height=int(height), position=int(position)):

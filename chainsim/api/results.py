@@ -17,11 +17,11 @@ from chainsim.api.varying import csv_lines, rank_cells
 from chainsim.explore.sweep.report import SweepReport
 from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.report.terminal.layout import UNICODE
-from chainsim.studies.planning.medians import by_point, median_figure, seeds_down
+from chainsim.studies.planning.medians import count_runs_with_outage, group_by_point, median_figure
 from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.ranking import Ranking
-from chainsim.support.exit_codes import ExitCode, decisive
+from chainsim.support.exit_codes import ExitCode, decisive_exit_code
 from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metrics import METRICS
 
@@ -61,13 +61,13 @@ class Variation(Outcome):
             lines.append({_with_unit(name): given.get(name, value) for name, value in line.items()})
         self.table: Final = Table.of(tuple(lines[0]), (tuple(line.values()) for line in lines))
         """One row per run: the varied settings, then the figures of ``run --vary --csv``."""
-        medians = [settings(point) | _medians(runs) for point, runs in by_point(rows).items()]
+        medians = [settings(point) | _medians(runs) for point, runs in group_by_point(rows).items()]
         self.medians: Final = Table.of(
             tuple(medians[0]), (tuple(line.values()) for line in medians)
         )
         """One row per combination of settings: the medians that ``run --vary`` prints and plots."""
         codes = [ExitCode(row.exit_code) for row in rows if row.exit_code is not None]
-        self.exit_code = decisive(codes) if codes else ExitCode.INTERRUPTED
+        self.exit_code = decisive_exit_code(codes) if codes else ExitCode.INTERRUPTED
         self.verdict = f"{sum(map(bool, codes))} of {len(codes)} runs fail"
         if screened := len(rows) - len(codes):
             self.verdict += f"; {screened} more are only screened"
@@ -105,7 +105,7 @@ def _medians(runs: Sequence[RunRow]) -> dict[str, object]:
         sorted(name for name, figure in figures.items() if figure and figure.at_least)
     )
     medians = {_with_unit(name): figure and figure.value for name, figure in figures.items()}
-    return {**medians, "rising": rising, "seeds_with_outage": seeds_down(runs)}
+    return {**medians, "rising": rising, "seeds_with_outage": count_runs_with_outage(runs)}
 
 
 def _with_unit(column: str) -> str:

@@ -23,11 +23,11 @@ from chainsim.api.arguments import (
 )
 from chainsim.api.loading import Source
 from chainsim.api.run_outcome import Run
-from chainsim.api.values import Settings, as_text, overrides
+from chainsim.api.values import Settings, as_text, settings_as_overrides
 from chainsim.results.storage import run_folder
 from chainsim.runs.folder_writing.recorded import RunFailed, record, record_steps
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.hints import explains_mistakes
+from chainsim.support.text.hints import with_keyword_hints
 from chainsim.trace.recorder import Level
 from chainsim.users_protocols.external import commands
 from consensus.declaring.lookup import without_users_code
@@ -37,7 +37,7 @@ from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SANDBOX
 from scenarios.schema import Scenario
 
 
-@explains_mistakes
+@with_keyword_hints
 def load(
     scenario: Source,
     settings: Settings = (),
@@ -65,10 +65,12 @@ def load(
     its data files and presets, such as ``besu``; to override these, pass a file or dict instead.
     """
     with commands.temporary_permissions():
-        return load_with_warnings(scenario, overrides(settings), seed, command, to_run=False)[0]
+        return load_with_warnings(
+            scenario, settings_as_overrides(settings), seed, command, to_run=False
+        )[0]
 
 
-@explains_mistakes
+@with_keyword_hints
 def run(
     scenario: Source | None = None,
     settings: Settings = (),
@@ -95,13 +97,13 @@ def run(
         if value is not None
     ]
     scenario = SANDBOX if scenario is None else scenario
-    changes = (*options, *overrides(settings))
+    changes = (*options, *settings_as_overrides(settings))
     with commands.temporary_permissions():
         loaded, inputs = load_with_warnings(scenario, changes, seed, command)
         if out is not None:
             saved = _run(loaded, inputs, Path(out), trace, is_kept=True)
             with suppress(OSError):  # the copies are only for reference
-                loading.keep_inputs(Path(saved.summary.run_dir), scenario, changes)
+                loading.copy_input_files(Path(saved.summary.run_dir), scenario, changes)
             return saved
         # The result reads its tables from files, so even an unsaved run needs a folder. That folder
         # is deleted when the result is freed.
@@ -138,13 +140,15 @@ def _run(
     return Run(scenario, summary, files, result, inputs)
 
 
-@explains_mistakes
+@with_keyword_hints
 def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
     """Returns a stored ``Run`` without running anything. ``run`` is its folder, a prefix of its
     name in ``runs/``, or ``@last``."""
     from chainsim.report.replay.observed import read_summary
 
-    folder = run_folder.find(run if isinstance(run, str) else run_folder.as_argument(Path(run)))
+    folder = run_folder.find(
+        run if isinstance(run, str) else run_folder.as_path_argument(Path(run))
+    )
     summary = msgspec.structs.replace(read_summary(folder), run_dir=folder.as_posix())
     with without_users_code():
         return Run(loading.load_recorded(folder), summary, folder)

@@ -12,8 +12,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from chainsim.api.ledger_tables import Ledger, not_recorded
-from chainsim.api.table import Table, as_html, without_math
+from chainsim.api.ledger_tables import Ledger, not_recorded_error
+from chainsim.api.table import Table, escape_html, without_math_typesetting
 from chainsim.chain.schema import NO_LEDGER
 from chainsim.report.wording.names import names_of
 from chainsim.report.wording.outcome.complaints import complaints
@@ -24,7 +24,7 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.exit_codes import ExitCode
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.hints import GivesHints
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
@@ -66,17 +66,17 @@ class Outcome(GivesHints):
 
     def __repr__(self) -> str:
         lines = "\n  ".join((self._heading(), *self.failures))
-        return harmless("\n\n".join(filter(None, (self._lead(), lines))))
+        return sanitise_text("\n\n".join(filter(None, (self._lead(), lines))))
 
     def _mark(self) -> str:
         return "✓" if self.ok else "✗"
 
     def _repr_html_(self) -> str:
-        items = "".join(f"<li>{as_html(line)}</li>" for line in self.failures)
+        items = "".join(f"<li>{escape_html(line)}</li>" for line in self.failures)
         lead, details = self._lead(), self._details()
-        return without_math(
-            (f"<pre>{as_html(lead)}</pre>" if lead else "")
-            + f"<p><b>{self._mark()}</b> {as_html(self._heading())}</p>"
+        return without_math_typesetting(
+            (f"<pre>{escape_html(lead)}</pre>" if lead else "")
+            + f"<p><b>{self._mark()}</b> {escape_html(self._heading())}</p>"
             + (f"<ul>{items}</ul>" if items else "")
             + (details._repr_html_() if details else "")
         )
@@ -132,7 +132,7 @@ class Run(Outcome):
 
         return RunChain(self._files, self.summary, owner=self)
 
-    def _with_note(self, table: Table) -> Table:
+    def _with_no_ledger_note(self, table: Table) -> Table:
         """Return ``table``, with a note on why it is empty if the run had no ledger."""
         if self.summary.schedule:
             table.note = NO_LEDGER
@@ -144,49 +144,49 @@ class Run(Outcome):
         is the timestamp of the block, not the time of the client's reply, and ``body`` is the whole
         transaction as JSON.
         """
-        return self._with_note(self._ledger.transactions())
+        return self._with_no_ledger_note(self._ledger.transactions())
 
     @cached_property
     def postings(self) -> Table:
         """Every change of a balance, in the order of the chain."""
-        return self._with_note(self._ledger.postings())
+        return self._with_no_ledger_note(self._ledger.postings())
 
     @cached_property
     def balances(self) -> Table:
         """The final balances other than zero."""
-        return self._with_note(self._ledger.balances())
+        return self._with_no_ledger_note(self._ledger.balances())
 
     @cached_property
     def settlements(self) -> Table:
         """Every planned, owed or executed movement of value, with its legs and its outcome."""
-        return self._with_note(self._ledger.settlements())
+        return self._with_no_ledger_note(self._ledger.settlements())
 
     @cached_property
     def liquidity(self) -> Table:
         """Each party's largest net debit of each day and currency, with the faults and without
         them.
         """
-        return self._with_note(self._ledger.liquidity())
+        return self._with_no_ledger_note(self._ledger.liquidity())
 
     @cached_property
     def credit(self) -> Table:
         """Each bank's credit line, peak use and overnight debt of each day."""
-        return self._with_note(self._ledger.credit())
+        return self._with_no_ledger_note(self._ledger.credit())
 
     @cached_property
     def obligations(self) -> Table:
         """Every coupon, redemption, allotment, trade and queued payment, with its outcome."""
-        return self._with_note(self._ledger.obligations())
+        return self._with_no_ledger_note(self._ledger.obligations())
 
     @cached_property
     def requests(self) -> Table:
         """Every planned transaction, sent or not, with its times and its wait by cause."""
-        return self._with_note(self._ledger.table("requests"))
+        return self._with_no_ledger_note(self._ledger.table("requests"))
 
     @cached_property
     def service(self) -> Table:
         """The periods of the network's availability, each with its state and cause."""
-        return self._with_note(self._ledger.table("service"))
+        return self._with_no_ledger_note(self._ledger.table("service"))
 
     @cached_property
     def figures(self) -> Table:
@@ -209,14 +209,14 @@ class Run(Outcome):
     @cached_property
     def log(self) -> Table:
         """The rows of the payment log that the run replayed, with their outcomes; else empty."""
-        return self._with_note(self._ledger.log())
+        return self._with_no_ledger_note(self._ledger.log())
 
     @cached_property
     def outages(self) -> Table:
         """The times without service; the length of one that isn't over is a lower bound."""
         summary = self.summary
         if not (summary.service.periods or summary.schedule) and summary.virtual_time_us:
-            raise not_recorded("service periods")
+            raise not_recorded_error("service periods")
         table = Table.of(
             ("from_us", "until_us", "length_us", "is_over", "state", "cause"),
             (
@@ -231,7 +231,7 @@ class Run(Outcome):
                 for outage in summary.service.outages()
             ),
         )
-        return self._with_note(table)
+        return self._with_no_ledger_note(table)
 
     @cached_property
     def checks(self) -> Table:
@@ -281,7 +281,7 @@ class Run(Outcome):
         money = self.summary.money
         rows = [
             (
-                wording.heading(money, column),
+                wording.column_heading(money, column),
                 f"{wording.value(money, part, line.asset)} ({part.count:,})",
             )
             for line in money.totals

@@ -16,11 +16,11 @@ from msgspec.structs import replace
 from chainsim.api.table import Table
 from chainsim.results.figures.validators.coalitions import (
     GROUPINGS,
+    attack_thresholds_for,
     cities_needed,
     leaders_among,
     require_correct_quorum,
     smallest,
-    thresholds_for,
     to_fork,
     to_halt,
     to_hold_lead,
@@ -29,9 +29,9 @@ from chainsim.results.wording.downtime import NO_LEADER, cause
 from chainsim.runs.failover import yearly_downtime
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import GivesHints
-from consensus.declaring.lookup import follows_own_order
+from consensus.declaring.lookup import follows_own_leader_rule
 from consensus.types import max_byzantine, max_faulty, quorum_size
-from scenarios.derived_facts import declared, seats
+from scenarios.derived_facts import protocol_declaration, seats
 from scenarios.errors import did_you_mean, join
 from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.places.sites import standby_cities
@@ -51,16 +51,16 @@ class Seats(GivesHints):
     ) -> None:
         """``add``, ``remove`` and ``move`` use the command line's syntax. Raises ``Refused``."""
         require_correct_quorum(scenario, "seats")
-        if follows_own_order(declared(scenario)):
+        if follows_own_leader_rule(protocol_declaration(scenario)):
             raise Refused(
                 f"seats assumes that leaders take turns, but {scenario.consensus.protocol} has its "
                 "own order (follows_leader); use run with a crash fault, or a shipped protocol"
             )
         current, reliability = seats(scenario), scenario.reliability
-        changed = _changed(scenario, add, remove, move)
+        changed = _validators_after_changes(scenario, add, remove, move)
         self._scenario: Final = scenario
-        self.fault_model: Final = declared(scenario).fault_model
-        self.fault_bound: Final = declared(scenario).fault_bound
+        self.fault_model: Final = protocol_declaration(scenario).fault_model
+        self.fault_bound: Final = protocol_declaration(scenario).fault_bound
         self.sets: Final = {"current": current} | (
             {} if changed == current else {"changed": changed}
         )
@@ -177,7 +177,7 @@ class Seats(GivesHints):
                 described[f"by_{kind}"] = groups if kind != "owner" or named_owners(members) else ()
             return described
 
-        goals = thresholds_for(self._scenario, ids, ids)
+        goals = attack_thresholds_for(self._scenario, ids, ids)
         return {
             "validators": members,
             "quorum": quorum_size(n, bound),
@@ -204,7 +204,7 @@ class Seats(GivesHints):
                     yield f"{join(f'reliability.{table}', name)} applies to no validator"
 
 
-def _changed(
+def _validators_after_changes(
     scenario: Scenario, add: Iterable[str], remove: Iterable[str], move: Iterable[str]
 ) -> list[Validator]:
     """The validators after ``--add``, ``--remove`` and ``--move``. Raises ``Refused``."""
@@ -215,14 +215,14 @@ def _changed(
         id_, _, city = text.partition(":")
         if not city:
             raise Refused(f'--move requires ID:CITY, like "sbp:lahore", got "{text}"')
-        id_ = _known(names.selector(id_), members)
+        id_ = _require_known_validator(names.selector(id_), members)
         moved = members[id_]
         city = _spelled(city, cities)
         members[id_] = replace(moved, city=city)
         if moved.second_site and moved.second_site.city == city:
             raise Refused(f"{id_} has its standby in {moved.second_site.city}; name another city")
     for id_ in remove:
-        del members[_known(names.selector(id_), members)]
+        del members[_require_known_validator(names.selector(id_), members)]
     for number, text in enumerate(add, 1):
         role, _, city = text.partition(":")
         if not role or not city:
@@ -261,7 +261,7 @@ def _spelled(city: str, cities: list[str]) -> str:
     return city
 
 
-def _known(id_: str, members: dict[str, Validator]) -> str:
+def _require_known_validator(id_: str, members: dict[str, Validator]) -> str:
     if id_ not in members:
         raise Refused(f'unknown validator "{id_}"{did_you_mean(id_, members)}')
     return id_

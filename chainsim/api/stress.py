@@ -20,11 +20,11 @@ from chainsim.api.variation_export import as_csv
 from chainsim.api.varying import rank_cells
 from chainsim.explore.sweep.executors import OnFallback
 from chainsim.studies.planning.variation import Point, RunRow
-from chainsim.studies.stress.confirmation import ScreenedRuns, confirming
+from chainsim.studies.stress.confirmation import ScreenedRuns, confirmation_notice
 from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
-from chainsim.studies.stress.findings.notes import unchecked_runs
-from chainsim.studies.stress.findings.wording import wordings
+from chainsim.studies.stress.findings.notes import unchecked_runs_note
+from chainsim.studies.stress.findings.wording import section_wordings
 from chainsim.studies.stress.journal import Journal
 from chainsim.studies.stress.outages.grid import Load, OutageGrid
 from chainsim.studies.stress.outages.variants import Variants, Varied
@@ -33,7 +33,7 @@ from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.runs import Progress, Runs
 from chainsim.studies.stress.selection import quoted_rows
 from chainsim.support.exit_codes import Refused
-from chainsim.support.output_files import valid_unicode, write_or_refuse
+from chainsim.support.output_files import to_valid_unicode, write_or_refuse
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
@@ -80,7 +80,7 @@ class StressJob:
         """``load`` returns the user's scenario with a given list of overrides applied. ``say``
         shows a note. ``preview`` is called once screening is done, with the provisional analysis
         and the path of its HTML page. ``program`` is the name of chainsim in suggested commands."""
-        _check(options)
+        _check_options(options)
         self._options: Final = options
         self._say: Final = say
         self._preview: Final = preview
@@ -112,7 +112,7 @@ class StressJob:
             progress=progress,
         )
         name = self.variants.scenarios[self.variants.points[0]].name
-        encodable = msgspec.structs.replace(options, scenario=valid_unicode(options.scenario))
+        encodable = msgspec.structs.replace(options, scenario=to_valid_unicode(options.scenario))
         digest = sha256(msgspec.json.encode(encodable)).hexdigest()
         self.folder = out / f"{name}-stress-{digest[:8]}"
         self.runs = Runs(self.variants, options.seeds, say, grid=grid)
@@ -131,7 +131,7 @@ class StressJob:
         analysis = self._write(ranking)
         if self._preview:
             self._preview(analysis, self.folder / PAGE)
-            self._say(confirming(confirmations))
+            self._say(confirmation_notice(confirmations))
 
     def run(
         self,
@@ -171,7 +171,7 @@ class StressJob:
         return self.variants.command(start, self._fixed, row, seeded=self._options.seeds > 1)
 
 
-def _check(options: Options) -> None:
+def _check_options(options: Options) -> None:
     for option, us in (("--for", options.length_us), ("--every", options.step_us)):
         if us <= 0:
             raise Refused(f"{option}: expected a time above zero, like 90m")
@@ -197,8 +197,8 @@ class StressTest(Variation):
         """The path of the HTML page; the rows and the journal are beside it."""
         self.notes: Final = tuple(notes)
         """The sentences on how the test was run, which the command prints before its findings."""
-        first = wordings(analysis)[0]
-        verdicts = [verdict for verdict, _ in preamble.verdicts(self.findings, first.money)]
+        first = section_wordings(analysis)[0]
+        verdicts = [verdict for verdict, _ in preamble.remedy_verdicts(self.findings, first.money)]
         self.verdict = " ".join((*(verdicts or [first.title()]), *job.gaps))
-        if gap := unchecked_runs(analysis.ranking):
+        if gap := unchecked_runs_note(analysis.ranking):
             self.verdict += f" {gap}"

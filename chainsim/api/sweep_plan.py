@@ -13,7 +13,7 @@ from typing import Final
 import msgspec
 
 from chainsim.explore.generate.budget import CantDraw
-from chainsim.explore.generate.declared import excluded_in, excluded_kinds, named_anyway
+from chainsim.explore.generate.declared import excluded_kinds, kinds_excluded_in, named_anyway
 from chainsim.explore.generate.environment import size_problem
 from chainsim.explore.generate.faults.rare_faults import RARE
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
@@ -23,7 +23,7 @@ from chainsim.explore.generate.strategies.censorship import plans_authority_orde
 from chainsim.explore.sweep.effect import Goal
 from chainsim.explore.sweep.executors import LOCAL
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.journal import as_begun
+from chainsim.explore.sweep.journal import resumable_job
 from chainsim.explore.sweep.outcome import judges, why_unspecified
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
 from chainsim.results.values.money.valuation import Valuation
@@ -32,8 +32,8 @@ from chainsim.runs.users_code.lost_checks import lost_checks_note
 from chainsim.studies.stress.outages.variants import require_figure
 from chainsim.support.exit_codes import Refused
 from consensus.errors import ConfigurationError
-from nodes.byzantine import is_users
-from scenarios.derived_facts import declared
+from nodes.byzantine import is_user_attack
+from scenarios.derived_facts import protocol_declaration
 from scenarios.errors import did_you_mean
 from scenarios.market.genesis import cheap_genesis, has_assets
 from scenarios.schema import Scenario
@@ -105,13 +105,13 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = 
         further=() if plan.spec is False else specified(base) if plan.spec else judges(base),
     )
     if plan.worst is not None:
-        attackers = 1 if plan.attackers is None else _attackers(plan.attackers, base)
+        attackers = 1 if plan.attackers is None else _parse_attackers(plan.attackers, base)
         job = _with_goal(job, Goal(plan.worst, attackers, plan.no_evidence), plan)
     elif plan.attackers or plan.no_evidence:
         raise Refused("--attackers and --no-evidence need --worst METRIC")
     if plan.resume:
         # Options that were left out take the values with which the sweep began.
-        job = as_begun(plan.out, job, any_checks=plan.spec is None, any_sizes=not plan.sizes)
+        job = resumable_job(plan.out, job, any_checks=plan.spec is None, any_sizes=not plan.sizes)
     if job.goal is not None:
         return job
     _refuse_inapplicable_checks(job)
@@ -140,11 +140,11 @@ def _refuse_inapplicable_checks(job: Job) -> None:
         )
 
 
-def _attackers(text: str, base: Scenario) -> int | tuple[str, ...]:
+def _parse_attackers(text: str, base: Scenario) -> int | tuple[str, ...]:
     """Parse ``--attackers``: a number, or ids of the validators in ``base``. Raises ``Refused``."""
     if not text.isdecimal():
         ids = tuple(validator.id for validator in base.validators)
-        return tuple(dict.fromkeys(known_names("--attackers", text, ids)))
+        return tuple(dict.fromkeys(parse_known_names("--attackers", text, ids)))
     if not 1 <= int(text) <= MAX_VALIDATORS:
         raise Refused(f"--attackers: expected 1 to {MAX_VALIDATORS} or validators' ids, got {text}")
     return int(text)
@@ -179,17 +179,21 @@ def _require_unit(asset: str, base: Scenario) -> None:
     """Raise ``Refused`` unless harm is totalled in ``asset``, and not converted to another one."""
     genesis = cheap_genesis(base)
     known = (*genesis.currencies, *(series.id for series in genesis.series))
-    known_names("--worst", asset, known)
+    parse_known_names("--worst", asset, known)
     if (unit := Valuation(base, genesis).unit_of(asset)) != asset:
         raise Refused(f"--worst: {asset} is converted to {unit} at the stated rate; name {unit}")
 
 
 def _refuse_excluded_kinds(job: Job) -> None:
     """Raise ``Refused`` for a requested kind of fault that the scenario or protocol rules out."""
-    excluded = excluded_in(job.base)
+    excluded = kinds_excluded_in(job.base)
     for kind in job.model.kinds:
-        if kind in excluded and kind not in named_anyway(job.model, declared(job.base)):
-            where = " for this protocol" if kind in excluded_kinds(declared(job.base)) else ""
+        if kind in excluded and kind not in named_anyway(job.model, protocol_declaration(job.base)):
+            where = (
+                " for this protocol"
+                if kind in excluded_kinds(protocol_declaration(job.base))
+                else ""
+            )
             raise Refused(f"{kind} can't be injected{where}, because {excluded[kind]}")
 
 
@@ -257,21 +261,21 @@ def restricted(
     if fixed_size:
         changes["sizes"] = ()
     if sizes:
-        changes["sizes"] = tuple(map(_size, sizes.split(",")))
+        changes["sizes"] = tuple(map(_parse_validator_count, sizes.split(",")))
     for field, option, known in (
         ("kinds", kinds, (*drawn_kinds(FaultModel()), *RARE)),
         ("behaviours", behaviours, behaviours_of(FaultModel())),
     ):
         if text := option or ",".join(getattr(model, field)):
             source = f"--{field}" if option else f"explore.{field}"
-            users_attacks = _users_attacks(source, text) if field == "behaviours" else ()
-            changes[field] = known_names(source, text, (*known, *users_attacks))
+            users_attacks = _parse_user_attacks(source, text) if field == "behaviours" else ()
+            changes[field] = parse_known_names(source, text, (*known, *users_attacks))
     return msgspec.structs.replace(model, **changes)
 
 
-def _users_attacks(option: str, text: str) -> tuple[str, ...]:
+def _parse_user_attacks(option: str, text: str) -> tuple[str, ...]:
     """The user's own attacks in a comma-separated list. Raises ``Refused`` for an invalid one."""
-    names = tuple(name.strip() for name in text.split(",") if is_users(name))
+    names = tuple(name.strip() for name in text.split(",") if is_user_attack(name))
     for name in names:
         try:
             find_attack(name)
@@ -280,7 +284,7 @@ def _users_attacks(option: str, text: str) -> tuple[str, ...]:
     return names
 
 
-def known_names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ...]:
+def parse_known_names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ...]:
     """Parses a comma-separated list of names. Raises ``Refused`` for one not in ``known``."""
     listed = tuple(name.strip() for name in text.split(","))
     for name in listed:
@@ -289,7 +293,7 @@ def known_names(option: str, text: str, known: tuple[str, ...]) -> tuple[str, ..
     return listed
 
 
-def _size(text: str) -> int:
+def _parse_validator_count(text: str) -> int:
     if not text.strip().isdecimal() or not 1 <= int(text) <= MAX_VALIDATORS:
         raise Refused(f'--sizes: expected numbers of validators, like 4,5,7, got "{text}"')
     return int(text)

@@ -10,8 +10,8 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.columns import aligned
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.columns import align_columns
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.hints import GivesHints
 
 SHOWN_ROWS: Final = 20
@@ -75,7 +75,7 @@ class Table(GivesHints, dict[str, list[Any]]):
     def _shown(self) -> list[list[str]]:
         """The header and the first rows, as text."""
         rows = (tuple(self), *islice(self._rows(), SHOWN_ROWS))
-        return [list(map(_cell, self, row)) for row in rows]
+        return [list(map(_format_cell, self, row)) for row in rows]
 
     def _footer(self) -> str:
         count = f"{len(self):,} row{'' if len(self) == 1 else 's'}"
@@ -84,33 +84,33 @@ class Table(GivesHints, dict[str, list[Any]]):
         return f"the first {SHOWN_ROWS} of {count}" if len(self) > SHOWN_ROWS else count
 
     def __repr__(self) -> str:
-        lines = map(str.rstrip, aligned(self._shown()))
+        lines = map(str.rstrip, align_columns(self._shown()))
         return "\n".join([*lines, f"({self._footer()})"])
 
     def _repr_html_(self) -> str:
         head, *body = (
-            "<tr>" + "".join(f"<{tag}>{as_html(cell)}</{tag}>" for cell in row) + "</tr>"
+            "<tr>" + "".join(f"<{tag}>{escape_html(cell)}</{tag}>" for cell in row) + "</tr>"
             for number, row in enumerate(self._shown())
             for tag in ["td" if number else "th"]
         )
         table = f"<table><thead>{head}</thead><tbody>{''.join(body)}</tbody></table>"
-        return without_math(f"{table}<p>{self._footer()}</p>")
+        return without_math_typesetting(f"{table}<p>{self._footer()}</p>")
 
 
-def as_html(text: str) -> str:
+def escape_html(text: str) -> str:
     """Escapes untrusted text for HTML."""
-    return escape(harmless(text))
+    return escape(sanitise_text(text))
 
 
-def without_math(html: str) -> str:
+def without_math_typesetting(html: str) -> str:
     """Wraps HTML so that Jupyter doesn't typeset the text between two dollar signs."""
     return f'<div class="tex2jax_ignore mathjax_ignore">{html}</div>'
 
 
-def _cell(column: str, value: object) -> str:
+def _format_cell(column: str, value: object) -> str:
     if type(value) in (int, Decimal) and str(column).endswith(("_minor", "_major")):
         return f"{value:,}"
-    text = "" if value is None else " ".join(harmless(str(value)).split())
+    text = "" if value is None else " ".join(sanitise_text(str(value)).split())
     return text if len(text) <= SHOWN_CHARACTERS else text[: SHOWN_CHARACTERS - 1] + "…"
 
 

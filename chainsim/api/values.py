@@ -21,21 +21,21 @@ import msgspec
 from chainsim.support.exit_codes import Refused
 from scenarios.errors import join
 from scenarios.files.references import FRAME
-from scenarios.syntax.toml_writer import inline, to_document
+from scenarios.syntax.toml_writer import to_document, to_inline_toml
 
 Settings: TypeAlias = Mapping[str, object] | Iterable[str]
 """Overrides, as ``{"network.loss": 0.05}`` or as ``["network.loss=0.05"]``."""
 
 
-def overrides(settings: Settings) -> tuple[str, ...]:
+def settings_as_overrides(settings: Settings) -> tuple[str, ...]:
     """The settings as arguments of ``--set``. Raises ``Refused``."""
     if isinstance(settings, Mapping):
-        return tuple(f"{path}={as_text(value, path)}" for path, value in _entries(settings))
+        return tuple(f"{path}={as_text(value, path)}" for path, value in _setting_items(settings))
     listed: tuple[object, ...] = (settings,) if isinstance(settings, str) else tuple(settings)
     return tuple(map(str, listed))
 
 
-def _entries(settings: Mapping[str, object]) -> Iterator[tuple[str, object]]:
+def _setting_items(settings: Mapping[str, object]) -> Iterator[tuple[str, object]]:
     """Yields the settings; a DataFrame given as ``file`` replaces only that key of its table."""
     for path, value in settings.items():
         if path.endswith(".file") and _is_frame(value):
@@ -51,7 +51,7 @@ class _Text(UserString):
 
 def as_text(value: object, path: str) -> str:
     """Formats a value for ``--set``; a string is passed on unchanged. Raises ``Refused``."""
-    return value if isinstance(value, str) else inline(plain(value, path))
+    return value if isinstance(value, str) else to_inline_toml(plain(value, path))
 
 
 def plain(value: object, path: str) -> Any:
@@ -73,7 +73,7 @@ def plain(value: object, path: str) -> Any:
         return str(Path(value).absolute())
     if isinstance(value, type):
         return importable_name(value, path)
-    return _container(value, path)
+    return _plain_container(value, path)
 
 
 def importable_name(code: object, path: str) -> str:
@@ -98,7 +98,7 @@ def _as_csv(frame: object) -> str:
     return as_csv(frame)
 
 
-def _container(value: object, path: str) -> Any:
+def _plain_container(value: object, path: str) -> Any:
     """Does the work of ``plain`` for structs, frames, mappings and sequences."""
     if isinstance(value, msgspec.Struct):
         return to_document(value)
@@ -106,7 +106,7 @@ def _container(value: object, path: str) -> Any:
         return {"file": FRAME, "text": _as_csv(value)}
     if isinstance(value, Mapping):
         if _is_frame(value.get("file")):
-            value = {**value, **_container(value["file"], path)}
+            value = {**value, **_plain_container(value["file"], path)}
         entries = ((str(key), item) for key, item in value.items() if item is not None)
         return {key: plain(item, join(path, key)) for key, item in entries}
     if isinstance(value, list | tuple | range):

@@ -21,7 +21,7 @@ from chainsim.api.varying import csv_lines
 from chainsim.studies.planning.capacity import Capacity as OneSeed
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import RunRow
-from chainsim.support.text.foreign import as_cell
+from chainsim.support.text.foreign import sanitise_cell
 
 ExtraCells = Sequence[dict[str, object]]
 """For each run, the extra columns that a ranking or a capacity search adds; may be empty."""
@@ -38,7 +38,7 @@ def as_csv(rows: Sequence[RunRow], answer: Capacity | None, extra: ExtraCells = 
         line.update(cells)
     written = io.StringIO()
     writer = csv.DictWriter(written, list(lines[0]), lineterminator="\n")
-    writer.writerow({heading: as_cell(heading) for heading in lines[0]})
+    writer.writerow({heading: sanitise_cell(heading) for heading in lines[0]})
     writer.writerows({heading: _cell(value) for heading, value in line.items()} for line in lines)
     return written.getvalue()
 
@@ -54,7 +54,7 @@ def search_cells(answer: Capacity) -> ExtraCells:
 
 def _cell(value: object) -> object:
     """Escapes text that a spreadsheet would take for a formula, except a signed quantity."""
-    return value if _SIGNED.fullmatch(str(value)) else as_cell(value)
+    return value if _SIGNED.fullmatch(str(value)) else sanitise_cell(value)
 
 
 def as_json(

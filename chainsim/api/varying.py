@@ -96,7 +96,7 @@ def _heading(figure: str, asset: str) -> str:
     return f"{figure}_{asset}_{'minor' if METRICS[figure].unit == 'money' else 'us'}"
 
 
-def _lower_bounds(row: RunRow) -> Iterator[str]:
+def _lower_bound_headings(row: RunRow) -> Iterator[str]:
     """The headings of the cells whose true value may be higher."""
     yield from row.rising.difference(MONEY_FIGURES)
     for asset in row.money.assets:
@@ -142,7 +142,7 @@ def cells(row: RunRow) -> Iterator[tuple[str, object]]:
             yield setting.path, setting.value
     for name in FIGURES:
         yield name, getattr(row, name, row.metrics.get(name))
-    yield "rising", " ".join(sorted(_lower_bounds(row)))
+    yield "rising", " ".join(sorted(_lower_bound_headings(row)))
     yield "did_nothing", "; ".join(row.idle)
     yield "load_us", row.load_us
     yield "backlog_growth_per_hour", row.backlog and row.backlog.growth_per_hour

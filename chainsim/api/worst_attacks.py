@@ -26,11 +26,11 @@ from chainsim.explore.sweep.outcome import Outcome
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.search import AttackSearch, Trial
 from chainsim.explore.sweep.worst import SHOWN, Worst, WorstAttack
-from chainsim.results.storage.run_folder import as_argument
+from chainsim.results.storage.run_folder import as_path_argument
 from chainsim.support import wall_clock
 from chainsim.support.output_files import write_or_refuse
 from chainsim.support.text.quantities import seconds
-from nodes.byzantine import is_users
+from nodes.byzantine import is_user_attack
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.loader import brief_toml
@@ -42,7 +42,7 @@ FAULT_PASSES: Final = ("fewer faults", "simpler faults", "fewer nodes", "narrowe
 """The shrinking passes that change nothing but faults."""
 
 
-def worst_of(
+def shrink_and_save_worst(
     search: AttackSearch, sweep: Sweep, folder: Path, limit_s: float, observer: Observer
 ) -> Worst:
     """Shrink the worst distinct attacks for up to ``limit_s``, and save them in ``folder``. Ctrl-C
@@ -130,7 +130,7 @@ def _save(search: AttackSearch, trial: Trial, folder: Path, *, shrunk: bool) -> 
     attack, metric = trial.attack, search.goal.metric
     actors = [attack.actors(fault) for fault in attack.faults]
     attackers = tuple(dict.fromkeys(id_ for ids in actors for id_ in ids))
-    sentences = tuple(map(_sentence, attack.faults, actors))
+    sentences = tuple(map(_describe_fault, attack.faults, actors))
     scenario = search.attacks.scenario(attack)
     if business := search.attacks.business:
         scenario = business.confined(scenario, trial.effect.bridged_us)
@@ -149,16 +149,16 @@ def _save(search: AttackSearch, trial: Trial, folder: Path, *, shrunk: bool) -> 
         description=sentences,
         faults=tuple(fault_lines(replace(scenario, faults=(fault,)))[0] for fault in attack.faults),
         shrunk=shrunk,
-        file=as_argument(file),
+        file=as_path_argument(file),
     )
 
 
-def _sentence(fault: Fault, actors: tuple[str, ...]) -> str:
+def _describe_fault(fault: Fault, actors: tuple[str, ...]) -> str:
     """Describe a fault or a Byzantine behaviour of an attack in one sentence."""
     who = " and ".join(actors)
     phrase = fault.PHRASE.format(who=who, was="were" if len(actors) > 1 else "was", kind=fault.kind)
     if isinstance(fault, ByzantineFault):
-        if is_users(fault.behaviour):
+        if is_user_attack(fault.behaviour):
             return f"{who} ran the attack {fault.behaviour}."
         module = getmodule(fault.traits)
         chosen = (

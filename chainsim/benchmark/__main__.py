@@ -8,7 +8,7 @@ import sys
 import msgspec
 
 from chainsim.benchmark.catalogue import ENTRIES
-from chainsim.benchmark.measure import BenchmarkFailed, empty_heap_loop, row
+from chainsim.benchmark.measure import BenchmarkFailed, derive_bench_row, empty_heap_loop
 from chainsim.support.exit_codes import ExitCode
 
 
@@ -16,7 +16,7 @@ def main(name: str) -> ExitCode:
     """Measures the row ``name`` and prints it; a failure goes to standard error."""
     heap_events_per_s = empty_heap_loop()  # a reference for this machine's speed
     try:
-        measured = row(name, ENTRIES[name].work(), heap_events_per_s)
+        measured = derive_bench_row(name, ENTRIES[name].work(), heap_events_per_s)
     except BenchmarkFailed as problem:
         sys.stderr.write(f"{problem}\n")
         return ExitCode.EXPECTATION

@@ -43,7 +43,7 @@ MILLION: Final = 1_000_000
 Entries = Iterator[tuple[str, BenchEntry]]
 
 
-def _decisions() -> Entries:
+def _decision_rows() -> Entries:
     # The number of validators -> the number of blocks to decide.
     blocks = {4: 200, 16: 50, 32: 20, 64: 8, 128: 2, 256: 2, 512: 1}
     for n, count in blocks.items():
@@ -57,7 +57,7 @@ def _decisions() -> Entries:
         about = f"one decision, {n} validators, full nodes, fast signatures, over TCP"
         yield (
             f"decide-{n}-tcp",
-            BenchEntry(about, partial(network.decisions_over_tcp, n, blocks[n])),
+            BenchEntry(about, partial(network.time_decisions_over_tcp, n, blocks[n])),
         )
     for n, count in {4: 1_000, 16: 200, 64: 20}.items():
         about = (
@@ -79,10 +79,10 @@ def _seeds() -> Entries:
     about = "the same as a whole command"
     yield "explore-command", BenchEntry(about, partial(sweeps_and_commands.exploring_command, 64))
     about = "the same seeds with etcd's raft, both processes counted; needs make build/etcd-raft"
-    work = partial(sweeps_and_commands.exploring_etcd, 64)
+    work = partial(sweeps_and_commands.time_etcd_sweep, 64)
     yield "explore-etcd", BenchEntry(about, work, long=True, needs_name=True)
     about = "a transaction of explore-money on a ledger alone, with all money checks"
-    yield "explore-ledger", BenchEntry(about, partial(sweeps_and_commands.exploring_ledger, 64))
+    yield "explore-ledger", BenchEntry(about, partial(sweeps_and_commands.time_ledger_sweep, 64))
     about = "a Twins schedule: 4 validators, 1 twin, 4 rounds of 2 partitions"
     yield "twins", BenchEntry(about, partial(sweeps_and_commands.twins, 192))
 
@@ -91,12 +91,12 @@ def _transactions() -> Entries:
     for accounts in (1_000, 10_000, MILLION):
         for suffix, hashing in (("", "on"), ("-unhashed", "off")):
             about = f"one ledger alone, {accounts:,} accounts, state hashing {hashing}"
-            work = partial(sweeps_and_commands.ledger_alone, accounts, hashing=hashing == "on")
+            work = partial(sweeps_and_commands.time_ledger_alone, accounts, hashing=hashing == "on")
             yield f"ledger-{accounts}{suffix}", BenchEntry(about, work, long=accounts == MILLION)
-    work = partial(network.one_run, partial(loader.load, "sovereign-day"))
+    work = partial(network.time_one_run, partial(loader.load, "sovereign-day"))
     yield "sovereign-day", BenchEntry("the flagship scenario", work, long=True)
     about = "a ten-year bond with 1,000 holders and a two-day outage, 7 validators, real days"
-    work = partial(network.one_run, partial(loader.load_text, ten_years.SCENARIO, "benchmark"))
+    work = partial(network.time_one_run, partial(loader.load_text, ten_years.SCENARIO, "benchmark"))
     yield "ten-year-bond", BenchEntry(about, work, long=True)
     for name, protocol in (("quiet-day", "pbft"), ("quiet-day-qbft", "qbft")):
         about = f"one of 3 hours with 12 payments each, 7 validators, defaults, {protocol}"
@@ -109,7 +109,7 @@ def _transactions() -> Entries:
         yield f"{name}-once", BenchEntry(about, partial(work, memoise=True), long)
 
 
-def _holders() -> Entries:
+def _retail_bond_rows() -> Entries:
     """Yields the rows that time a retail bond with many holders."""
     for count in (10_000, 100_000, MILLION):
         about = f"one of {count:,} holders: subscription, coupon, redemption; each executes"
@@ -145,28 +145,28 @@ def _overheads() -> Entries:
     for level, about in levels.items():
         yield f"trace-{level}", BenchEntry(about, partial(network.decisions, 7, 100, level=level))
     about = "the same, milestones and the dashboard's frames"
-    yield "dashboard", BenchEntry(about, partial(network.watched, 100))
+    yield "dashboard", BenchEntry(about, partial(network.time_with_dashboard, 100))
     for name, hour in (("morning", 10), ("close", 16)):
         about = f"a frame of the market view of national-day, from {hour}:00"
         yield f"frame-{name}", BenchEntry(about, partial(market_view.frames, hour), long=True)
     for name, command in (("help", "--help"), ("quick", "run quick")):
-        work = partial(sweeps_and_commands.start_up, *command.split())
+        work = partial(sweeps_and_commands.time_start_up, *command.split())
         yield f"start-{name}", BenchEntry(f"chainsim {command}, all included", work)
-    work = partial(sweeps_and_commands.start_up, "run", "sovereign-day")
+    work = partial(sweeps_and_commands.time_start_up, "run", "sovereign-day")
     yield (
         "start-sovereign-day",
         BenchEntry("chainsim run sovereign-day, all included", work, long=True),
     )
     about = "chainsim show on a run of national-day, all included"
-    yield "show", BenchEntry(about, sweeps_and_commands.browsing, long=True)
+    yield "show", BenchEntry(about, sweeps_and_commands.time_show_command, long=True)
     about = "one of 1,000 payments that an async test awaits, beside its script and an idle hour"
     yield "awaited", BenchEntry(about, partial(awaited.payments, 1_000), long=True)
     about = "the stress test of sovereign-week: 180 runs in one process, all included"
-    yield "stress-test", BenchEntry(about, sweeps_and_commands.stress_test, long=True)
+    yield "stress-test", BenchEntry(about, sweeps_and_commands.time_stress_test, long=True)
 
 
 ENTRIES: Final = dict(
-    (*_decisions(), *_seeds(), *_transactions(), *_holders(), *_logs(), *_overheads())
+    (*_decision_rows(), *_seeds(), *_transactions(), *_retail_bond_rows(), *_logs(), *_overheads())
 )
 """Benchmark rows by name, in output order."""
 

@@ -13,7 +13,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.benchmark.measure import BenchmarkFailed, Stopwatch, Work
-from chainsim.chain.database import opened
+from chainsim.chain.database import open_database
 from chainsim.results.storage.run_folder import CHAIN
 from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.support.exit_codes import ExitCode
@@ -77,7 +77,7 @@ def replay(count: int, per_s: int) -> Work:
         scenario = loader.load_text(text, "benchmark", folder=folder)
         summary = run_recorded(scenario, folder, "milestones")
         work = stopwatch.work("payments", count)
-        with opened(Path(summary.run_dir) / CHAIN) as chain:
+        with open_database(Path(summary.run_dir) / CHAIN) as chain:
             balances: dict[str, int] = dict(chain.rows("balances", ("account", "amount")))
     if summary.exit_code != ExitCode.OK or balances != closing_balances:
         raise BenchmarkFailed("the benchmark's own run fails, or ends with other balances")

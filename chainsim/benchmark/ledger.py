@@ -46,7 +46,7 @@ class Alone:
 
     def _round_ns(self, *, hashing: bool) -> int:
         batches = blocks(self._genesis, self._accounts, self._ledger.height)
-        state = nullcontext() if hashing else swapped((State, "rehashed", _unhashed))
+        state = nullcontext() if hashing else swapped((State, "rehashed", _skip_state_hashing))
         with gc_disabled(), state:
             start_ns = wall_clock.cpu_ns()
             for height, batch in enumerate(batches, self._ledger.height + 1):
@@ -55,7 +55,7 @@ class Alone:
             return wall_clock.cpu_ns() - start_ns
 
 
-def _unhashed(state: State, changes: object) -> StateTree:
+def _skip_state_hashing(state: State, changes: object) -> StateTree:
     """Replacement for ``State.rehashed`` that skips state hashing."""
     return state.tree
 

@@ -59,7 +59,7 @@ class BenchRow(msgspec.Struct, frozen=True, kw_only=True):
     detail: dict[str, int | str] = {}
 
 
-def row(name: str, work: Work, heap_events_per_s: int) -> BenchRow:
+def derive_bench_row(name: str, work: Work, heap_events_per_s: int) -> BenchRow:
     """Derives the rates and per-unit costs of a benchmark row from its raw result."""
     cpu_ns = max(1, work.cpu_ns)
     return BenchRow(
@@ -68,18 +68,18 @@ def row(name: str, work: Work, heap_events_per_s: int) -> BenchRow:
         count=work.count,
         cpu_s=round(cpu_ns / 1e9, 3),
         wall_s=round(work.wall_ns / 1e9, 3),
-        per_s=_rounded(work.count * 1e9 / cpu_ns),
-        ms_each=_rounded(cpu_ns / 1e6 / work.count),
+        per_s=_round_significant(work.count * 1e9 / cpu_ns),
+        ms_each=_round_significant(cpu_ns / 1e6 / work.count),
         sent_per_s=work.sent * 10**9 // cpu_ns,
         delivered_per_s=work.delivered * 10**9 // cpu_ns,
         peak_mb=peak_memory(with_children=True) // 1_000_000,
         heap_events_per_s=heap_events_per_s,
-        heap_events_each=_rounded(heap_events_per_s * cpu_ns / 1e9 / work.count),
+        heap_events_each=_round_significant(heap_events_per_s * cpu_ns / 1e9 / work.count),
         detail=work.detail,
     )
 
 
-def _rounded(value: float) -> float:
+def _round_significant(value: float) -> float:
     """Rounds to three significant digits, or to an integer from 100 up."""
     return float(f"{value:.3g}") if value < 100 else float(round(value))
 

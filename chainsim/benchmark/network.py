@@ -91,10 +91,10 @@ def timed_run(
         recorder.close()
         if result.exit_code != ExitCode.OK:
             raise BenchmarkFailed(f"the benchmark's own run ends with {result.exit_code!r}")
-        return result, _work(stopwatch, result)
+        return result, _measured_work(stopwatch, result)
 
 
-def _work(stopwatch: Stopwatch, result: RunResult, **detail: int) -> Work:
+def _measured_work(stopwatch: Stopwatch, result: RunResult, **detail: int) -> Work:
     return replace(
         stopwatch.work("decisions", result.height),
         sent=sum(result.messages.sent.values()),
@@ -117,7 +117,7 @@ def decisions(
     return timed_run(scenario, level=level, memoise=memoise, verify_own=True)[1]
 
 
-def decisions_over_tcp(n: int, blocks: int) -> Work:
+def time_decisions_over_tcp(n: int, blocks: int) -> Work:
     """Times consensus on one-transaction blocks, over the simulated TCP transport."""
     scenario = steady(n, blocks)
     return timed_run(replace(scenario, network=replace(scenario.network, transport="tcp")))[1]
@@ -138,13 +138,13 @@ def quiet(hours: int, protocol: str) -> Work:
     return replace(timed_run(scenario)[1], unit="hours", count=hours)
 
 
-def one_run(load: Callable[[], Scenario]) -> Work:
+def time_one_run(load: Callable[[], Scenario]) -> Work:
     """Times one run of a scenario, but not its loading."""
     result, work = timed_run(load())
     return replace(work, unit="runs", count=1, detail=work.detail | {"height": result.height})
 
 
-def watched(blocks: int) -> Work:
+def time_with_dashboard(blocks: int) -> Work:
     """Times decisions of seven validators while the dashboard renders off screen."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.model.live_run import LiveRun
@@ -160,4 +160,4 @@ def watched(blocks: int) -> Work:
             frames += 1
         run.simulation.recorder.close()
         assert run.result is not None
-        return _work(stopwatch, run.result, frames=frames)
+        return _measured_work(stopwatch, run.result, frames=frames)

@@ -47,7 +47,7 @@ def measured(name: str) -> BenchRow:
     return decode_json(process.stdout, BenchRow)
 
 
-def encoded(rows: tuple[BenchRow, ...]) -> bytes:
+def encode_bench_rows(rows: tuple[BenchRow, ...]) -> bytes:
     """Encodes benchmark rows as the JSON of ``bench --save``."""
     saved = Saved(chainsim=__version__, python=platform.python_version(), rows=rows)
     return msgspec.json.format(msgspec.json.encode(saved), indent=1) + b"\n"

@@ -42,10 +42,10 @@ def exploring(seeds: int) -> Work:
     base = loader.load("explore-base")
     model = msgspec.structs.replace(model_of(base), sizes=(4,))
     job = Job(base=base, strategy="random", model=model, further=tuple(ON_REQUEST))
-    return _timed_sweep(job, seeds, "seeds")
+    return _time_sweep_job(job, seeds, "seeds")
 
 
-def exploring_etcd(seeds: int) -> Work:
+def time_etcd_sweep(seeds: int) -> Work:
     """Times a sweep of ``explore-base`` with etcd's raft, including the adapter's processes."""
     if not ETCD_ADAPTER.exists():
         raise BenchmarkFailed(f"{ETCD_ADAPTER} is missing; make build/etcd-raft builds it")
@@ -53,7 +53,7 @@ def exploring_etcd(seeds: int) -> Work:
     base = loader.load("explore-base", [commands.setting(command)])
     model = msgspec.structs.replace(model_of(base), sizes=(4,))
     before_ns = wall_clock.children_cpu_ns()
-    work = _timed_sweep(Job(base=base, strategy="random", model=model), seeds, "seeds")
+    work = _time_sweep_job(Job(base=base, strategy="random", model=model), seeds, "seeds")
     # A child process's CPU time is known only once it has ended, so stop the adapters first. Their
     # time includes the warm-up.
     commands.revoke()
@@ -67,18 +67,18 @@ def twins(schedules: int) -> Work:
     one: four validators, one twin, and four rounds with two partitions each."""
     base = loader.load("explore-twins")
     job = Job(base=base, strategy="twins", model=model_of(base), further=tuple(ON_REQUEST))
-    return _timed_sweep(job, schedules, "schedules")
+    return _time_sweep_job(job, schedules, "schedules")
 
 
-def exploring_ledger(seeds: int) -> Work:
+def time_ledger_sweep(seeds: int) -> Work:
     """Times the strategy ``ledger`` on ``explore-money``, with planning and all its checks."""
     base = loader.load("explore-money")
-    return _timed_sweep(
+    return _time_sweep_job(
         Job(base=base, strategy=LEDGER, model=model_of(base)), seeds, "transactions"
     )
 
 
-def _timed_sweep(job: Job, seeds: int, unit: str) -> Work:
+def _time_sweep_job(job: Job, seeds: int, unit: str) -> Work:
     run_chunk(job, 0, 2)  # Warm up, so that lazy loading is not timed.
     totals = sweep(job, 0, seeds, InProcessExecutor())
     if totals.failures:
@@ -96,28 +96,28 @@ def _timed_sweep(job: Job, seeds: int, unit: str) -> Work:
 def exploring_command(seeds: int) -> Work:
     """Times ``chainsim explore`` as a subprocess, including start-up."""
     arguments = ("explore", "explore-base", "--sizes", "4", "--seeds", str(seeds), "--jobs", "1")
-    return _command(arguments, "seeds", seeds)
+    return _time_command(arguments, "seeds", seeds)
 
 
-def stress_test() -> Work:
+def time_stress_test() -> Work:
     """Times the stress test of ``sovereign-week`` as a subprocess, including start-up."""
     ranges = ("--vary", "faults[0].node=every:party,every:city", "--vary", "faults[0].at=every:2h")
-    return _command(("run", "sovereign-week", *ranges, "--jobs", "1"), "commands", 1)
+    return _time_command(("run", "sovereign-week", *ranges, "--jobs", "1"), "commands", 1)
 
 
-def ledger_alone(accounts: int, *, hashing: bool) -> Work:
+def time_ledger_alone(accounts: int, *, hashing: bool) -> Work:
     """Times transfers on a standalone ledger, with or without state hashing."""
     spent_ns = Alone(accounts).transfers_ns(hashing=hashing)
     return Work(unit="transfers", count=TRANSFERS, cpu_ns=spent_ns, wall_ns=spent_ns)
 
 
-def start_up(*arguments: str) -> Work:
+def time_start_up(*arguments: str) -> Work:
     """Times a complete chainsim command, best of ``STARTS``."""
-    starts = (_command(arguments, "runs", 1) for _ in range(STARTS))
+    starts = (_time_command(arguments, "runs", 1) for _ in range(STARTS))
     return min(starts, key=lambda work: (work.cpu_ns, work.wall_ns))
 
 
-def browsing() -> Work:
+def time_show_command() -> Work:
     """Times the first screen of ``chainsim show`` on a run of ``national-day``.
 
     The details give each kind of screen as a percentage of the time of ``chainsim validate quick``.
@@ -127,15 +127,15 @@ def browsing() -> Work:
     screens |= {"slowest": "slowest", "list": "transactions"}
     screens["life"] = "bank-01#2709"  # a transaction that waits through a late outage
     with tempfile.TemporaryDirectory(prefix="chainsim-") as out:
-        _command(("run", "national-day", "--out", out), "runs", 1)
+        _time_command(("run", "national-day", "--out", out), "runs", 1)
         [folder] = Path(out).iterdir()
-        base_ns = start_up("validate", "quick").cpu_ns
-        times = {name: start_up("show", str(folder), what) for name, what in screens.items()}
+        base_ns = time_start_up("validate", "quick").cpu_ns
+        times = {name: time_start_up("show", str(folder), what) for name, what in screens.items()}
     detail = {f"{name}_percent": 100 * work.cpu_ns // base_ns for name, work in times.items()}
     return msgspec.structs.replace(times["first"], detail=detail)
 
 
-def _command(arguments: tuple[str, ...], unit: str, count: int) -> Work:
+def _time_command(arguments: tuple[str, ...], unit: str, count: int) -> Work:
     """Times a chainsim command in a subprocess. Raises ``BenchmarkFailed``."""
     if IS_WINDOWS:
         raise BenchmarkFailed("Windows doesn't report the CPU time of a command; measure it in WSL")

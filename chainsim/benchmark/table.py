@@ -16,7 +16,7 @@ NOISE: Final = (
 )
 
 
-def line(row: BenchRow, before: BenchRow | None = None) -> str:
+def format_bench_row(row: BenchRow, before: BenchRow | None = None) -> str:
     """Formats one benchmark row, with its change in cost if a saved row ``before`` is given."""
     per_s = f"{row.per_s:,.0f}" if row.per_s >= 100 else f"{row.per_s:.3g}"
     ms_each = f"{row.ms_each:,.0f}" if row.ms_each >= 100 else f"{row.ms_each:.3g}"

@@ -13,7 +13,7 @@ from os.path import commonprefix
 from pathlib import Path
 from typing import Final
 
-from chainsim.chain.database import Database, opened
+from chainsim.chain.database import Database, open_database
 from chainsim.chain.origin import read_origin
 from chainsim.chain.schema import BLOCK_TABLES, RUN_TABLES, Row
 
@@ -26,7 +26,7 @@ _SHOWN: Final = 48
 @cache
 def columns_of(table: str) -> tuple[str, ...]:
     """The columns of a table that every release stores."""
-    with opened(None) as empty:
+    with open_database(None) as empty:
         return empty.columns(table)
 
 
@@ -40,13 +40,13 @@ def row_difference(
             continue
         # One row of look-ahead tells a deleted or added row from an edited one.
         if stored_row is None or stored_row == next(right, None):
-            return f"the table {table} lacks a row{_place(columns, right_row, number)}"
+            return f"the table {table} lacks a row{_row_label(columns, right_row, number)}"
         if right_row is None or right_row == next(stored, None):
-            return f"the table {table} has an extra row{_place(columns, stored_row, number)}"
+            return f"the table {table} has an extra row{_row_label(columns, stored_row, number)}"
         for column, value, expected in zip(columns, stored_row, right_row, strict=True):
             if value != expected:
-                place = _place(columns, right_row, number)
-                return f"{table}.{column}{place} {_contrast(value, expected)}"
+                place = _row_label(columns, right_row, number)
+                return f"{table}.{column}{place} {_value_difference(value, expected)}"
     return ""
 
 
@@ -58,7 +58,7 @@ def block_difference(stored: Mapping[str, list[Row]], right: Mapping[str, list[R
     return ""
 
 
-def _place(columns: Sequence[str], row: Row, number: int) -> str:
+def _row_label(columns: Sequence[str], row: Row, number: int) -> str:
     """Identifies a row in a message, by its key columns or else by its number."""
     cells = zip(columns, row, strict=True)
     keys = [
@@ -67,7 +67,7 @@ def _place(columns: Sequence[str], row: Row, number: int) -> str:
     return f" ({', '.join(keys)})" if keys else f" (row {number:,})"
 
 
-def _contrast(value: object, expected: object) -> str:
+def _value_difference(value: object, expected: object) -> str:
     """Says how two values differ; long ones are shown only around their first difference."""
     if isinstance(expected, bytes):
         return "has other bytes than it should"
@@ -93,7 +93,10 @@ def database_difference(
     they count only if one release wrote both files. With ``last_height``, only the blocks up to it
     are compared.
     """
-    with opened(path, ValueError, check="integrity_check") as stored, opened(reference) as right:
+    with (
+        open_database(path, ValueError, check="integrity_check") as stored,
+        open_database(reference) as right,
+    ):
         origin, tables = read_origin(stored), list(BLOCK_TABLES)
         if origin is not None or is_same_release:
             expected = read_origin(right)
@@ -111,7 +114,7 @@ def database_difference(
             if not columns:
                 continue
             rows = [
-                _comparable(database, table, last_height, is_same_release)
+                _comparable_rows(database, table, last_height, is_same_release)
                 for database in (stored, right)
             ]
             if difference := row_difference(table, columns, *rows):
@@ -119,7 +122,7 @@ def database_difference(
     return ""
 
 
-def _comparable(
+def _comparable_rows(
     database: Database, table: str, last_height: int | None, is_same_release: bool
 ) -> Iterator[Row]:
     if table == "balances" and not is_same_release:  # early releases omit emptied accounts

@@ -15,7 +15,7 @@ from weakref import WeakSet
 
 from chainsim.chain.schema import EMPTY_SCHEMA, Row
 from chainsim.support.exit_codes import Refused
-from chainsim.support.output_files import ended_in_error
+from chainsim.support.output_files import crashed_run_note
 
 FileCheck = Literal["quick_check", "integrity_check"] | None
 """Which SQLite pragma tests the file: ``quick_check`` reads all pages, and ``integrity_check`` also
@@ -72,7 +72,7 @@ class Database:
 
 
 @contextmanager
-def opened(
+def open_database(
     path: Path | None, *damage: type[Exception], check: FileCheck = "quick_check"
 ) -> Iterator[Database]:
     """Opens the database read-only. SQLite errors and the exception types in ``damage`` become
@@ -83,7 +83,7 @@ def opened(
             yield Database(connection)
         return
     if not path.is_file():
-        reason = ended_in_error(path.parent) or "the run was cut short or its file was removed"
+        reason = crashed_run_note(path.parent) or "the run was cut short or its file was removed"
         raise Unreadable(f"{path} is missing: {reason}")
     errors: tuple[type[Exception], ...] = (sqlite3.Error, UnicodeDecodeError, *damage)
     uri = _read_only_uri(path.absolute())
@@ -125,7 +125,7 @@ def _check_intact(connection: sqlite3.Connection, path: Path, check: FileCheck) 
     [(pages,)] = connection.execute("PRAGMA page_count")
     [(page_size,)] = connection.execute("PRAGMA page_size")
     # The log is read first, because a checkpoint may move its pages into the file meanwhile.
-    logged = _logged_pages(path, page_size)
+    logged = _wal_page_numbers(path, page_size)
     size = path.stat().st_size
     beyond_the_end = range(size // page_size + 1, pages + 1)
     lock_page = _LOCK_BYTE // page_size + 1
@@ -138,7 +138,7 @@ def _check_intact(connection: sqlite3.Connection, path: Path, check: FileCheck) 
     raise sqlite3.DatabaseError(f"{problem}; copy it again, or run its scenario.toml again")
 
 
-def _logged_pages(path: Path, page_size: int) -> set[int]:
+def _wal_page_numbers(path: Path, page_size: int) -> set[int]:
     """The numbers, from 1, of the pages in a database's write-ahead log. While a program has the
     database open in WAL mode, its new pages are only there."""
     pages = set()

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from chainsim.chain import lookup
-from chainsim.chain.database import Database, opened
+from chainsim.chain.database import Database, open_database
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.origin import read_origin
 from chainsim.chain.queries import decoded_body
@@ -82,20 +82,20 @@ class ReceiptChain(msgspec.Struct, frozen=True):
 
 def read_chain(path: Path | None) -> ReceiptChain:
     """Loads the receipts and balances of a chain database. Raises ``Unreadable``."""
-    with opened(
+    with open_database(
         path, msgspec.MsgspecError, KeyError, TypeError, ValueError, RecursionError
     ) as database:
         return ReceiptChain(
-            tuple(_entries(database)),
+            tuple(_read_entries(database)),
             lookup.balances(database),
-            _taxed(database),
-            _names(database),
+            _read_taxed_obligations(database),
+            _read_party_names(database),
             # A row begins with (account, asset, partition), and ends with (scope, country).
             {row[:3]: row[-2] for row in balances_with_freezes(database)},
         )
 
 
-def _names(database: Database) -> dict[str, str]:
+def _read_party_names(database: Database) -> dict[str, str]:
     """Reads the names for ``ReceiptChain.party_names``, from the genesis if the database has it."""
     if origin := read_origin(database):
         return obscured_names(origin.genesis.parties)
@@ -103,14 +103,14 @@ def _names(database: Database) -> dict[str, str]:
     return dict(database.rows("party_names")) if database.columns("party_names") else {}
 
 
-def _taxed(database: Database) -> tuple[Taxed, ...]:
+def _read_taxed_obligations(database: Database) -> tuple[Taxed, ...]:
     if "tax" not in database.columns("obligations"):
         return ()  # an earlier release stored the run
     query = f"SELECT {', '.join(Taxed._fields)} FROM obligations WHERE tax ORDER BY rowid"
     return tuple(map(Taxed._make, database.select(query)))
 
 
-def _entries(database: Database) -> Iterator[ChainEntry]:
+def _read_entries(database: Database) -> Iterator[ChainEntry]:
     postings: dict[tuple[int, int], list[tuple[str, str, str, int]]] = {}
     for row in lookup.postings(database):
         postings.setdefault((row.height, row.position), []).append(row[2:])

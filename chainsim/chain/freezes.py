@@ -30,19 +30,19 @@ def balances_with_freezes(database: Database) -> Iterator[Row]:
         state = None
     for row in database.rows("balances"):
         account, _, partition, amount = row[:4]
-        scope = _full_freeze(state, account) if state else "unknown"
+        scope = _full_freeze_scope(state, account) if state else "unknown"
         if scope in ("", "unknown") and partition == "frozen" and amount:
             scope = "amount"
-        yield *row, scope, _country(state, account) if state else ""
+        yield *row, scope, _owner_country(state, account) if state else ""
 
 
-def _country(state: LedgerState, id_: str) -> str:
+def _owner_country(state: LedgerState, id_: str) -> str:
     account = state.get(kinds.ACCOUNT, id_)
     owner = state.get(kinds.PARTY, account.owner) if account else None
     return owner.country if owner and owner.country != UNKNOWN_COUNTRY else ""
 
 
-def _full_freeze(state: LedgerState, id_: str) -> FreezeScope:
+def _full_freeze_scope(state: LedgerState, id_: str) -> FreezeScope:
     account = state.get(kinds.ACCOUNT, id_)
     if account and state.get(kinds.FROZEN, "party", account.owner):
         return "party"

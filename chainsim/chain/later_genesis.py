@@ -16,8 +16,8 @@ import msgspec
 from chainsim import __version__
 from chainsim.support.text.json_input import decode_json, with_plain_integers
 from nodes.ledger.genesis import Genesis
-from scenarios.errors import join, printable
-from scenarios.support.short_lists import listed
+from scenarios.errors import escape_unprintable, join
+from scenarios.support.short_lists import join_capped
 from scenarios.support.unicode_files import read_unicode
 
 
@@ -33,7 +33,7 @@ def later_release_hint(subject: str, text: bytes | str, kind: type[Any] = Genesi
         return ""
     return (
         f"; {subject} has fields that chainsim {__version__} doesn't know "
-        f"({printable(listed(fields))}), so it may need a later release"
+        f"({escape_unprintable(join_capped(fields))}), so it may need a later release"
     )
 
 

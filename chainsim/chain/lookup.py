@@ -136,26 +136,26 @@ def signers(database: Database, height: int) -> tuple[str, ...]:
 
 def receipts(database: Database, **columns: object) -> list[ReceiptRow]:
     """The receipts that have these values in their columns."""
-    return _receipts(database, _equal(columns, "r."), *columns.values())
+    return _select_receipts(database, _equal(columns, "r."), *columns.values())
 
 
 def accepted(database: Database, types: Collection[str]) -> list[ReceiptRow]:
     """The receipts of these types whose code is OK."""
     marks = ", ".join("?" * len(types))
     # The plus sign keeps SQLite from the index of codes, in which nearly every row is OK.
-    return _receipts(database, f"+r.code = 'OK' AND r.type IN ({marks})", *types)
+    return _select_receipts(database, f"+r.code = 'OK' AND r.type IN ({marks})", *types)
 
 
-def with_hash(database: Database, prefix: str) -> list[ReceiptRow]:
+def receipts_by_hash(database: Database, prefix: str) -> list[ReceiptRow]:
     """The transactions whose hash begins with these lower-case hexadecimal digits."""
     # "g" sorts after every hexadecimal digit.
-    return _receipts(database, "t.digest BETWEEN ?1 AND ?1 || 'g'", prefix)
+    return _select_receipts(database, "t.digest BETWEEN ?1 AND ?1 || 'g'", prefix)
 
 
-def mentioning(database: Database, text: str) -> list[ReceiptRow]:
+def receipts_mentioning(database: Database, text: str) -> list[ReceiptRow]:
     """The receipts whose data or transaction has ``text`` as a whole string, in any case."""
     condition = "instr(lower(r.data), lower(?1)) OR instr(lower(t.body), lower(?1))"
-    return _receipts(database, condition, msgspec.json.encode(text).decode())
+    return _select_receipts(database, condition, msgspec.json.encode(text).decode())
 
 
 def of_log(database: Database, reference: str) -> list[ReceiptRow]:
@@ -163,13 +163,13 @@ def of_log(database: Database, reference: str) -> list[ReceiptRow]:
     if "position" not in database.columns("log"):
         return []
     places = "SELECT height, position FROM log WHERE lower(reference) = lower(?)"
-    return _receipts(database, f"(r.height, r.position) IN ({places})", reference)
+    return _select_receipts(database, f"(r.height, r.position) IN ({places})", reference)
 
 
-def in_blocks_of(database: Database, account: str) -> list[ReceiptRow]:
+def receipts_in_account_blocks(database: Database, account: str) -> list[ReceiptRow]:
     """All receipts of the blocks that change a balance of ``account``."""
     condition = "r.height IN (SELECT height FROM postings WHERE account = ?)"
-    return _receipts(database, condition, account)
+    return _select_receipts(database, condition, account)
 
 
 def postings(database: Database, **columns: object) -> list[PostingRow]:
@@ -184,7 +184,7 @@ def balances(database: Database, **columns: object) -> dict[tuple[str, str, str]
     return {(account, asset, partition): amount for account, asset, partition, amount in rows}
 
 
-def minted(database: Database, asset: str) -> int:
+def net_minted(database: Database, asset: str) -> int:
     """The amount of an asset that all blocks have created, less what they have destroyed."""
     total = 0
     for (text,) in database.select("SELECT minted FROM receipts WHERE minted != '[]'"):
@@ -192,7 +192,7 @@ def minted(database: Database, asset: str) -> int:
     return total
 
 
-def _receipts(database: Database, condition: str, *values: object) -> list[ReceiptRow]:
+def _select_receipts(database: Database, condition: str, *values: object) -> list[ReceiptRow]:
     rows = database.select(
         "SELECT r.height, r.position, b.time_us, r.sender, r.number, r.type, r.code, r.detail, "
         "r.data, t.digest, t.body, t.cosigners FROM receipts r JOIN blocks b USING (height) "

@@ -14,7 +14,7 @@ import msgspec
 
 from chainsim.chain.database import Database
 from chainsim.chain.later_genesis import later_release_hint
-from chainsim.chain.packing import decompressed
+from chainsim.chain.packing import decompress_capped
 from chainsim.chain.schema import Row
 from consensus.crypto import SCHEMES, FastScheme, Scheme, Verifier
 from consensus.declaration import Declaration
@@ -64,7 +64,7 @@ class Extent(NamedTuple):
     checkpoints: int
 
 
-def describe_chain(
+def build_origin(
     genesis: Genesis, protocol: str, declared: Declaration, scheme: Scheme, *, is_seeded: bool
 ) -> Origin:
     """The origin of a chain that runs the protocol with this name and declaration."""
@@ -127,16 +127,16 @@ def read_origin(database: Database) -> Origin | None:
         if checksum != _checksum(tuple(row), meta):
             raise ValueError
         read_extent(database)  # raises if those columns have the wrong types
-        return _decoded(tuple(row), meta.get("chain"))
+        return _decode_origin(tuple(row), meta.get("chain"))
     except (ValueError, TypeError, OverflowError, RecursionError):
         raise ValueError("the table origin or meta was changed after it was written") from None
 
 
-def _decoded(row: Row, chain_id: str | None) -> Origin:
+def _decode_origin(row: Row, chain_id: str | None) -> Origin:
     packed, protocol, signatures, vote_type, evidence_rules, is_seeded, fast_keys, *_ = row
     if signatures not in SCHEMES or evidence_rules not in (None, *PROTOCOLS):
         raise ValueError
-    text = decompressed(packed)
+    text = decompress_capped(packed)
     genesis = msgspec.json.decode(text, type=Genesis)
     has_own_hash = genesis.hash.hex() == chain_id
     return Origin(

@@ -84,7 +84,7 @@ def unpack_batch(chain: Digest, data: object) -> tuple[View, Batch]:
     """The view and the batch that ``pack_batch`` packed."""
     view, time_us, proposer, packed = _BATCHES.decode(_without_crc(data))
     if isinstance(packed, bytes):
-        packed = _REQUESTS.decode(decompressed(packed))
+        packed = _REQUESTS.decode(decompress_capped(packed))
     requests = tuple(
         Request(
             chain if request.chain is None else request.chain,
@@ -139,7 +139,7 @@ class CheckpointPacker:
         return CertifiedState(state, proof)
 
 
-def decompressed(data: bytes) -> bytes:
+def decompress_capped(data: bytes) -> bytes:
     """Reverses ``zlib.compress``, but stops at ``MAX_UNPACKED_BYTES``."""
     try:
         return zlib.decompressobj().decompress(data, MAX_UNPACKED_BYTES)

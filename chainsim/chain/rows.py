@@ -75,7 +75,7 @@ def _header_row(block: Block) -> Row:
         header.height,
         header.hash.hex(),
         header.parent.hex(),
-        storable(header.time_us),
+        storable_int(header.time_us),
         header.epoch,
         block.certificate.view,
         len(block.batch.requests),
@@ -112,9 +112,9 @@ def _transaction_rows(block: Block) -> list[Row]:
             position,
             request.digest.hex(),
             request.sender,
-            storable(request.number),
+            storable_int(request.number),
             types.get(position, ""),
-            _readable(request.operation),
+            _operation_as_json(request.operation),
             ",".join(_cosigners(request)),
         )
         for position, request in enumerate(block.batch.requests)
@@ -127,7 +127,7 @@ def _receipt_rows(block: Block) -> list[Row]:
             block.header.height,
             position,
             receipt.client,
-            storable(receipt.number),
+            storable_int(receipt.number),
             receipt.type,
             shown_code(receipt.code, receipt.detail),
             receipt.detail,
@@ -138,7 +138,7 @@ def _receipt_rows(block: Block) -> list[Row]:
     ]
 
 
-def storable(value: int) -> int | str:
+def storable_int(value: int) -> int | str:
     """Converts integers beyond 64 bits, which a Byzantine client may send, to text."""
     return value if -_MAX_INTEGER <= value <= _MAX_INTEGER else str(value)
 
@@ -155,7 +155,7 @@ def _cosigners(request: Request) -> list[str]:
     )
 
 
-def _readable(operation: bytes) -> str:
+def _operation_as_json(operation: bytes) -> str:
     """The operation as JSON, or as a quoted hex string if it isn't valid MessagePack."""
     try:
         return _json(msgspec.msgpack.decode(operation))

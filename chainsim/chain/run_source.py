@@ -88,7 +88,7 @@ class RunSource:
             checkpoint: CertifiedState | None = None
             if rows.get("checkpoints"):
                 checkpoints += 1
-                with _reading(height, "checkpoints"):
+                with _row_errors_as_damage(height, "checkpoints"):
                     [(_, packed)] = rows["checkpoints"]
                     checkpoint = packer.unpack(packed)
             yield Slot(height, _BlockRows(self.origin, height, rows), checkpoint)
@@ -165,7 +165,7 @@ class _Cursor:
 
 
 @contextmanager
-def _reading(height: int, table: str) -> Iterator[None]:
+def _row_errors_as_damage(height: int, table: str) -> Iterator[None]:
     """Reports a wrong number of rows, or a cell that can't be converted, as damage."""
     try:
         yield
@@ -186,7 +186,7 @@ class _BlockRows:
     def __init__(self, origin: Origin, height: int, rows: Mapping[str, list[Row]]) -> None:
         self._rows: Final = rows
         chain, unhex = origin.genesis.hash, bytes.fromhex
-        with _reading(height, "blocks"):
+        with _row_errors_as_damage(height, "blocks"):
             [(_, hash_, parent, time_us, epoch, view, count, *roots, reply_root)] = rows["blocks"]
             self.header = Header(height, unhex(parent), int(time_us), epoch, *map(unhex, roots))
             self._reply_root: Final = unhex(reply_root)
@@ -197,10 +197,10 @@ class _BlockRows:
             raise Damage(height, f"it states {count!r:.24} transactions, but lists {listed}")
         self.batch: Batch | None = None
         if "batches" in rows:
-            with _reading(height, "batches"):
+            with _row_errors_as_damage(height, "batches"):
                 [(_, packed)] = rows["batches"]
                 view, self.batch = unpack_batch(chain, packed)
-        with _reading(height, "votes"):
+        with _row_errors_as_damage(height, "votes"):
             vote = _vote_class(origin.vote_type)
             votes = tuple(
                 vote(chain, epoch, str(sender), vote_view, height, unhex(digest), unhex(signature))
@@ -211,21 +211,21 @@ class _BlockRows:
         )
 
     def request_digests(self) -> Sequence[Digest]:
-        with _reading(self.header.height, "transactions"):
+        with _row_errors_as_damage(self.header.height, "transactions"):
             return [bytes.fromhex(row[2]) for row in self._rows["transactions"]]
 
     def receipts(self) -> Sequence[Receipt]:
         height, rows = self.header.height, self._rows["receipts"]
         postings: dict[int, list[Posting]] = {position: [] for position in range(len(rows))}
-        with _reading(height, "postings"):
+        with _row_errors_as_damage(height, "postings"):
             for _, position, *cells in self._rows["postings"]:
                 postings[position].append(
                     Posting(*msgspec.convert(cells, tuple[str, str, str, int]))
                 )
-        with _reading(height, "receipts"):
-            return [self._receipt(row, tuple(postings[row[1]])) for row in rows]
+        with _row_errors_as_damage(height, "receipts"):
+            return [self._receipt_from_row(row, tuple(postings[row[1]])) for row in rows]
 
-    def _receipt(self, row: Row, postings: tuple[Posting, ...]) -> Receipt:
+    def _receipt_from_row(self, row: Row, postings: tuple[Posting, ...]) -> Receipt:
         height, position, sender, number, type_name, code, detail, minted, data = row
         index, transactions = SYSTEM_INDEX, self._rows["transactions"]
         # The receipts after those of the transactions are the ledger's own (system receipts).

@@ -15,8 +15,8 @@ from typing import Final
 import msgspec
 
 from chainsim.support.exit_codes import ExitCode
-from chainsim.support.text.foreign import one_line
-from chainsim.support.text.prose import listed
+from chainsim.support.text.foreign import sanitise_line
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import plural
 
 _WIDTH: Final = 80
@@ -148,16 +148,16 @@ class Verification(msgspec.Struct, frozen=True, kw_only=True):
         return self.intact
 
     def __repr__(self) -> str:
-        lines = _passed(self) if self.problem is None else _failed(self, self.problem)
+        lines = _passed(self) if self.problem is None else _failure_paragraphs(self, self.problem)
         return "\n".join(lines)
 
 
-def _failed(result: Verification, problem: Problem) -> Iterator[str]:
+def _failure_paragraphs(result: Verification, problem: Problem) -> Iterator[str]:
     """Yields the paragraphs of the report on a chain that failed."""
-    yield paragraph(f"✗ The chain fails verification: {problem.message}.")
+    yield wrap_paragraph(f"✗ The chain fails verification: {problem.message}.")
     if result.height and problem.height == result.height + 1:
         yield f"The last block that passed is block {result.height:,} ({result.tip[:8]})."
-    yield from map(paragraph, _remarks(result))
+    yield from map(wrap_paragraph, _remarks(result))
 
 
 def _passed(result: Verification) -> Iterator[str]:
@@ -167,7 +167,7 @@ def _passed(result: Verification) -> Iterator[str]:
         yield f"{chain} has no blocks, so only its genesis and balances were checked."
     elif not result.complete:
         in_doubt = dict.fromkeys(_IN_DOUBT[check] for check in result.unchecked)
-        yield f"Only a partial check: {listed(list(in_doubt))} may be false."
+        yield f"Only a partial check: {join_with_and(list(in_doubt))} may be false."
         yield f"{chain} passes the checks that its data allows, {extent}."
     elif not result.signed:
         yield f"{chain} is consistent {extent}, but its blocks are unsigned."
@@ -176,11 +176,11 @@ def _passed(result: Verification) -> Iterator[str]:
     else:
         yield f"✓ {chain} is intact {extent}."
     if result.height:
-        yield from (paragraph(text, f"  {label:<10}") for label, text in _facts(result))
+        yield from (wrap_paragraph(text, f"  {label:<10}") for label, text in _facts(result))
     if result.unchecked:
         yield "Not checked:"
-        yield from (paragraph(_UNCHECKED[check], "  - ") for check in result.unchecked)
-    yield from map(paragraph, (*_remarks(result), *_limits(result)))
+        yield from (wrap_paragraph(_UNCHECKED[check], "  - ") for check in result.unchecked)
+    yield from map(wrap_paragraph, (*_remarks(result), *_unproven_caveats(result)))
 
 
 def _facts(result: Verification) -> Iterator[tuple[str, str]]:
@@ -211,7 +211,7 @@ def _remarks(result: Verification) -> Iterator[str]:
     yield from result.notes
 
 
-def _limits(result: Verification) -> Iterator[str]:
+def _unproven_caveats(result: Verification) -> Iterator[str]:
     """Yields a sentence for each thing that the verification can't prove."""
     if result.height and not result.signed and Unchecked.CERTIFICATES not in result.unchecked:
         yield (
@@ -227,10 +227,10 @@ def _limits(result: Verification) -> Iterator[str]:
     yield "A removed tail or another branch can't be seen: compare the tip with a peer's."
 
 
-def paragraph(text: str, label: str = "") -> str:
+def wrap_paragraph(text: str, label: str = "") -> str:
     """Wraps untrusted text, with a ``label`` before its first line."""
     return fill(
-        one_line(text),
+        sanitise_line(text),
         _WIDTH,
         initial_indent=label,
         subsequent_indent=" " * len(label),

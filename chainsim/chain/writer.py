@@ -14,7 +14,7 @@ from pathlib import Path
 
 from chainsim.chain.origin import Extent, Origin, origin_row
 from chainsim.chain.packing import CheckpointPacker, pack_batch
-from chainsim.chain.rows import all_receipts, apply_postings, balance_rows, block_rows, storable
+from chainsim.chain.rows import all_receipts, apply_postings, balance_rows, block_rows, storable_int
 from chainsim.chain.schema import EMPTY_SCHEMA, NO_LEDGER, RUN_TABLES, SCHEMA, SIGNED_SCHEMA, Row
 from chainsim.chain.state import CHECKSUM, state_checksum, state_rows
 from consensus.messages import CertifiedState
@@ -38,7 +38,7 @@ def write_chain(
     packer = CheckpointPacker(chain, origin.genesis.committee.members)
     meta = {**meta, "chain": chain.hex()}
     count = height = checkpoints = 0
-    with _transaction(path) as connection:
+    with _open_for_writing(path) as connection:
         connection.executescript(SCHEMA + SIGNED_SCHEMA)
         for block, checkpoint in blocks:
             count += 1
@@ -65,7 +65,7 @@ def write_chain(
 def replace_balances(path: Path, rows: Sequence[Row]) -> None:
     """Overwrites the final balances. If some blocks are missing, ``write_chain`` can't derive the
     right ones from the postings."""
-    with _transaction(path) as connection:
+    with _open_for_writing(path) as connection:
         connection.execute("DELETE FROM balances")
         _insert(connection, "balances", rows)
 
@@ -73,7 +73,7 @@ def replace_balances(path: Path, rows: Sequence[Row]) -> None:
 def write_empty_chain(path: Path, meta: Mapping[str, str]) -> None:
     """Writes the file for a run of consensus without a ledger. A note in its ``meta`` says why it
     has no rows."""
-    with _transaction(path) as connection:
+    with _open_for_writing(path) as connection:
         connection.executescript(EMPTY_SCHEMA)
         _insert(connection, "meta", sorted({**meta, "note": NO_LEDGER}.items()))
 
@@ -81,7 +81,7 @@ def write_empty_chain(path: Path, meta: Mapping[str, str]) -> None:
 def write_table(path: Path, name: str, rows: Iterable[Row]) -> None:
     """Inserts rows into the table ``obligations``, or creates and fills one of the ``RUN_TABLES``,
     which hold a run's measurements. Integers may be of any size."""
-    with _transaction(path) as connection:
+    with _open_for_writing(path) as connection:
         if name in RUN_TABLES:
             connection.execute(f"CREATE TABLE {name} ({RUN_TABLES[name]})")
         marks = ",".join("?" for _ in connection.execute(f"PRAGMA table_info({name})"))
@@ -91,12 +91,12 @@ def write_table(path: Path, name: str, rows: Iterable[Row]) -> None:
                 cursor.execute(insert, row)
             except OverflowError:  # SQLite's integers have only 64 bits.
                 cursor.execute(
-                    insert, [storable(cell) if type(cell) is int else cell for cell in row]
+                    insert, [storable_int(cell) if type(cell) is int else cell for cell in row]
                 )
 
 
 @contextmanager
-def _transaction(path: Path) -> Iterator[sqlite3.Connection]:
+def _open_for_writing(path: Path) -> Iterator[sqlite3.Connection]:
     """Opens a chain's file for fast writing. It is closed however the block ends."""
     # Some builds of SQLite take a relative path that begins with "file:" for a URI.
     with closing(sqlite3.connect(path.absolute())) as connection, connection:

@@ -31,7 +31,7 @@ from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import DvpPropose
 from nodes.ledger.values.records import BalanceKey
-from nodes.mempool import limit_reached
+from nodes.mempool import reached_limit_name
 from scenarios.faults import Fault
 from scenarios.plan.order import StepPlace
 from scenarios.tables.expect_spec import ExpectAdvisory
@@ -178,7 +178,7 @@ class CheckContext(msgspec.Struct, kw_only=True, dict=True):
         execute_us = self.execute_us.get(batch.proposer, 0)
         room = self.conduct.block_txs(self.parameters.block_max_txs, execute_us)
         is_timed_out = 0 < room <= len(batch.requests)
-        return limit_reached(self.parameters, batch.requests) or (
+        return reached_limit_name(self.parameters, batch.requests) or (
             "qbft.max_build_percent" if is_timed_out else ""
         )
 

@@ -171,7 +171,7 @@ def miscalculated(record: Diverged) -> Iterator[Outcome]:
             yield Outcome(wrong.code, wrong.height, wrong.index, wrong.detail)
 
 
-def body_in(request: Request) -> Body | None:
+def transaction_body_of(request: Request) -> Body | None:
     """The transaction body of a request, or None if it is malformed."""
     transaction = decode(request.operation)
     return None if transaction is None else transaction.body

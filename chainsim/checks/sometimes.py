@@ -95,13 +95,13 @@ class Sometimes(Check):
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
-        self._hidden: Final = hidden_events(context.sometimes, context.protocol)
+        self._hidden: Final = unobservable_events(context.sometimes, context.protocol)
         names = tuple(name for name in context.sometimes if name not in self._hidden)
         self._is_applicable: Final = bool(names) or not self._hidden
         self._advised: Final = set(context.advisory.sometimes)
         """The events listed in ``expect.advisory``. A missing one is reported, but is no
         failure."""
-        self._advised.difference_update(hidden_events(self._advised, context.protocol))
+        self._advised.difference_update(unobservable_events(self._advised, context.protocol))
         self._misses_advised = False
         names = (*names, *self._advised)
         self._events: Final = Events()
@@ -168,7 +168,7 @@ class Sometimes(Check):
         return "; ".join(f"{label}: {', '.join(names)}" for label, names in parts if names)
 
 
-def hidden_events(names: Iterable[str], protocol: Declaration) -> list[str]:
+def unobservable_events(names: Iterable[str], protocol: Declaration) -> list[str]:
     """The coverage events among ``names`` that can't be observed under ``protocol``."""
     return [name for name in names if name in HIDDEN and protocol.opaque]
 

@@ -74,7 +74,7 @@ class UsersCheck(ChainProperty):
     def catch_up(self) -> None:
         """Show the recorded votes and view changes that are still to be shown again."""
         while self._to_replay:
-            self._show_step(self._to_replay.popleft())
+            self._forward_step(self._to_replay.popleft())
 
     def listen(self, recorder: Recorder) -> None:
         if "on_vote" in self._hooks:
@@ -86,9 +86,9 @@ class UsersCheck(ChainProperty):
     def _on_step(self, record: Signed | Reached) -> None:
         if "on_block" in self._hooks:
             self._steps.append(record)
-        self._show_step(record)
+        self._forward_step(record)
 
-    def _show_step(self, record: Signed | Reached) -> None:
+    def _forward_step(self, record: Signed | Reached) -> None:
         if isinstance(record, Signed):
             self._on_vote(record)
         else:
@@ -98,13 +98,13 @@ class UsersCheck(ChainProperty):
         if "on_block" not in self._hooks:
             return
         while self._to_replay and self._to_replay[0].at_us <= record.at_us:
-            self._show_step(self._to_replay.popleft())
+            self._forward_step(self._to_replay.popleft())
         self._early_blocks[record.sequence] = record, block
         while self._height + 1 in self._early_blocks:
             self._height += 1
-            self._show_block(*self._early_blocks.pop(self._height))
+            self._forward_block(*self._early_blocks.pop(self._height))
 
-    def _show_block(self, record: Executed, block: Block) -> None:
+    def _forward_block(self, record: Executed, block: Block) -> None:
         self._audit.on_block(record, block)
         books = self._audit.books
         # A check may keep a block to compare it with a later one, so it gets copies.

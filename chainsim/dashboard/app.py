@@ -151,9 +151,9 @@ class App(Controls):
         self._prompt = Prompt(f"go to (12.5, 12.5s, +3, -3{dated})", self.player.go)
 
     def ask_filter(self) -> None:
-        self._prompt = Prompt("filter events", self._show_only, self._filter)
+        self._prompt = Prompt("filter events", self._set_filter, self._filter)
 
-    def _show_only(self, text: str) -> None:
+    def _set_filter(self, text: str) -> None:
         self._filter, self._log_back = text, 0
 
     def ask_breakpoint(self) -> None:
@@ -165,7 +165,7 @@ class App(Controls):
             self.say("a replay accepts no commands: use run NAME --live")
             return
         self._overlay, self._prompt = "", Prompt("", self._command)
-        self._prompt.words_after = partial(command_help.words_after, self.run)
+        self._prompt.words_after = partial(command_help.next_word_completions, self.run)
         self._prompt.help_for = partial(command_help.examples, self.run)
         self._prompt.history = self._commands
 

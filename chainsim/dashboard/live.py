@@ -20,7 +20,7 @@ from chainsim.dashboard.drawing.terminal import (
     Terminal,
     color_system,
     has_light_background,
-    opened,
+    open_terminal,
     shows_unicode,
 )
 from chainsim.dashboard.panels.rows import Painter
@@ -55,7 +55,7 @@ def watch(app: App) -> None:
     # Closing the terminal ends the dashboard, but the run folder must still be written.
     old_handlers = {number: signal.signal(number, signal.SIG_IGN) for number in HANG_UP}
     gc.collect()
-    with opened() as terminal, gc_disabled():
+    with open_terminal() as terminal, gc_disabled():
         event_loop.run(Watcher(app, terminal).run)
     # If the terminal is gone, hang-ups stay ignored.
     if not app.gone:

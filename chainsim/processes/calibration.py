@@ -52,7 +52,7 @@ consensus = {{ protocol = "{protocol}", signatures = "ed25519" }}
 network = {{ latency = {{ kind = "uniform", low = "10ms", high = "20ms" }} }}
 workload = [{{ kind = "transfers", rate = "6/s", start = "0s", stop = "{seconds}s" }}]
 """
-"""The scenario that ``calibrated`` runs both as real processes and simulated."""
+"""The scenario that ``calibrate_scenario`` runs both as real processes and simulated."""
 TRIAL_S: Final = 8
 MAX_PERCENT: Final = 2000
 """Upper bound of the factor, in percent, by which contention for cores scales CPU costs."""
@@ -72,13 +72,13 @@ class Costs(msgspec.Struct, frozen=True, kw_only=True):
     """The part of ``verify_us`` spent on cryptography."""
 
 
-def measure(disk: Path | None = None) -> Costs:
+def measure_costs(disk: Path | None = None) -> Costs:
     """Measures all costs, in a few seconds. Raises ``OSError`` if ``disk`` isn't writable."""
     with tempfile.TemporaryDirectory(prefix="chainsim-", dir=disk) as folder:
         return event_loop.run(_Bench(Path(folder)).measure)
 
 
-def calibrated(scenario: Scenario, costs: Costs) -> Scenario:
+def calibrate_scenario(scenario: Scenario, costs: Costs) -> Scenario:
     """Returns the scenario with this machine's CPU and disk costs; latencies are unchanged.
 
     The processes of ``run --real`` compete for the cores. To include that, a trial with the same

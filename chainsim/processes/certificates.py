@@ -66,7 +66,7 @@ class Identity:
         key = Ed25519PrivateKey.generate()
         payload = _to_sign(id_, key.public_key())
         claim = _Claim(id_, [(s.public_key, s.sign(payload)) for s in signers[-MAX_KEYS:]])
-        certificate = _issue(
+        certificate = _issue_certificate(
             "node", key.public_key(), x509.UnrecognizedExtension(_CLAIM, encode(claim))
         )
         with tempfile.NamedTemporaryFile(prefix=".tls-", dir=scratch) as file:
@@ -74,9 +74,9 @@ class Identity:
                 key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) + certificate
             )
             file.flush()
-            self.answering: Final = _context(ssl.PROTOCOL_TLS_SERVER, file.name)
+            self.answering: Final = _tls_context(ssl.PROTOCOL_TLS_SERVER, file.name)
             """Context for inbound connections."""
-            self.calling: Final = _context(ssl.PROTOCOL_TLS_CLIENT, file.name)
+            self.calling: Final = _tls_context(ssl.PROTOCOL_TLS_CLIENT, file.name)
             """Context for outbound connections."""
 
 
@@ -103,7 +103,7 @@ def _to_sign(id_: NodeId, tls_key: Ed25519PublicKey) -> bytes:
     return digest_of("tls-key", id_, tls_key.public_bytes_raw())
 
 
-def _issue(subject: str, key: Ed25519PublicKey, extension: x509.ExtensionType) -> bytes:
+def _issue_certificate(subject: str, key: Ed25519PublicKey, extension: x509.ExtensionType) -> bytes:
     """Builds and signs a certificate, in PEM."""
     return (
         x509.CertificateBuilder()
@@ -119,13 +119,13 @@ def _issue(subject: str, key: Ed25519PublicKey, extension: x509.ExtensionType) -
     )
 
 
-def _context(side: int, file: str) -> ssl.SSLContext:
+def _tls_context(side: int, file: str) -> ssl.SSLContext:
     context = ssl.SSLContext(side)
     context.minimum_version = ssl.TLSVersion.TLSv1_3
     context.check_hostname = False  # the claim has the name
     context.verify_mode = ssl.CERT_REQUIRED
     context.load_cert_chain(file)
-    anchor = _issue("anybody", _ISSUER.public_key(), x509.BasicConstraints(True, 0))
+    anchor = _issue_certificate("anybody", _ISSUER.public_key(), x509.BasicConstraints(True, 0))
     context.load_verify_locations(cadata=anchor.decode())
     if side == ssl.PROTOCOL_TLS_SERVER:
         context.num_tickets = 0  # every connection proves the keys again

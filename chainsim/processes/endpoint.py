@@ -22,14 +22,14 @@ import trio
 
 from chainsim.processes import log
 from chainsim.processes.certificates import Identity, PeerRejected, ProvenPeer, peer_of
-from chainsim.processes.frames import Frames, InvalidFrame, frame, receive_one
+from chainsim.processes.frames import Frames, InvalidFrame, frame, receive_frame
 from chainsim.processes.gate import Gate, Greeting, OtherNetwork
 from chainsim.support import event_loop
 from consensus.encoding import encode
 from consensus.limits import MAX_MESSAGE_BYTES
 from consensus.messages import Reply, Request
 from consensus.types import NodeId
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 LOOPBACK: Final = "127.0.0.1"
 HANDSHAKE_S: Final = 20
@@ -222,7 +222,7 @@ class Endpoint:
         secured: trio.SSLStream[Any] = trio.SSLStream(
             stream, context, server_side=wanted is None, https_compatible=True
         )
-        who = wanted or _address(stream)
+        who = wanted or _peer_address(stream)
         try:
             peer = await self._admit(secured, wanted)
             who = peer.id
@@ -232,7 +232,7 @@ class Endpoint:
         except _CONNECTION_ERRORS as error:
             if wanted is not None and isinstance(error, PeerRejected):
                 self.admissions[wanted] = error
-            if cause := _cause(error):
+            if cause := _close_reason(error):
                 self.refused[cause] += 1
                 reason = "" if cause == "too-slow" else str(error.__cause__ or error)
                 log.warning("connection-refused", peer=who, cause=cause, reason=reason)
@@ -260,7 +260,7 @@ class Endpoint:
             if speaks:
                 await stream.send_all(frame(encode(self._gate.greeting(peer, heard))))
                 continue
-            heard = decoded(await receive_one(stream, MAX_GREETING_BYTES), _GREETINGS)
+            heard = decode_or_none(await receive_frame(stream, MAX_GREETING_BYTES), _GREETINGS)
             if heard is None:
                 raise InvalidFrame("invalid greeting")
             try:
@@ -330,7 +330,7 @@ class Endpoint:
         raise trio.TooSlowError
 
 
-def _cause(error: Exception) -> str:
+def _close_reason(error: Exception) -> str:
     """The reason why this node closed a connection; empty if the connection broke by itself."""
     if isinstance(error, PeerRejected):
         return "stranger"
@@ -341,7 +341,7 @@ def _cause(error: Exception) -> str:
     return "tls" if type(error.__cause__) in (ssl.SSLError, ssl.SSLCertVerificationError) else ""
 
 
-def _address(stream: trio.abc.Stream) -> str:
+def _peer_address(stream: trio.abc.Stream) -> str:
     if isinstance(stream, trio.SocketStream):
         with suppress(OSError):
             return str(stream.socket.getpeername()[0])

@@ -90,7 +90,7 @@ class Flush:
 
     def mark(self, *, sync_folder: bool = False) -> None:
         """Records in the superblock how far the files are durable. Raises ``OSError``."""
-        data = durable.write_superblock(self.superblock)
+        data = durable.encode_superblock(self.superblock)
         replace_file(self._folder / durable.SUPERBLOCK, data, sync_folder=sync_folder)
 
 

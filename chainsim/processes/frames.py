@@ -46,15 +46,15 @@ class Frames:
         return payloads
 
 
-async def receive_one(stream: trio.abc.ReceiveStream, max_bytes: int) -> bytes:
+async def receive_frame(stream: trio.abc.ReceiveStream, max_bytes: int) -> bytes:
     """Reads exactly one frame's payload. Raises ``InvalidFrame`` and the stream's errors."""
-    (length,) = _LENGTH.unpack(await _exactly(stream, _LENGTH.size))
+    (length,) = _LENGTH.unpack(await _receive_exactly(stream, _LENGTH.size))
     if length > max_bytes:
         raise InvalidFrame(f"a frame of {length:,} bytes exceeds the limit of {max_bytes:,}")
-    return await _exactly(stream, length)
+    return await _receive_exactly(stream, length)
 
 
-async def _exactly(stream: trio.abc.ReceiveStream, length: int) -> bytes:
+async def _receive_exactly(stream: trio.abc.ReceiveStream, length: int) -> bytes:
     data = bytearray()
     while len(data) < length:
         more = await stream.receive_some(length - len(data))

@@ -156,7 +156,7 @@ class Gate:
         if self._node.committee.epoch > self._committee.epoch:
             # The node itself has moved on. Walk through the epochs in between, so that
             # ``member_keys`` also gets the members that have joined and left meanwhile.
-            while self._learn(self._ends(self._proven.newest.epoch)):
+            while self._learn_committees(self._ends(self._proven.newest.epoch)):
                 pass
             self._adopt(self._node.committee)
         return self._committee
@@ -223,7 +223,7 @@ class Gate:
         """Learns the committees that a peer's greeting proves. Raises ``PeerRejected``."""
         if greeting.chain != self._chain:
             raise OtherNetwork(peer.id, is_successor=greeting.is_successor)
-        self._learn(greeting.ends)
+        self._learn_committees(greeting.ends)
         if greeting.addresses and self.admits(peer):
             self._learn_addresses(greeting.addresses)
             if peer.id not in self._committee:
@@ -258,7 +258,7 @@ class Gate:
         states = self._node.full.states_since(max(0, epoch))
         return tuple(end for end in states if end.state.epoch > epoch)[:MAX_EPOCHS]
 
-    def _learn(self, ends: tuple[CertifiedState, ...]) -> bool:
+    def _learn_committees(self, ends: tuple[CertifiedState, ...]) -> bool:
         """Adopts each next validator set whose proof is valid; returns whether any was adopted."""
         proven = self._proven
         before = proven.newest

@@ -20,7 +20,7 @@ import msgspec
 from chainsim.checks.context import LedgerStatus, NodeStatus
 from chainsim.processes.frames import Frames, InvalidFrame, frame
 from chainsim.simulation.status import MessageCounts
-from chainsim.trace.recorder import shared_field
+from chainsim.trace.recorder import untraced_field
 from chainsim.trace.records import (
     Accused,
     AnyRecord,
@@ -37,7 +37,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.types import Member, NodeId
 from nodes.block import Block, Header
 from nodes.touched import Deeds
-from nodes.wal import Mark, decoded
+from nodes.wal import Mark, decode_or_none
 
 MAX_ENTRY_BYTES: Final = 1 << 30
 _READ_BYTES: Final = 1 << 16
@@ -209,7 +209,7 @@ def _checksum(payload: bytes) -> bytes:
 def _pack(record: Record) -> _Packed:
     shared = None
     # The type of this field depends on the protocol, so the reader needs another decoder for it.
-    if field := "proposal" if type(record) is Proposed else shared_field(record):
+    if field := "proposal" if type(record) is Proposed else untraced_field(record):
         shared = getattr(record, field)
         record = msgspec.structs.replace(record, **{field: None})
     return _Packed(msgspec.Raw(_encode(record)), msgspec.Raw(_encode(shared)))
@@ -255,21 +255,21 @@ class Reader:
                     if payload[:4] != _checksum(payload[4:]):
                         self._is_torn = True
                         continue
-                    entry = _read(payload[4:], self._entries)
+                    entry = _decode_entry(payload[4:], self._entries)
                     yield self._unpack(entry) if type(entry) is _Packed else entry
 
     def _unpack(self, packed: _Packed) -> Record:
-        record: Record = _read(packed.plain, self._records)
+        record: Record = _decode_entry(packed.plain, self._records)
         if type(record) not in self._shared:
             return record
-        shared = _read(packed.shared, self._shared[type(record)])
+        shared = _decode_entry(packed.shared, self._shared[type(record)])
         if type(record) is _Proposed:
             return Proposed(record.at_us, record.node, shared)
-        return msgspec.structs.replace(record, **{shared_field(record): shared})
+        return msgspec.structs.replace(record, **{untraced_field(record): shared})
 
 
-def _read(payload: Any, decoder: msgspec.msgpack.Decoder[Any]) -> Any:
-    value = decoded(payload, decoder)
+def _decode_entry(payload: Any, decoder: msgspec.msgpack.Decoder[Any]) -> Any:
+    value = decode_or_none(payload, decoder)
     if value is None:
         raise InvalidFrame("a journal entry can't be decoded")
     return value

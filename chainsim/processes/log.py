@@ -108,11 +108,11 @@ class _LineFormatter(logging.Formatter):
         if self._as_json:
             head = {"time": time, "level": level, "node": self._node, "event": record.msg}
             return json.dumps(head | fields)
-        pairs = "".join(f" {name}={_quoted(str(value))}" for name, value in fields.items())
+        pairs = "".join(f" {name}={_quote_if_needed(str(value))}" for name, value in fields.items())
         return f"{time} {level:<7} {self._node} {record.msg}{pairs}"
 
 
-def _quoted(text: str) -> str:
+def _quote_if_needed(text: str) -> str:
     return text if re.fullmatch(r"[\w.:/-]+", text, re.ASCII) else json.dumps(text)
 
 

@@ -21,16 +21,16 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.suite import CheckResult, CheckSuite, checks_of
+from chainsim.checks.suite import CheckResult, CheckSuite, default_check_names
 from chainsim.results.figures.downtime.yearly import Downtime
-from chainsim.results.figures.reference import Reference, reference_of
+from chainsim.results.figures.reference import Reference, baseline_reference
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history import final_state
 from chainsim.results.measurement import Measurement, Reading
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import Ending
-from chainsim.runs.assembly.byzantine_validators import hostile_validators, turns_validators
-from chainsim.runs.assembly.check_context import check_context
+from chainsim.runs.assembly.byzantine_validators import find_byzantine_validators, turns_validators
+from chainsim.runs.assembly.check_context import build_check_context
 from chainsim.runs.assembly.dispatching import connect_dispatcher, schedule_plan
 from chainsim.runs.assembly.message_cap import MessageCap
 from chainsim.runs.assembly.setup import MakeWorld, Setup
@@ -122,13 +122,13 @@ class Simulation(Setup):
             # check reads it.
             recorder.subscribe(FaultChanged, self._on_fault)
         elif hostile is None:
-            hostile = hostile_validators(self.world, scenario, self._dry_run)
+            hostile = find_byzantine_validators(self.world, scenario, self._dry_run)
         if self.session is not None:
             self.session.hostile = hostile
             if any(getattr(fault, "behaviour", "") == ALTER for fault in scenario.faults):
                 self.session.altering = hostile
         schedule_plan(self)
-        self.context: Final = check_context(self, self.honest_clients())
+        self.context: Final = build_check_context(self, self.honest_clients())
         self.context.roster.turn(0, hostile)
         # A user's protocol class names each decided batch by its digest. If it misunderstands that
         # interface, say so plainly, instead of reporting the mistake as a safety violation.
@@ -138,7 +138,7 @@ class Simulation(Setup):
         # Without assets there is nothing for the money checks to audit. A deployed network brings
         # its own genesis, which may hold assets that the scenario doesn't mention.
         audited = genesis is not None or has_assets(scenario)
-        usual = checks_of(self.context.protocol, has_assets=audited) if has_checks else ()
+        usual = default_check_names(self.context.protocol, has_assets=audited) if has_checks else ()
         users_checks = scenario.expect.checks or ()
         self.suite: Final = CheckSuite(self.context, (*usual, *further, *users_checks))
         self.measurement: Final = Measurement(
@@ -332,7 +332,7 @@ class Simulation(Setup):
 
     def _checks_need_time(self) -> bool:
         """Whether any check needs more simulated time to reach a verdict."""
-        return self.suite.wants_more(self.world.now_us, final_state.standings(self.world))
+        return self.suite.wants_more(self.world.now_us, final_state.node_statuses(self.world))
 
     def _read(self) -> Reading:
         """Takes a snapshot of the nodes' states and the message counts."""
@@ -384,8 +384,8 @@ class Simulation(Setup):
         progress = self._progress and partial(_report_as_baseline, self._progress)
         run = partial(run_undisturbed, progress=progress, memoise=self.memo is not None)
         if self.baseline_use == "shared":
-            return reference_of(SHARED.result_of(undisturbed(self.scenario), run))
-        return reference_of(run(undisturbed(self.scenario)))
+            return baseline_reference(SHARED.result_of(undisturbed(self.scenario), run))
+        return baseline_reference(run(undisturbed(self.scenario)))
 
     def discard(self) -> None:
         """Frees the memory of a finished run; only its result stays usable."""

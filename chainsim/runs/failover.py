@@ -17,9 +17,9 @@ from typing import Final, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.figures.downtime.leaderless import fully_led_hours, leaderless_hours
+from chainsim.results.figures.downtime.leaderless import all_leaders_up_hours, leaderless_hours
 from chainsim.results.figures.downtime.leaders import LeaderFailure, leader_failures
-from chainsim.results.figures.downtime.model import units_of
+from chainsim.results.figures.downtime.model import failure_units_of
 from chainsim.results.figures.downtime.yearly import (
     Downtime,
     EntryDowntime,
@@ -39,7 +39,7 @@ from consensus.declaration import LEADER_ELECTED
 from consensus.declaring.lookup import declaration_of
 from nodes.ledger.memo import ExecutionMemo, Memo
 from scenarios import loader
-from scenarios.derived_facts import conduct, configured_bound, followers
+from scenarios.derived_facts import conduct, configured_fault_bound, full_observers
 from scenarios.faults.process import Crash
 from scenarios.places.sites import NEAREST, entry_nodes
 from scenarios.plan.openings import business_year, hours_of, planned_days
@@ -74,13 +74,13 @@ def yearly_downtime(
 ) -> Downtime:
     """The expected downtime of ``members`` under the scenario's protocol and settings."""
     ids = [member.id for member in members]
-    units = units_of(members, reliability)
+    units = failure_units_of(members, reliability)
     protocol = declaration_of(scenario.consensus.protocol)
-    rotating, bound = protocol.rounds, configured_bound(scenario)
-    halt, elected = to_halt(len(ids), bound), _is_elected(scenario)
+    rotating, bound = protocol.rounds, configured_fault_bound(scenario)
+    halt, elected = to_halt(len(ids), bound), _has_elected_leaders(scenario)
     leaders = leaders_among(scenario, ids)
     failures = leader_failures(leaders, units, halt, rotating=rotating, elected=elected)
-    gaps, problem = _gaps(scenario, members, failures)
+    gaps, problem = _measure_failover_gaps(scenario, members, failures)
     failovers = [
         Failover(
             leaders_in_a_row=failure.in_a_row,
@@ -115,7 +115,7 @@ def yearly_downtime(
         climbs=climbs,
         standbys=standbys,
         no_leader_hours=no_leader,
-        fully_led_hours=fully_led_hours(ids, leaders, units, halt, standbys),
+        fully_led_hours=all_leaders_up_hours(ids, leaders, units, halt, standbys),
     )
     total = replace(total, entry_nodes=_entry_downtimes(scenario, members, reliability) or UNSET)
     if (hours := hours_of(scenario)) is None:
@@ -137,7 +137,7 @@ def _entry_downtimes(
     # With via = "nearest", a client can use any node, so its entry nodes add no downtime.
     if routes.default and scenario.clients and scenario.clients.via != NEAREST:
         parties[frozenset(routes.default)] = []
-    nodes = (*members, *followers(scenario))
+    nodes = (*members, *full_observers(scenario))
     downtimes = [
         entry_downtime(
             [node for node in nodes if node.id in via], tuple(ids), reliability, scenario.seed
@@ -147,13 +147,13 @@ def _entry_downtimes(
     return tuple(sorted(downtimes, key=lambda entry: -entry.hours_per_year))
 
 
-def _is_elected(scenario: Scenario) -> bool:
+def _has_elected_leaders(scenario: Scenario) -> bool:
     """Whether leaders are elected, as in Raft, so that their order can't be predicted."""
     protocol = declaration_of(scenario.consensus.protocol)
     return protocol.elects and protocol.fault_model == "crash"
 
 
-def _gaps(
+def _measure_failover_gaps(
     scenario: Scenario, members: Sequence[Validator], failures: Sequence[LeaderFailure]
 ) -> tuple[Sequence[Gap | None], str]:
     """Simulates each leader failure; returns the outages, and the reason if any is unknown."""
@@ -167,7 +167,7 @@ def _gaps(
             first = errors.errors[0]
             where = f"{first.path}: " if first.path.startswith("consensus") else ""
             return [], f"this validator set can't be simulated: {where}{first.message}"
-        gap = measure(probe, MAX_MESSAGES - sum(earlier.messages for earlier in gaps))
+        gap = measure_failover_gap(probe, MAX_MESSAGES - sum(earlier.messages for earlier in gaps))
         if not gap.ended:
             # The remaining failures have more dead leaders in a row, so they take at least as long.
             least = gap._replace(us=max(known.us for known in (*gaps, gap)))
@@ -188,7 +188,7 @@ def probe_scenario(
     rate = max(1, HOUR_US // interval_us)
     interval_us = HOUR_US // rate
     start_us, victims = 1_000_000, failure.unit.validators
-    if _is_elected(scenario):
+    if _has_elected_leaders(scenario):
         timeout_us = max(settings.request_timeout, settings.view_change_timeout)
         start_us, victims = start_us + FIRST_ELECTION * timeout_us, ("primary",)
     stop_us = start_us + REQUESTS * interval_us
@@ -244,12 +244,12 @@ class _Probe(Setup):
         return self._memo
 
 
-def measure(probe: Scenario, max_messages: int) -> Gap:
+def measure_failover_gap(probe: Scenario, max_messages: int) -> Gap:
     """Simulates a leader failure; returns the longest time in which clients got no results."""
     crash_us = probe.faults[0].at or 0
     results: list[int] = []
     replaced: list[int] = []
-    is_elected = _is_elected(probe)
+    is_elected = _has_elected_leaders(probe)
 
     def on_milestone(record: Reached) -> None:
         decides = record.event == "committed" and record.view > 0

@@ -18,8 +18,15 @@ from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import from_json
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.chain_forks import stored_forks
-from chainsim.runs.folder_writing.recorded import play
-from chainsim.runs.replay import CHANGED, REAL, comparison_with, legacy_of, milestones, recorded_of
+from chainsim.runs.folder_writing.recorded import run_timed
+from chainsim.runs.replay import (
+    CHANGED,
+    REAL,
+    legacy_of,
+    milestones,
+    read_recorded_summary,
+    subscribe_comparison,
+)
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
@@ -49,7 +56,7 @@ def investigate_run(
         raise NotReproducible(lost_code)
     if stored := stored_forks(folder, scenario):
         return stored
-    recorded = recorded_of(folder)
+    recorded = read_recorded_summary(folder)
     # Drop the user's own checks: they don't affect the validators, so the replay doesn't need them.
     expect = msgspec.structs.replace(scenario.expect, checks=None)
     scenario = msgspec.structs.replace(scenario, expect=expect)
@@ -59,12 +66,12 @@ def investigate_run(
     if obstacle:
         if not (folder / run_folder.TRACE).exists():
             raise NotReproducible(obstacle)
-        return _add_recorded(
+        return _add_recorded_forks(
             simulation.measurement.forks.logs.keep().investigate(), folder, obstacle
         )
-    comparison = comparison_with(folder, recorded, simulation.recorder)
+    comparison = subscribe_comparison(folder, recorded, simulation.recorder)
     archive = simulation.measurement.forks.logs.keep()
-    result, _ = play(simulation, progress)
+    result, _ = run_timed(simulation, progress)
     complete = recorded is not None and "interrupted" not in (recorded.ended, result.ended)
     if recorded is None or not complete or recorded.digest == result.digest:
         is_interrupted = result.ended == "interrupted"
@@ -78,12 +85,12 @@ def investigate_run(
             f"now {result.digest}{by}"
         )
     known = archive.investigate(difference.at_us)
-    return _add_recorded(
+    return _add_recorded_forks(
         known, folder, f"{recorded.by_another or CHANGED}\nfirst difference: {difference}"
     )
 
 
-def _add_recorded(known: Investigation, folder: Path, divergence: str) -> Investigation:
+def _add_recorded_forks(known: Investigation, folder: Path, divergence: str) -> Investigation:
     """Adds the forks and the evidence in the run folder to ``known``, the findings of a partial or
     missing replay. ``divergence`` tells the user why the replay fell short."""
     seen = {fork.first.sequence for fork in known.findings.forks}

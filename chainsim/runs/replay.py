@@ -26,12 +26,12 @@ from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.folder_writing.recorded import play, summarise
+from chainsim.runs.folder_writing.recorded import run_timed, summarise
 from chainsim.runs.folder_writing.run_database import write_database
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.summary_comparison import summary_difference
-from chainsim.runs.users_code.recorded_code import ComparedCode, compare_code, fingerprints
+from chainsim.runs.users_code.recorded_code import ComparedCode, code_fingerprints, compare_code
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress, WorldKind
 from chainsim.support.exit_codes import ExitCode, writing
@@ -174,10 +174,10 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def equal(self) -> bool:
         """Whether the replay matches the recorded trace and digest, and the folder is intact."""
-        return self._repeats and not self.damage
+        return self._matches_recording and not self.damage
 
     @property
-    def _repeats(self) -> bool:
+    def _matches_recording(self) -> bool:
         """Whether the replay matches the recorded trace and digest."""
         complete = self._complete_recording
         return self.difference is None and (
@@ -215,7 +215,7 @@ class Replayed(msgspec.Struct, frozen=True, kw_only=True):
             elif self.compared_height is not None:
                 text += f"\nOnly the first {self.compared_height:,} stored blocks were compared."
             return text
-        if self._repeats:
+        if self._matches_recording:
             return f"the replay repeats the recording, but {self.damage}"
         lines = ["the replay differs from the recording"]
         if self.by_another:
@@ -254,10 +254,10 @@ def legacy_of(recorded: Recorded | None) -> Legacy:
     return CURRENT if recorded is None else RELEASES.get(recorded.version, CURRENT)
 
 
-def as_recorded(scenario: Scenario, folder: Path) -> Scenario:
+def with_recorded_settings(scenario: Scenario, folder: Path) -> Scenario:
     """The scenario with the settings of the release that recorded ``folder``: that release's
     version of the ledger's rules, and no skipping of idle time if it lacked that feature."""
-    if legacy_of(recorded_of(folder)).simulates_idle_time:
+    if legacy_of(read_recorded_summary(folder)).simulates_idle_time:
         scenario = msgspec.structs.replace(scenario, skip_idle=False)
     version = run_folder.rules_version(folder)
     if version is None or not RULES_V1 <= version <= LATEST_RULES:
@@ -283,14 +283,14 @@ def replay(
     ``verify_own`` and ``baseline`` go to ``build``. ``compares_results`` also compares the stored
     chain, tables and verdicts, and what ``show`` reads in the summary.
     """
-    scenario, recorded = as_recorded(scenario, folder), recorded_of(folder)
+    scenario, recorded = with_recorded_settings(scenario, folder), read_recorded_summary(folder)
     code = compare_code(scenario, recorded.code if recorded else {})
     recorder = Recorder()
     if listen is not None:
         listen(recorder)
     simulation = None
     if scenario.schedule is not None:
-        comparison = comparison_with(folder, recorded, recorder)
+        comparison = subscribe_comparison(folder, recorded, recorder)
         run = ScheduledRun(scenario)
         result, wall_s = run.result(recorder), run.wall_s
         if run.error is not None:  # only now, so that the listeners have the events before it
@@ -306,16 +306,16 @@ def replay(
             verify_own=verify_own,
         )
         simulation.measurement.revise_loads = recorded.probed_loads if recorded else None
-        comparison = comparison_with(folder, recorded, recorder)
+        comparison = subscribe_comparison(folder, recorded, recorder)
         cut_us, run_part = recorded.cut_us if recorded else None, None
         if cut_us is not None and cut_us < scenario.duration:
             run_part = partial(_run_until, cut_us)
-        result, wall_s = play(simulation, progress, until_us, run=run_part)
+        result, wall_s = run_timed(simulation, progress, until_us, run=run_part)
     difference = None
     if comparison is not None and (until_us is not None or not _is_partial(result, recorded)):
         difference = comparison.finish()
     replayed = Replayed(
-        summary=summarise(scenario, result, wall_s, code=fingerprints(scenario)),
+        summary=summarise(scenario, result, wall_s, code=code_fingerprints(scenario)),
         code=code,
         recorded=recorded,
         compared=None if comparison is None else comparison.compared,
@@ -392,7 +392,7 @@ def _verdict_difference(recorded: Recorded, summary: RunSummary) -> str:
     return ""
 
 
-def comparison_with(
+def subscribe_comparison(
     folder: Path, recorded: Recorded | None, recorder: Recorder
 ) -> Comparison | None:
     """Subscribes a ``Comparison`` with the folder's trace to ``recorder``; None without a trace."""
@@ -407,7 +407,7 @@ def comparison_with(
     return comparison
 
 
-def recorded_of(folder: Path) -> Recorded | None:
+def read_recorded_summary(folder: Path) -> Recorded | None:
     """Reads a run folder's summary; None if it is missing or damaged."""
     try:
         return decode_json((folder / run_folder.SUMMARY).read_bytes(), Recorded)
@@ -444,7 +444,7 @@ class Comparison:
             return
         replayed = without_shared(record)
         if recorded != replayed:
-            self._diverge(recorded, replayed)
+            self._note_difference(recorded, replayed)
         else:
             self.compared += 1
 
@@ -453,10 +453,10 @@ class Comparison:
         if self.difference is None and not self._ended:
             left = next(self._recorded, None)
             if left is not None:
-                self._diverge(left, None)
+                self._note_difference(left, None)
         return self.difference
 
-    def _diverge(self, recorded: Record | str | None, replayed: Record | None) -> None:
+    def _note_difference(self, recorded: Record | str | None, replayed: Record | None) -> None:
         times = [record.at_us for record in (recorded, replayed) if isinstance(record, Record)]
         self.difference = Difference(
             self.compared, record_text(recorded), record_text(replayed), min(times, default=None)

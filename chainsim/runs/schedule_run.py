@@ -32,7 +32,7 @@ from chainsim.users_protocols.protocol_run.narration import Teller
 from chainsim.users_protocols.protocol_run.notation import Notation
 from chainsim.users_protocols.protocol_run.run import run_steps
 from chainsim.users_protocols.protocol_run.tracing import trace
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.schema import Scenario
 
 
@@ -84,7 +84,7 @@ class ScheduledRun:
         """Pass the run's trace to the recorder, and return the run's result."""
         finished, kernel = self._finished, self._kernel
         committee, honest = kernel.judge.committee, {process.id for process in kernel.honest}
-        history = History(committee, declared(self._scenario), honest)
+        history = History(committee, protocol_declaration(self._scenario), honest)
         history.listen(recorder)
         messages = trace(finished, recorder)
         end = RunEnd(at_us=kernel.now_us, nodes={id_: self._status(id_) for id_ in kernel.ids})

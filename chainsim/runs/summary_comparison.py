@@ -25,12 +25,12 @@ def summary_difference(folder: Path, replayed: RunSummary, *, is_same_release: b
         is_wrong = stored.fork is not msgspec.UNSET and bool(stored.fork) != bool(replayed.fork)
         fields = ["fork"] if is_wrong else []
     else:
-        expected = _shown(replayed)
-        fields = [name for name, value in _shown(stored).items() if value != expected[name]]
+        expected = _shown_fields(replayed)
+        fields = [name for name, value in _shown_fields(stored).items() if value != expected[name]]
     return f"the field {fields[0]} of {SUMMARY} differs from the replay's" if fields else ""
 
 
-def _shown(summary: RunSummary) -> dict[str, object]:
+def _shown_fields(summary: RunSummary) -> dict[str, object]:
     """The fields of a summary that ``show`` reads, by name."""
     return {
         # Only a saved run's proofs name their files.

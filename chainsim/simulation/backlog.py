@@ -41,7 +41,7 @@ class Backlog:
         self._has_flow_control: Final = network.ORDERED
         self._limit: float = SENDER_LIMIT
         if self._has_flow_control:
-            self._limit = MAX_UNAWAITED if _runs_quorum(network) else inf
+            self._limit = MAX_UNAWAITED if _has_running_quorum(network) else inf
         waiting = [
             (at_us, id_, message)
             for at_us, (kind, id_, message) in host.ingress.timed_items()
@@ -78,7 +78,7 @@ class Backlog:
             self._network.dropped[type(message), "overflow"] += times
 
 
-def _runs_quorum(network: Network) -> bool:
+def _has_running_quorum(network: Network) -> bool:
     """Whether the network can decide blocks without the nodes that are down or paused."""
     running = {id_: host.node for id_, host in network.hosts.items() if host.up and not host.paused}
     committees = (node.committee for node in running.values() if isinstance(node, Validator))

@@ -22,7 +22,7 @@ from zlib import crc32
 
 from consensus.messages import MESSAGE_TYPES, Message, Reply, Request
 from consensus.types import Sequence, View
-from scenarios.support.rng import derive
+from scenarios.support.rng import derive_bytes
 
 T = TypeVar("T")
 
@@ -73,7 +73,7 @@ class Draws:
         self.reseed(seed, "")
 
     def reseed(self, seed: int, name: str) -> None:
-        self._seeded = shake_128(derive(seed, f"network{name}", 16))
+        self._seeded = shake_128(derive_bytes(seed, f"network{name}", 16))
         """The hash state after the seed; copying it is faster than setting up a new one."""
 
     def words(
@@ -173,10 +173,10 @@ class Occurrences:
         if sequence <= self._stable:
             return
         self._stable = sequence
-        self._broadcasts = self._pruned(self._broadcasts)
-        self._unicasts = self._pruned(self._unicasts)
+        self._broadcasts = self._prune_counts(self._broadcasts)
+        self._unicasts = self._prune_counts(self._unicasts)
 
-    def _pruned(self, counts: dict[Key, T]) -> dict[Key, T]:
+    def _prune_counts(self, counts: dict[Key, T]) -> dict[Key, T]:
         """Return the counts that a stable checkpoint keeps, and note the dropped request
         numbers."""
         kept, dropped = {}, self._dropped

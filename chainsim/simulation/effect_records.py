@@ -57,7 +57,7 @@ class SignedMessages:
         )
 
 
-def _timer_expired(now_us: int, node: NodeId, key: TimerKey) -> TimerExpired:
+def _timer_expired_record(now_us: int, node: NodeId, key: TimerKey) -> TimerExpired:
     return TimerExpired(now_us, node, ":".join(key))
 
 
@@ -138,7 +138,7 @@ PROVEN: Final[dict[type, RecordBuilder]] = {
 }
 """The builders for the effects of light observers, which only verify proofs and have no disk."""
 RECORDS: Final[dict[type, RecordBuilder]] = {
-    tuple: _timer_expired,
+    tuple: _timer_expired_record,
     str: TimerExpired,
     Milestone: _reached_record,
     BlockExecuted: _executed_record,

@@ -115,9 +115,9 @@ class EmptyBlocks:
             period_us = self._world.settings.empty_block_us
             at_us = block.batch.time_us + period_us - 1 - self._phase * period_us // (2 * PHASES)
             if at_us > record.at_us:
-                self._world.scheduler.push_own(at_us, KERNEL, self._look)
+                self._world.scheduler.push_own(at_us, KERNEL, self._check_for_idle)
 
-    def _look(self, now_us: int, _event_id: int, _payload: None) -> None:
+    def _check_for_idle(self, now_us: int, _event_id: int, _payload: None) -> None:
         self.looks += 1
         self._world.scheduler.now_us = now_us
         members = {} if self._members else self._waiting_members()
@@ -136,7 +136,7 @@ class EmptyBlocks:
             for block in node.chain.last(1):
                 self._sample = self._sampler.add(now_us, block, len(members))
         if self._sample is not None:
-            self._take_over(now_us, members)
+            self._take_over_timers(now_us, members)
 
     def _waiting_members(self) -> dict[str, Member]:
         """All validators if the network is calm; otherwise empty."""
@@ -161,7 +161,7 @@ class EmptyBlocks:
 
     # Deciding blocks
 
-    def _take_over(self, now_us: int, members: dict[str, Member]) -> None:
+    def _take_over_timers(self, now_us: int, members: dict[str, Member]) -> None:
         """Take the validators' timers out of the queue, and drop the events of cancelled ones."""
         heap, hosts = self._world.scheduler.heap, self._world.hosts
         for member in members.values():
@@ -192,7 +192,7 @@ class EmptyBlocks:
         if self._members:
             scheduler = self._world.scheduler
             self._event_id = scheduler.push_own(
-                self.busy_until_us, EMPTY_BLOCK, self._decide, proposer
+                self.busy_until_us, EMPTY_BLOCK, self._decide_block, proposer
             )
 
     def yield_to_events(self, now_us: int) -> None:
@@ -203,7 +203,7 @@ class EmptyBlocks:
         ):
             self.resume(now_us)
 
-    def _decide(self, now_us: int, event_id: int, proposer: Member) -> None:
+    def _decide_block(self, now_us: int, event_id: int, proposer: Member) -> None:
         """Have a quorum sign the proposer's block, and all validators execute it."""
         if event_id != self._event_id:
             return

@@ -125,7 +125,7 @@ class SimHost(Processor):
         if effects:
             self._finish(now_us, effects)
         if isinstance(self.node, Validator) and (contents.log or contents.blocks):
-            self._world.recorder.detail(_recovered(now_us, self.node))
+            self._world.recorder.detail(_recovered_record(now_us, self.node))
         if self.kind == "client":
             self._resubmit(now_us)
         if self.inbox is not None:
@@ -298,7 +298,7 @@ def _count_forgery(counts: Counter[Rejection], message: Message, reason: Rejecti
         counts[reason] += 1
 
 
-def _recovered(now_us: int, validator: Validator) -> Recovered:
+def _recovered_record(now_us: int, validator: Validator) -> Recovered:
     _, _, executed, stable = validator.status()
     configuration = validator.ledger.configuration
     return Recovered(

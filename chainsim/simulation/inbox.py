@@ -137,7 +137,7 @@ class Inbox:
     def on_boot(self) -> None:
         """Schedule the first processing of the queue after the node has booted."""
         if not self._host.released:
-            self._sleep()
+            self._schedule_next_wake()
 
     def discard(self) -> None:
         self.arrivals.clear()
@@ -155,7 +155,7 @@ class Inbox:
         incarnation = host.incarnation
         while host.incarnation == incarnation and not host.paused and not host.released:
             if not self._step(now_us, event_id):
-                self._sleep()
+                self._schedule_next_wake()
                 return
 
     def _step(self, now_us: int, event_id: int) -> bool:
@@ -194,7 +194,7 @@ class Inbox:
                 sender = msg_id >> INSTANCE_SHIFT
                 if type(message) in OF_CLIENTS:
                     if not finds_cpu_idle:
-                        self._queue(turn_us, msg_id, message)
+                        self._queue_client_message(turn_us, msg_id, message)
                         continue
                 elif sender in waiting:
                     waiting[sender].append((msg_id, message, turn_us))
@@ -267,7 +267,7 @@ class Inbox:
         while arrivals and type(arrivals[0][2]) in OF_CLIENTS:
             if arrivals[0][0] >= busy_us or arrivals[0][0] >= known_us:
                 break
-            self._queue(*heappop(arrivals))
+            self._queue_client_message(*heappop(arrivals))
         if self._deferred or (arrivals and arrivals[0][0] < busy_us):
             return None
         if busy_us > now_us and (busy_us > known_us or busy_us >= limit_us):
@@ -282,13 +282,13 @@ class Inbox:
         while arrivals and arrivals[0][0] < now_us:
             arrival = heappop(arrivals)
             if type(arrival[2]) in OF_CLIENTS:
-                self._queue(*arrival)
+                self._queue_client_message(*arrival)
             else:
                 others.append(arrival)
         for arrival in others:
             heappush(arrivals, arrival)
 
-    def _queue(self, at_us: int, number: int, message: Message) -> None:
+    def _queue_client_message(self, at_us: int, number: int, message: Message) -> None:
         sender = number >> INSTANCE_SHIFT
         if not self._host.ingress.push(CLIENTS, sender, (Receive, number, message), at_us):
             self._host.lose(at_us, number, message, "overflow")
@@ -326,7 +326,7 @@ class Inbox:
             known_us = barrier_us
         return (now_us + 1 if event_id and known_us <= now_us else known_us), limit_us
 
-    def _sleep(self) -> None:
+    def _schedule_next_wake(self) -> None:
         """Schedule the next wake-up when no message can be processed now."""
         host = self._host
         self.due_us = NEVER_US

@@ -139,7 +139,7 @@ def _lognormal_us(median_us: int, p99_us: int) -> Table:
 
 
 @cache
-def _columns() -> dict[str, Table]:
+def _quantile_tables() -> dict[str, Table]:
     file = resources.files("scenarios").joinpath("data", "quantiles.csv")
     rows = list(csv.reader(file.read_text(encoding="utf-8").splitlines()))
     return {
@@ -149,9 +149,9 @@ def _columns() -> dict[str, Table]:
 
 def exponential_quantiles() -> Table:
     """Quantiles of the exponential distribution with mean 1, in fixed point (1 is 2^20)."""
-    return _columns()["exponential"]
+    return _quantile_tables()["exponential"]
 
 
 def normal_quantiles() -> Table:
     """Quantiles of the standard normal distribution, in fixed point (1 is 2^20)."""
-    return _columns()["normal"]
+    return _quantile_tables()["normal"]

@@ -173,7 +173,7 @@ class Mangler:
         return action.nth in (None, PICKED, self.seen)
 
 
-def corrupted(message: Message, field: str) -> Message:
+def corrupt_field(message: Message, field: str) -> Message:
     """Return a copy of ``message`` with a minimal change to ``field``, to simulate corruption.
 
     The change depends on the field's type: for example, a number is incremented, and a list loses
@@ -181,9 +181,9 @@ def corrupted(message: Message, field: str) -> Message:
     """
     value = getattr(message, field)
     if isinstance(value, tuple) and _has_fixed_length(type(message), field):
-        value = (*value[:-1], _damaged(value[-1]))
+        value = (*value[:-1], _damaged_value(value[-1]))
     else:
-        value = _damaged(value)
+        value = _damaged_value(value)
     copy = msgspec.structs.replace(message, **{field: value})
     copy.__dict__[DAMAGED] = True
     return copy
@@ -192,7 +192,7 @@ def corrupted(message: Message, field: str) -> Message:
 def corrupted_by(message: Message, draw: int) -> Message:
     """A copy of ``message`` with one field corrupted, chosen by the random number ``draw``."""
     fields = [name for name in message.__struct_fields__ if _can_be_damaged(message, name)]
-    return corrupted(message, fields[draw % len(fields)])
+    return corrupt_field(message, fields[draw % len(fields)])
 
 
 @cache
@@ -213,7 +213,7 @@ def _can_be_damaged(message: msgspec.Struct, field: str) -> bool:
     return bool(value) or isinstance(value, int)
 
 
-def _damaged(value: Any) -> Any:
+def _damaged_value(value: Any) -> Any:
     if isinstance(value, bool):
         return not value
     if isinstance(value, int):
@@ -230,5 +230,5 @@ def _damaged(value: Any) -> Any:
         return Batch(value.time_us + 1, value.requests)
     if isinstance(value, msgspec.Struct):
         field = [name for name in value.__struct_fields__ if _can_be_damaged(value, name)][-1]
-        return msgspec.structs.replace(value, **{field: _damaged(getattr(value, field))})
+        return msgspec.structs.replace(value, **{field: _damaged_value(getattr(value, field))})
     return value

@@ -82,7 +82,7 @@ class Meter:
     def work(self, now_us: int, start_us: int, end_us: int) -> None:
         """Account for work that is queued now and occupies the resource from start to end."""
         if now_us >= self.window_end_us:
-            self._advance(now_us)
+            self._close_ended_windows(now_us)
         if start_us > self._free_us:
             if self._period_delay_us or self._carried_us:
                 self._end_period(now_us, start_us - self._free_us)
@@ -97,7 +97,7 @@ class Meter:
     def wait(self, now_us: int, since_us: int, until_us: int, queue: Queue) -> None:
         """Account for time in a queue that ``work`` doesn't cover."""
         if now_us >= self.window_end_us:
-            self._advance(now_us)
+            self._close_ended_windows(now_us)
         wait_us = until_us - since_us
         if wait_us > self._waits[-1]:
             self._waits[-1] = wait_us
@@ -118,7 +118,7 @@ class Meter:
         while self.window_end_us <= since_us + times * period_us:
             passed_us = max(0, self.window_end_us - since_us)
             self._total_us = before_us + busy_us * passed_us // period_us
-            self._advance(self.window_end_us)
+            self._close_ended_windows(self.window_end_us)
         self._total_us = before_us + times * busy_us
 
     @property
@@ -128,14 +128,14 @@ class Meter:
 
     def abort(self, now_us: int) -> None:
         """Cancel the rest of the work in progress, after a crash or at a pause."""
-        self._advance(now_us)
-        self._total_us = self._busy_before(now_us)
+        self._close_ended_windows(now_us)
+        self._total_us = self._busy_before_us(now_us)
         self._free_us = min(self._free_us, now_us)
 
     def read(self, now_us: int) -> ResourceUse:
         """Return the resource's load from time 0 until now."""
-        self._advance(now_us - 1)
-        total_us, width_us = self._busy_before(now_us), self._window_us
+        self._close_ended_windows(now_us - 1)
+        total_us, width_us = self._busy_before_us(now_us), self._window_us
         shares = [PPM * (end - start) // width_us for start, end in pairwise(self._busy)]
         last_us = min(width_us, now_us - len(shares) * width_us)
         shares.append(PPM * (total_us - self._busy[-1]) // max(1, last_us))
@@ -154,7 +154,7 @@ class Meter:
         """The time for which the resource has been saturated so far."""
         return self._saturated_us + self._saturation_us(now_us)
 
-    def _busy_before(self, at_us: int) -> int:
+    def _busy_before_us(self, at_us: int) -> int:
         ahead_us = self._free_us - at_us
         return self._total_us - ahead_us if ahead_us > 0 else self._total_us
 
@@ -162,32 +162,32 @@ class Meter:
     def _is_slow(self) -> bool:
         return SATURATION_SHARE * self._period_delay_us >= self._timeout_us
 
-    def _slow_us(self, now_us: int) -> int:
+    def _congestion_us(self, now_us: int) -> int:
         """The length of the current congestion so far, including this busy period if it is slow."""
         length_us = min(self._free_us, now_us) - self._period_us
         return self._carried_us + (length_us if self._is_slow else 0)
 
     def _saturation_us(self, now_us: int) -> int:
-        slow_us = self._slow_us(now_us)
+        slow_us = self._congestion_us(now_us)
         return slow_us if slow_us >= self._timeout_us else 0
 
     def _end_period(self, now_us: int, break_us: int) -> None:
         """End a busy period. Its congestion carries over if the break is shorter than its delay."""
         if self._is_slow and break_us < self._period_delay_us:
-            self._carried_us = self._slow_us(now_us)
+            self._carried_us = self._congestion_us(now_us)
         else:
             self._saturated_us += self._saturation_us(now_us)
             self._carried_us = 0
         self._period_delay_us = 0
 
-    def _advance(self, now_us: int) -> None:
+    def _close_ended_windows(self, now_us: int) -> None:
         """Close the windows that have ended; at ``MAX_WINDOWS``, merge them in pairs."""
         while now_us >= self.window_end_us:
             if len(self._busy) == MAX_WINDOWS:
                 self._busy = self._busy[::2]
                 self._waits = list(map(max, self._waits[::2], self._waits[1::2]))
                 self._window_us *= 2
-            self._busy.append(self._busy_before(self.window_end_us))
+            self._busy.append(self._busy_before_us(self.window_end_us))
             self._waits.append(0)
             self.known_wait_us = 0
             self.window_end_us += self._window_us

@@ -66,10 +66,10 @@ class Outbox:
             **world.emitter.effects,
             do.Send: self._send,
             do.Broadcast: self._send,
-            do.Claim: self._claim,
+            do.Claim: self._record_claim,
             do.Persist: write,
             do.Compact: write,
-            do.Buffer: self._buffer,
+            do.Buffer: self._buffer_write,
         }
 
     def died(self, now_us: int, outlives: int) -> None:
@@ -137,7 +137,7 @@ class Outbox:
         else:
             world.network.broadcast(now_us, host, effect.to, message)  # type: ignore[arg-type]
 
-    def _claim(self, now_us: int, host: HostBase, effect: do.Claim) -> None:
+    def _record_claim(self, now_us: int, host: HostBase, effect: do.Claim) -> None:
         self._world.recorder.detail(Claimed(now_us, host.id, effect))
 
     # The disk
@@ -148,7 +148,7 @@ class Outbox:
         else:
             self._disk.append(effect)
 
-    def _buffer(self, _now_us: int, _host: HostBase, effect: do.Buffer) -> None:
+    def _buffer_write(self, _now_us: int, _host: HostBase, effect: do.Buffer) -> None:
         self._disk.buffer(effect.write)
 
     def _store(self, now_us: int, host: HostBase, effect: do.Persist | do.Compact) -> None:
@@ -174,11 +174,11 @@ class Outbox:
         if self._waiting_us is not None:
             host.disk_meter.wait(now_us, max(self._waiting_us, host.resumed_us), now_us, "disk")
             self._waiting_us = None
-        host.push(done_us, DISK, self._synced, mark)
+        host.push(done_us, DISK, self._on_synced, mark)
         if host.begun_us > now_us:
             self._on_early_sync()
 
-    def _synced(self, now_us: int, _event_id: int, mark: int) -> None:
+    def _on_synced(self, now_us: int, _event_id: int, mark: int) -> None:
         """End the fsync of the first ``mark`` writes, and release what waited for it."""
         disk = self._disk
         if mark <= disk.synced:

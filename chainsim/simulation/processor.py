@@ -23,7 +23,7 @@ from typing import Any, Final, Protocol
 from msgspec.structs import replace
 
 from chainsim.simulation.devices.cores import Cores
-from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, Ingress, Item, work_done
+from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, OWN, Ingress, Item, worked_record
 from chainsim.simulation.devices.slowdown import Recoveries, finish_us
 from chainsim.simulation.environment import Environment
 from chainsim.simulation.host_base import HostBase, NodeSpec
@@ -279,7 +279,7 @@ class Processor(HostBase):
         elif cost_us:
             self.cpu_meter.work(now_us, now_us, now_us + cost_us)
             if self.work_watched:
-                self._world.recorder.detail(work_done(now_us, self.id, cost_us, effects))
+                self._world.recorder.detail(worked_record(now_us, self.id, cost_us, effects))
         if not cost_us:
             self.outbox.apply(now_us, effects)
             return
@@ -294,7 +294,7 @@ class Processor(HostBase):
 
     def _share(self, now_us: int, cores: Cores, effects: list[do.Effect]) -> int:
         """Spread the work of ``effects`` over the cores, and return how long it takes from now."""
-        work = work_done(now_us, self.id, 0, effects)
+        work = worked_record(now_us, self.id, 0, effects)
         end_us, from_us, load_us = cores.schedule(now_us, work, self.factor_ppm, self.recoveries)
         self.cpu_meter.work(now_us, from_us, from_us + load_us)
         self.cpu_meter.lasts(now_us, end_us)

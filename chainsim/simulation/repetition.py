@@ -47,9 +47,9 @@ class Repetition:
         recorder = self._world.recorder
         for kind, is_wanted in ((MessageMoved, recorder.messages), (Worked, recorder.work)):
             if is_wanted:
-                recorder.subscribe(kind, self._keep)
+                recorder.subscribe(kind, self._keep_record)
 
-    def _keep(self, record: MessageMoved | Worked) -> None:
+    def _keep_record(self, record: MessageMoved | Worked) -> None:
         if self._is_recording:
             self._records.append(record)
 

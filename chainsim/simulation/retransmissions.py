@@ -106,7 +106,7 @@ class Retransmissions:
     def _handle(self, host: SimHost, event: Event) -> list[Effect]:
         """Pass an event to a parked client, and release the client if it responds with any effect.
         A new submission that is merely queued has none."""
-        delay_us = self._advance(event.now_us, host)
+        delay_us = self._count_retransmissions(event.now_us, host)
         effects = self._parked[host].client.handle(event)
         if effects:
             self._release(event.now_us, host, delay_us)
@@ -115,7 +115,7 @@ class Retransmissions:
     def release_all(self, now_us: int) -> None:
         """Let all parked clients retransmit again."""
         for host in list(self._parked):
-            self._release(now_us, host, self._advance(now_us, host))
+            self._release(now_us, host, self._count_retransmissions(now_us, host))
 
     def _release(self, now_us: int, host: SimHost, delay_us: int) -> None:
         parked = self._parked.pop(host)
@@ -129,10 +129,10 @@ class Retransmissions:
         notify the checks. Nothing is written to the trace, which must not depend on when this is
         called, for example at a pause."""
         for host, parked in self._parked.items():
-            self._advance(now_us, host)
+            self._count_retransmissions(now_us, host)
             self._world.recorder.detail(Skipped(now_us, host.id, parked.since_us))
 
-    def _advance(self, now_us: int, host: SimHost) -> int:
+    def _count_retransmissions(self, now_us: int, host: SimHost) -> int:
         """Count a parked client's retransmissions up to ``now_us``, and return the time until its
         next one."""
         parked = self._parked[host]

@@ -89,7 +89,7 @@ class WorldSettings(Machine, frozen=True, kw_only=True, dict=True):
         """A node's hardware settings: the defaults, with the node's overrides applied."""
         machine: Machine = self
         if node in self.nodes:
-            for table, name, value in derived_facts.own_settings(self.nodes[node]):
+            for table, name, value in derived_facts.overridden_settings(self.nodes[node]):
                 overridden = replace(getattr(machine, table), **{name: value})
                 machine = replace(machine, **{table: overridden})
         return machine

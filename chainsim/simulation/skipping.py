@@ -149,14 +149,14 @@ class Skipper:
         # be in use. If empty blocks are rare, the gaps between them are skipped here instead.
         if settings.has_frequent_empty_blocks and settings.estimates_from_us is not None:
             self.empty_blocks.start(from_us)
-        self._look_at(from_us + LOOK_INTERVALS * self._interval_us)
+        self._schedule_idle_check(from_us + LOOK_INTERVALS * self._interval_us)
 
     # Watching and sampling
 
-    def _look_at(self, at_us: int) -> None:
-        self._world.scheduler.push_own(at_us, KERNEL, self._look)
+    def _schedule_idle_check(self, at_us: int) -> None:
+        self._world.scheduler.push_own(at_us, KERNEL, self._check_for_idle)
 
-    def _look(self, now_us: int, _event_id: int, _payload: None) -> None:
+    def _check_for_idle(self, now_us: int, _event_id: int, _payload: None) -> None:
         self._looks += 1
         world = self._world
         world.scheduler.now_us = now_us
@@ -164,7 +164,7 @@ class Skipper:
         self.retransmissions.review(now_us)
         if world.settings.network.loss:
             # One idle validator suffices, since the losses may be what keeps the others busy.
-            is_any_idle = any(self._declaration(now_us, host) for host in world.validators)
+            is_any_idle = any(self._idle_declaration(now_us, host) for host in world.validators)
             self._loss_pause.review(may_skip=is_any_idle and self._faults.is_steady())
         before = self._activity
         faults, writes = self._faults, sum(host.disk.appended for host in world.validators)
@@ -176,22 +176,22 @@ class Skipper:
             world.network.lost - world.network.overflows,
             faults.irregularities(),
         )
-        declared = self._declarations(now_us) if self._activity == before else None
+        declared = self._idle_declarations(now_us) if self._activity == before else None
         self._repetition.end_sample()
         if declared is None:
-            self._look_at(now_us + LOOK_INTERVALS * self._interval_us)
+            self._schedule_idle_check(now_us + LOOK_INTERVALS * self._interval_us)
         elif status.is_working(world, now_us, declared):
-            self._look_at(now_us + 1 + self._interval_us * RETRY_SHARE_PPM // PPM)
+            self._schedule_idle_check(now_us + 1 + self._interval_us * RETRY_SHARE_PPM // PPM)
         else:
             last = self._sample(now_us, declared)
-            if first is not None and self._repeats(first, last):
-                self._suspend(first, last)
+            if first is not None and self._is_repetition(first, last):
+                self._suspend_timers(first, last)
             else:
                 self._first = last
                 self._repetition.begin_sample()
-                self._look_at(now_us + last.period_us)
+                self._schedule_idle_check(now_us + last.period_us)
 
-    def _declarations(self, now_us: int) -> dict[SimHost, Idle] | None:
+    def _idle_declarations(self, now_us: int) -> dict[SimHost, Idle] | None:
         """The ``Idle`` declaration of each node that has timers; None unless all are idle."""
         if not self._faults.is_steady() or now_us <= self.empty_blocks.busy_until_us:
             return None
@@ -200,13 +200,13 @@ class Skipper:
             if host.paused:
                 continue
             if host.timers.ids or (host.kind == "validator" and host.up):
-                if (idle := self._declaration(now_us, host)) is not None:
+                if (idle := self._idle_declaration(now_us, host)) is not None:
                     declared[host] = idle
                 elif not self._has_stopped(now_us, host):
                     return None
         return declared or None
 
-    def _declaration(self, now_us: int, host: SimHost) -> Idle | None:
+    def _idle_declaration(self, now_us: int, host: SimHost) -> Idle | None:
         """A node's declaration in virtual time; None unless it is idle and may be skipped."""
         declare = getattr(host.node, "idle", None)
         idle = declare(_clock(host).peek(now_us)) if declare else None
@@ -226,7 +226,7 @@ class Skipper:
             declared = shorten(declared)
         return IdleSnapshot(now_us, declared, due_us, self._repetition.totals(now_us))
 
-    def _repeats(self, first: IdleSnapshot, last: IdleSnapshot) -> bool:
+    def _is_repetition(self, first: IdleSnapshot, last: IdleSnapshot) -> bool:
         """Whether two samples of an idle simulation show the same state, one period apart. If
         latencies are fixed and no clock drifts, the timers must have kept periods and phases."""
         if _unchanging_part(first) != _unchanging_part(last):
@@ -245,7 +245,7 @@ class Skipper:
 
     # Skipping
 
-    def _suspend(self, first: IdleSnapshot, last: IdleSnapshot) -> None:
+    def _suspend_timers(self, first: IdleSnapshot, last: IdleSnapshot) -> None:
         """Take the repeating timers out of the queue, and drop the events of cancelled ones."""
         heap, hosts = self._world.scheduler.heap, self._world.hosts
         kept: list[Entry] = []
@@ -324,7 +324,7 @@ class Skipper:
                         sampled_us=local(sampled_us),
                     )
                 )
-        self._look_at(at_us + LOOK_INTERVALS * self._interval_us)
+        self._schedule_idle_check(at_us + LOOK_INTERVALS * self._interval_us)
         world.scheduler.run_overdue(at_us)
 
     def count(self, now_us: int) -> None:

@@ -42,11 +42,11 @@ class TraceEmitter:
         self._proposal = protocol.proposal
         self._messages = SignedMessages(protocol)
         self.effects: dict[type[Effect], Callable[[int, SimHost, Any], None]] = {
-            Milestone: self._milestone,
-            BlockExecuted: self._block,
-            StateInstalled: self._once_durable,
-            Report: self._once_durable,
-            EntryChosen: self._routed,
+            Milestone: self._record_milestone,
+            BlockExecuted: self._record_block,
+            StateInstalled: self._record_once_durable,
+            Report: self._record_once_durable,
+            EntryChosen: self._record_routed,
             **dict.fromkeys(get_args(Answer), self.answered),
             **dict.fromkeys(PROVEN, self.emit),
         }
@@ -85,10 +85,10 @@ class TraceEmitter:
             self._recorder.take(record)
             self._world.answered(record)
 
-    def _routed(self, now_us: int, host: SimHost, effect: EntryChosen) -> None:
+    def _record_routed(self, now_us: int, host: SimHost, effect: EntryChosen) -> None:
         self._recorder.note(Routed(now_us, host.id, effect.node))
 
-    def _milestone(self, now_us: int, host: SimHost, effect: Milestone) -> None:
+    def _record_milestone(self, now_us: int, host: SimHost, effect: Milestone) -> None:
         """Record a step of the protocol, such as a stable checkpoint, and tell the faults of it."""
         host.outbox.emit(now_us, effect)
         event, view, sequence = effect.event, effect.view, effect.sequence
@@ -114,7 +114,7 @@ class TraceEmitter:
         if event in faults.awaited:
             faults.happened(now_us, event, host, view, sequence)
 
-    def _block(self, now_us: int, host: SimHost, effect: BlockExecuted) -> None:
+    def _record_block(self, now_us: int, host: SimHost, effect: BlockExecuted) -> None:
         host.outbox.emit(now_us, effect)
         if effect.replayed:
             return
@@ -126,5 +126,5 @@ class TraceEmitter:
             if event in faults.awaited and host.incarnation == incarnation:
                 faults.happened(now_us, event, host, block.certificate.view, block.header.height)
 
-    def _once_durable(self, now_us: int, host: SimHost, effect: Effect) -> None:
+    def _record_once_durable(self, now_us: int, host: SimHost, effect: Effect) -> None:
         host.outbox.emit(now_us, effect)

@@ -66,13 +66,13 @@ class User:
             return records.Refused(now_us, node, answer.ticket, answer.number, answer.reason)
         if since_us is None:
             return None
-        code, via = code_of(answer.result), answer.via or msgspec.UNSET
+        code, via = decode_result_code(answer.result), answer.via or msgspec.UNSET
         return records.Final(
             now_us, node, answer.number, code, now_us - since_us, answer.result, via
         )
 
 
-def code_of(result: bytes) -> str:
+def decode_result_code(result: bytes) -> str:
     """Return the result code, such as "OK", from the encoded result in a validator's reply. Returns
     an empty string if the bytes contain none."""
     try:

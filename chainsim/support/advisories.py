@@ -6,7 +6,7 @@ filter raises one of these warnings only if it names that very class. Under a *b
 filter, which names a base class such as ``Warning``, the warning is merely shown. Other filters
 apply as usual.
 
-To add a new warning to chainsim, use ``advise(Advice(text))``.
+To add a new warning to chainsim, use ``issue_advisory(Advice(text))``.
 
 The pytest plugin loads this module in any project, so loading it imports nothing else of chainsim.
 """
@@ -76,18 +76,18 @@ def caller() -> Caller:
     return Caller(frame.f_code.co_filename, frame.f_lineno, level)
 
 
-def warn(text: str) -> None:
+def warn_at_user_line(text: str) -> None:
     """Issue an ordinary warning at the user's line."""
     warnings.warn(text, stacklevel=caller().stacklevel)
 
 
-def advise(warning: Warning) -> None:
+def issue_advisory(warning: Warning) -> None:
     """Issue a warning at the user's line. It is raised only if a filter names its own class."""
     _issue(type(warning), partial(warnings.warn, warning, stacklevel=caller().stacklevel + 1))
 
 
-def advise_at(warning: Warning, file: str, line: int) -> None:
-    """Like ``advise``, for a line that is no longer on the stack."""
+def issue_advisory_at(warning: Warning, file: str, line: int) -> None:
+    """Like ``issue_advisory``, for a line that is no longer on the stack."""
     _issue(type(warning), partial(warnings.warn_explicit, warning, type(warning), file, line))
 
 
@@ -100,7 +100,7 @@ def _issue(category: type[Warning], warn: Callable[[], None]) -> None:
         # Python doesn't tell which filter raised the warning. So try again with the blanket filters
         # disarmed: only a filter that names the class raises it a second time.
         with warnings.catch_warnings():
-            _exempt(category)
+            _exempt_category(category)
             warn()
 
 
@@ -110,7 +110,7 @@ def _filters() -> Any:
     return warnings.filters if of_context is None else of_context()
 
 
-def _exempt(category: type[Warning]) -> None:
+def _exempt_category(category: type[Warning]) -> None:
     """Change the current filters, so that ``category`` skips the blanket ``error`` filters.
 
     The first filter that matches a warning decides. So each filter that applies to ``category`` is
@@ -134,7 +134,7 @@ def exempt_from_blanket_errors() -> None:
     """Exempt all advisory classes from the current blanket ``error`` filters. The pytest plugin
     needs this, because ``pytest.warns`` reissues the warnings that it didn't expect."""
     for category in _CLASSES:
-        _exempt(category)
+        _exempt_category(category)
 
 
 def warn_of_scenario(text: str) -> None:
@@ -143,8 +143,8 @@ def warn_of_scenario(text: str) -> None:
     from scenarios.errors import AdviceText, Advisory
 
     if isinstance(text, AdviceText):
-        advise(Advice(text))
+        issue_advisory(Advice(text))
     elif isinstance(text, Advisory):
-        advise(ScenarioWarning(text))
+        issue_advisory(ScenarioWarning(text))
     else:
-        warn(text)
+        warn_at_user_line(text)

@@ -21,18 +21,18 @@ def run(main: Callable[[], Awaitable[T]]) -> T:
     try:
         return trio.run(main)
     except BaseExceptionGroup as group:
-        first, *siblings = _leaves(group)
+        first, *siblings = _leaf_exceptions(group)
     for sibling in siblings:
         trace = "".join(traceback.format_exception(sibling)).rstrip()
         first.add_note(f"Another task failed at the same time:\n{trace}")
     raise first  # inside the ``except`` block, the group would replace the error's ``__context__``
 
 
-def _leaves(error: BaseException) -> Iterator[BaseException]:
+def _leaf_exceptions(error: BaseException) -> Iterator[BaseException]:
     """Yields the errors in nested exception groups."""
     if isinstance(error, BaseExceptionGroup):
         for member in error.exceptions:
-            yield from _leaves(member)
+            yield from _leaf_exceptions(member)
     else:
         yield error
 

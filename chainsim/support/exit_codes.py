@@ -84,7 +84,7 @@ _PRECEDENCE: Final = (
 )
 
 
-def decisive(codes: Iterable[ExitCode]) -> ExitCode:
+def decisive_exit_code(codes: Iterable[ExitCode]) -> ExitCode:
     """Returns the exit code with the highest precedence, or ``OK`` if there is none."""
     given = set(codes)
     return next((code for code in _PRECEDENCE if code in given), ExitCode.OK)

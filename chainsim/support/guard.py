@@ -2,8 +2,8 @@
 
 ``Guard.call`` wraps each call of a user's ``Node``, ``Check`` or ``Attack``, and the import of its
 module. It sends prints to standard error, ends endless loops, and turns ``sys.exit`` into an error.
-``make_portable`` and ``outgoing`` make sure that a user's exception can be pickled, so that a
-worker process can report it.
+``make_error_picklable`` and ``picklable_error`` make sure that a user's exception can be pickled,
+so that a worker process can report it.
 
 The guard catches mistakes, and is no sandbox. A call may use 10 CPU seconds, or as many as
 ``CHAINSIM_EXEC_TIMEOUT`` says. A bare ``except:`` in the user's code defeats that limit.
@@ -101,7 +101,7 @@ class Guard:
         # A profiler or an outer guard may own the signal or its timer.
         if self._is_timed and not GUARD_TIMER.has_handler() and not GUARD_TIMER.is_running():
             self._is_timing = True
-            GUARD_TIMER.handle(self._expire)
+            GUARD_TIMER.handle(self._on_timer_expired)
             GUARD_TIMER.set(self._limit_s)
 
     def __exit__(self, *_: object) -> None:
@@ -115,7 +115,7 @@ class Guard:
             GUARD_TIMER.handle(None)
             self._is_timing = False
 
-    def _expire(self, *_: object) -> None:
+    def _on_timer_expired(self, *_: object) -> None:
         if self._last != (now := self._progress()):
             self._last = now
             GUARD_TIMER.set(self._limit_s)
@@ -157,7 +157,7 @@ def raise_if_stop(error: BaseException) -> None:
         raise error
 
 
-def make_portable(error: Exception, attributes: dict[str, object]) -> None:
+def make_error_picklable(error: Exception, attributes: dict[str, object]) -> None:
     """Set ``attributes`` on ``error``, and make sure that it can be sent to another process.
 
     If pickling would fail or change it, it gets a ``__reduce_ex__`` that unpickles as a
@@ -172,12 +172,12 @@ def make_portable(error: Exception, attributes: dict[str, object]) -> None:
     vars(error)["__reduce_ex__"] = lambda _protocol: recipe
 
 
-def outgoing(error: BaseException) -> BaseException:
+def picklable_error(error: BaseException) -> BaseException:
     """The exception to send to another process: ``error``, or its ``StandIn`` if it needs one.
 
     Importing dask registers a pickling function for every existing type of exception, which pickle
-    prefers to the ``__reduce_ex__`` that ``make_portable`` sets. The stand-in's type is new, and so
-    has no such function.
+    prefers to the ``__reduce_ex__`` that ``make_error_picklable`` sets. The stand-in's type is new,
+    and so has no such function.
     """
     if (reduce := vars(error).get("__reduce_ex__")) is None:
         return error
@@ -213,7 +213,7 @@ def _text_of(error: BaseException) -> str:
     return "its text can't be shown"
 
 
-def _import(resolve: Callable[[str, str], Any], name: str, kind: str) -> Any:
+def _import_guarded(resolve: Callable[[str, str], Any], name: str, kind: str) -> Any:
     """Import a user's class or function by calling ``resolve(name, kind)`` under a guard."""
     try:
         return Guard(min_s=MIN_IMPORT_S).call(resolve, name, kind)
@@ -227,4 +227,4 @@ def _import(resolve: Callable[[str, str], Any], name: str, kind: str) -> Any:
 
 
 # Each process that loads or builds a scenario imports this module first, even a remote worker.
-guard_imports(_import)
+guard_imports(_import_guarded)

@@ -22,7 +22,7 @@ from typing import Final
 from chainsim.support.exit_codes import writing
 from chainsim.support.system.files import (
     copy_owner,
-    rename_patiently,
+    rename_with_retries,
     require_unlocked,
     require_valid_name,
 )
@@ -31,7 +31,7 @@ _USUAL_MODE: Final = 0o666
 _PRIVATE_MODE: Final = 0o600
 
 
-def valid_unicode(text: str) -> str:
+def to_valid_unicode(text: str) -> str:
     """Makes text encodable as UTF-8. Python keeps the undecodable bytes of a path or an argument
     as surrogates (PEP 383); they are read as UTF-8 if possible, and otherwise become U+FFFD."""
     return text.encode(errors="surrogateescape").decode(errors="replace")
@@ -39,8 +39,10 @@ def valid_unicode(text: str) -> str:
 
 def write_file(target: Path, content: str | bytes) -> None:
     """Creates or replaces a file; text is encoded as UTF-8. Raises ``OSError``."""
-    with replacing(target) as draft:
-        draft.write_bytes(valid_unicode(content).encode() if isinstance(content, str) else content)
+    with replace_atomically(target) as draft:
+        draft.write_bytes(
+            to_valid_unicode(content).encode() if isinstance(content, str) else content
+        )
 
 
 def write_or_refuse(target: Path, content: str | bytes) -> None:
@@ -62,13 +64,13 @@ def write_new(target: Path, content: str | bytes) -> None:
 
 def write_private(target: Path, content: bytes) -> None:
     """Writes a file that only its owner can read; a link is replaced. Raises ``OSError``."""
-    with _draft(target.parent, _PRIVATE_MODE, target) as draft:
+    with _draft_file(target.parent, _PRIVATE_MODE, target) as draft:
         draft.write_bytes(content)
-        rename_patiently(draft.replace, target)
+        rename_with_retries(draft.replace, target)
 
 
 @contextmanager
-def replacing(target: Path) -> Iterator[Path]:
+def replace_atomically(target: Path) -> Iterator[Path]:
     """Yields a path to write, whose content becomes that of ``target`` if the block succeeds.
 
     Raises ``OSError`` with ``target`` as its file name. Nested blocks replace a set of files only
@@ -78,13 +80,13 @@ def replacing(target: Path) -> Iterator[Path]:
     require_unlocked(target)
     file = _replaceable_file(target)
     if file is None:
-        with _naming(target, target):
+        with _name_target_in_errors(target, target):
             yield target
         return
-    with _draft(file.parent, _PRIVATE_MODE if file.exists() else _USUAL_MODE, target) as draft:
+    with _draft_file(file.parent, _PRIVATE_MODE if file.exists() else _USUAL_MODE, target) as draft:
         yield draft
         if not file.exists():
-            rename_patiently(draft.replace, file)
+            rename_with_retries(draft.replace, file)
         elif not _take_place(draft, file):  # renaming won't do, so overwrite the file in place
             content = draft.read_bytes()
             draft.unlink()  # frees the space that the content needs
@@ -95,7 +97,7 @@ def require_writable_folder(folder: Path) -> None:
     """Raises ``OSError`` if no file can be created in ``folder``."""
     # On Windows, ``tempfile`` would take a refusal for a clash of names, and try billions of
     # others.
-    with _draft(folder, _PRIVATE_MODE, folder):
+    with _draft_file(folder, _PRIVATE_MODE, folder):
         pass
 
 
@@ -128,7 +130,7 @@ def _take_place(draft: Path, file: Path) -> bool:
         copy_owner(status, draft)
         shutil.copystat(file, draft)
         os.utime(draft)
-        rename_patiently(draft.replace, file)
+        rename_with_retries(draft.replace, file)
     except OSError as error:
         if error.errno in (errno.EPERM, errno.EACCES, errno.EBUSY, errno.EINVAL, errno.ENOTSUP):
             return False
@@ -137,10 +139,10 @@ def _take_place(draft: Path, file: Path) -> bool:
 
 
 @contextmanager
-def _draft(folder: Path, mode: int, target: Path) -> Iterator[Path]:
+def _draft_file(folder: Path, mode: int, target: Path) -> Iterator[Path]:
     """Yields a new, empty file for the content of ``target``; removes it unless it was renamed."""
     draft = folder / f".chainsim-{os.urandom(8).hex()}"  # noqa: TID251 - no result depends on it
-    with _naming(target, draft):
+    with _name_target_in_errors(target, draft):
         try:
             draft.touch(mode, exist_ok=False)
             yield draft
@@ -149,7 +151,7 @@ def _draft(folder: Path, mode: int, target: Path) -> Iterator[Path]:
 
 
 @contextmanager
-def _naming(target: Path, draft: Path) -> Iterator[None]:
+def _name_target_in_errors(target: Path, draft: Path) -> Iterator[None]:
     """Puts ``target`` into an ``OSError`` of the block that names the draft or no file, because the
     user doesn't know the draft."""
     try:
@@ -160,7 +162,7 @@ def _naming(target: Path, draft: Path) -> Iterator[None]:
         raise
 
 
-def ended_in_error(folder: Path) -> str:
+def crashed_run_note(folder: Path) -> str:
     """Returns a message that explains missing files in a run's ``folder`` if an exception ended the
     run, and otherwise an empty string."""
     file = folder / "traceback.txt"

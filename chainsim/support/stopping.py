@@ -1,8 +1,8 @@
 """Ends long work, such as a search over many runs, early: at a time limit or on a signal.
 
 The current context has one deadline in real time. ``time_limit`` sets it for a ``with`` block,
-Ctrl-C brings it forward to the present, and ``grace`` extends it for saving results. The work calls
-``checkpoint`` regularly (this has nothing to do with PBFT's checkpoints), which raises
+Ctrl-C brings it forward to the present, and ``grace_period`` extends it for saving results. The
+work calls ``checkpoint`` regularly (this has nothing to do with PBFT's checkpoints), which raises
 ``Abandoned`` after the deadline. An abandoned run has no result, so no result depends on the real
 clock.
 
@@ -33,7 +33,7 @@ T = TypeVar("T")
 GRACE_S: float = 0.8
 """The time for saving results after the deadline."""
 TICK_S: float = 0.1
-"""The CPU time between two checkpoints of an ``abandonable`` block."""
+"""The CPU time between two checkpoints of a ``periodic_checkpoints`` block."""
 POLL_S: Final = 0.1
 """The longest time to wait for workers without a look at the deadline."""
 CLEANUP_S: Final = 2.0
@@ -54,26 +54,26 @@ class Abandoned(BaseException):
 def time_limit(limit_s: float | None) -> AbstractContextManager[None]:
     """Give a block at most ``limit_s``; an earlier deadline stays in force."""
     own_s = inf if limit_s is None else _now_s() + limit_s
-    return _set(_limit_s, min(own_s, _limit_s.get()))
+    return _set_temporarily(_limit_s, min(own_s, _limit_s.get()))
 
 
-def shorten_limit(by_s: float) -> None:
+def shorten_time_limit(by_s: float) -> None:
     """Bring the deadline forward until the innermost ``time_limit`` block ends."""
     _limit_s.set(_limit_s.get() - by_s)
 
 
-def grace() -> AbstractContextManager[None]:
+def grace_period() -> AbstractContextManager[None]:
     """Let a block run until ``GRACE_S`` after the deadline."""
-    return _set(_grace_s, GRACE_S)
+    return _set_temporarily(_grace_s, GRACE_S)
 
 
-def interruption() -> AbstractContextManager[None]:
+def interrupt_scope() -> AbstractContextManager[None]:
     """Confine the effect of ``interrupt`` to a block: afterwards, the deadline is as before."""
-    return _set(_interrupted_s, inf)
+    return _set_temporarily(_interrupted_s, inf)
 
 
 def interrupt() -> None:
-    """Move the deadline to the present, until the enclosing ``interruption`` block ends."""
+    """Move the deadline to the present, until the enclosing ``interrupt_scope`` block ends."""
     _interrupted_s.set(_now_s())
 
 
@@ -115,7 +115,7 @@ def terminable(before_exit: Callable[[], None] = lambda: None) -> Iterator[None]
         retry.start()
 
     old_handlers = {}
-    with _set(_terminated_by, None):
+    with _set_temporarily(_terminated_by, None):
         try:
             if threading.current_thread() is threading.main_thread():
                 sys.unraisablehook = on_unraisable
@@ -152,9 +152,9 @@ def is_from_signal_handler(error: BaseException) -> bool:
     return any(frame.f_code in codes for frame, _ in traceback.walk_tb(error.__traceback__))
 
 
-def cancellable(is_cancelled: Callable[[], bool]) -> AbstractContextManager[None]:
+def cancel_when(is_cancelled: Callable[[], bool]) -> AbstractContextManager[None]:
     """Also abandon a block at the first ``checkpoint`` at which ``is_cancelled()`` holds."""
-    return _set(_is_cancelled, is_cancelled)
+    return _set_temporarily(_is_cancelled, is_cancelled)
 
 
 def is_interrupted() -> bool:
@@ -162,19 +162,21 @@ def is_interrupted() -> bool:
     return _interrupted_s.get() < inf
 
 
-def left_s() -> float:
+def time_left_s() -> float:
     """Return the seconds until the deadline: infinite if there is none, and negative after it."""
     return min(_limit_s.get(), _interrupted_s.get()) + _grace_s.get() - _now_s()
 
 
 def checkpoint(_progress: object = None) -> None:
     """Raise ``Abandoned`` after the deadline. It can serve as a run's progress callback."""
-    if left_s() <= 0 or _is_cancelled.get()():
+    if time_left_s() <= 0 or _is_cancelled.get()():
         raise Abandoned
 
 
 @contextmanager
-def abandonable(on_tick: Callable[[FrameType | None], None] = lambda _: None) -> Iterator[None]:
+def periodic_checkpoints(
+    on_tick: Callable[[FrameType | None], None] = lambda _: None,
+) -> Iterator[None]:
     """Call ``checkpoint`` and ``on_tick`` every ``TICK_S``, wherever the block is at that moment.
     Only the main thread gets signals; in others, the block must call ``checkpoint`` itself."""
     checkpoint()
@@ -187,7 +189,7 @@ def abandonable(on_tick: Callable[[FrameType | None], None] = lambda _: None) ->
         nonlocal is_abandoned
         if is_abandoned:  # don't disturb the cleanup
             return
-        if is_abandoned := left_s() <= 0:
+        if is_abandoned := time_left_s() <= 0:
             raise Abandoned
         on_tick(frame)
 
@@ -223,7 +225,7 @@ def signals_postponed() -> Iterator[None]:
 
 
 @contextmanager
-def _set(variable: ContextVar[T], value: T) -> Iterator[None]:
+def _set_temporarily(variable: ContextVar[T], value: T) -> Iterator[None]:
     token = variable.set(value)
     try:
         yield

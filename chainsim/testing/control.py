@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import moment
+from chainsim.checks.base import format_exact_time
 from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.request_log import Ticket
@@ -28,22 +28,22 @@ from chainsim.results.judging.named_checks import (
     warn_if_missed,
     warn_if_unjudged,
 )
-from chainsim.results.judging.outcome import is_named
+from chainsim.results.judging.outcome import name_selects_check
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.assembly.settings import world_settings
 from chainsim.runs.live_business.recording import Recording
-from chainsim.support.advisories import warn
+from chainsim.support.advisories import warn_at_user_line
 from chainsim.support.output_files import write_file
-from chainsim.support.text.hints import refuse_unknown
+from chainsim.support.text.hints import raise_unknown_attribute
 from chainsim.testing.arguments.durations import Duration, duration_us
-from chainsim.testing.arguments.faults import flattened
+from chainsim.testing.arguments.faults import flatten_arguments
 from chainsim.testing.arguments.predicates import Predicates, name_of, require_function
 from chainsim.testing.arguments.transactions import Labels, Order
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.failure_reports import black_box, verdict
 from chainsim.testing.false_passes import used_clusters
 from chainsim.testing.false_passes.oversights import Oversight, Oversights
-from chainsim.testing.false_passes.truth import guarded_run
+from chainsim.testing.false_passes.truth import run_with_bool_warning
 from chainsim.testing.false_passes.unfinished import warn_if_unfinished
 from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.testing.operations.fault_operations import Injected
@@ -135,7 +135,7 @@ class Cluster(MessageRules):
             if name in VERBS:
                 message = f"{name} is a verb of a party: call party(ID).{name}(...) on the cluster"
                 raise AttributeError(message, name=name, obj=None)
-            return refuse_unknown(self, name, _GROUPS)
+            return raise_unknown_attribute(self, name, _GROUPS)
 
     # -- work -------------------------------------------------------------------------
 
@@ -152,7 +152,7 @@ class Cluster(MessageRules):
         if not what:
             warn_untested('submit() sends nothing: give a label, as in submit("a"), or a list')
         node = self._entry_node(via)
-        for label, order in self._labels.orders(flattened(what), client):
+        for label, order in self._labels.orders(flatten_arguments(what), client):
             ticket = self._add_step(order.client, order.transaction, (), node)
             self._labels.sent[ticket] = label, order
 
@@ -212,7 +212,7 @@ class Cluster(MessageRules):
             self._stepper.rebuild()
         self._simulation.measurement.names = self._recording.live.planner.names
         if warning := self._recording.warning(self._recording.verbs[-1]):
-            warn(warning)
+            warn_at_user_line(warning)
         self._run(at_us)
 
     def _require_running(self) -> None:
@@ -292,7 +292,7 @@ class Cluster(MessageRules):
         return CheckFailed(f"{failure}\n{verdict.standing(self._simulation.world)}", self)
 
     def _moment(self) -> str:
-        return moment(self._simulation.context.clock, self._simulation.world.now_us)
+        return format_exact_time(self._simulation.context.clock, self._simulation.world.now_us)
 
     def _not_reached(self, what: str, within_us: int) -> NotReached:
         where = verdict.standing(self._simulation.world)
@@ -300,7 +300,7 @@ class Cluster(MessageRules):
             where += "; idle time is being skipped (see skip_idle)"
         elif self._simulation.world.skipper.empty_blocks.is_running:
             where += "; the votes for empty blocks are not simulated (see skip_idle)"
-        facts = verdict.open_work(self._simulation, self._stepper.history.records)
+        facts = verdict.describe_open_work(self._simulation, self._stepper.history.records)
         return NotReached(
             "\n".join([f"{what} within {show_duration(within_us)}: {where}", *facts]), self
         )
@@ -309,7 +309,7 @@ class Cluster(MessageRules):
         """The run so far, with the verdicts of all checks. A failed check raises nothing."""
         result = self._judge()
         self._oversights.note_seen(result.checks)
-        return guarded_run(result)
+        return run_with_bool_warning(result)
 
     def _judge(self) -> RunResult:
         used_clusters.note(self)
@@ -329,7 +329,7 @@ class Cluster(MessageRules):
         result, base = self._judge(), self._recording.base
         for name in names or ("safety",):
             self._oversights.note_seen(
-                check for check in result.checks if is_named(name, check.name, check.kind)
+                check for check in result.checks if name_selects_check(name, check.name, check.kind)
             )
         with as_wrong_use():
             errors = (

@@ -10,19 +10,19 @@ import json
 from collections.abc import Callable, Iterable
 from typing import Final, SupportsIndex
 
-from chainsim.api.loading import Source, for_full_runs, load
-from chainsim.api.values import Settings, importable_name, overrides
+from chainsim.api.loading import Source, adapt_for_full_runs, load
+from chainsim.api.values import Settings, importable_name, settings_as_overrides
 from chainsim.support.advisories import warn_of_scenario
 from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
 from chainsim.testing.false_passes.untested import warn_untested
-from chainsim.testing.false_passes.unused_hooks import HOOKS, unused_hooks
+from chainsim.testing.false_passes.unused_hooks import HOOKS, unused_hook_warnings
 from chainsim.users_protocols.external import commands
 from chainsim.users_protocols.external.node import Node
 from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
-from scenarios.tables.qbft_spec import usual_spelling
+from scenarios.tables.qbft_spec import canonical_protocol_name
 
 ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
 
@@ -68,9 +68,9 @@ def make_scenario(
 ) -> Scenario:
     """Load the scenario for the arguments of ``cluster()``. Raises ``WrongUse``."""
     with as_wrong_use():
-        changes = list(overrides(settings))
+        changes = list(settings_as_overrides(settings))
         if quorum is not None:
-            changes += overrides({"consensus.quorum": quorum})
+            changes += settings_as_overrides({"consensus.quorum": quorum})
         if isinstance(protocol, type):
             _warn_of_unused_members(protocol)
         if protocol is not None:
@@ -88,10 +88,13 @@ def make_scenario(
             warn_untested(f"n={n!r} is ignored beside a scenario, which has its own validators")
         if seed not in (None, loaded.seed):
             warn_untested(f"the seed {seed} is ignored for a loaded Scenario: pass it to load()")
-        loaded = for_full_runs(loaded, _warn)
+        loaded = adapt_for_full_runs(loaded, _warn)
         if not checks:
             return loaded
-        return load(loaded, overrides({"expect.checks": [*(loaded.expect.checks or ()), *checks]}))
+        return load(
+            loaded,
+            settings_as_overrides({"expect.checks": [*(loaded.expect.checks or ()), *checks]}),
+        )
 
 
 def _warn_of_unused_members(variant: type) -> None:
@@ -99,7 +102,7 @@ def _warn_of_unused_members(variant: type) -> None:
     never be used. That is an override of a *hook* (a method meant for overriding) that is misspelt
     or shadowed, or an attribute ``quorum``."""
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
-    for warning in unused_hooks(variant):
+    for warning in unused_hook_warnings(variant):
         warn_untested(warning)
     # The built-in replicas take their quorum from the scenario, and ignore such an attribute. Warn
     # only if no code of the user's could read it: the class has no methods of its own, and its base
@@ -129,6 +132,6 @@ def protocol_name(protocol: str | ProtocolFactory) -> str:
     """Return the name by which a scenario refers to a protocol, such as ``"module:Class"``. Raises
     ``WrongUse`` for a class or function that can't be imported by name."""
     if isinstance(protocol, str):
-        return usual_spelling(protocol)
+        return canonical_protocol_name(protocol)
     with as_wrong_use():
         return importable_name(protocol, "protocol")

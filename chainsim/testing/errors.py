@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from typing import ParamSpec, TypeVar
 
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.hints import explains_mistakes
+from chainsim.support.text.hints import with_keyword_hints
 from scenarios.verbs.spec import VerbError
 
 P = ParamSpec("P")
@@ -36,10 +36,10 @@ def explains_unknown_arguments(create: Callable[P, T]) -> Callable[P, T]:
     """Decorate a function that creates clusters, so that its error for an unknown keyword also
     points to the argument ``settings``."""
     advice = 'Give the fields of a scenario as settings={"consensus.window": 16}'
-    return explains_mistakes(create, UnknownArgument, advice)
+    return with_keyword_hints(create, UnknownArgument, advice)
 
 
-def ungrouped(error: BaseException) -> BaseException:
+def unwrap_exception_group(error: BaseException) -> BaseException:
     """Unwrap exception groups that hold a single error, such as those of trio's nurseries."""
     while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
         error = error.exceptions[0]

@@ -127,7 +127,7 @@ def transactions(clients: tuple[str, ...] = DEALERS) -> st.SearchStrategy[Order]
     valid = _orders(clients, st.integers(1, MOST_PAISA // 100))
     # More than the four dealers have together, so no earlier transfer can make it affordable.
     too_much = _orders(clients, st.integers(4 * MOST_PAISA + 1, 10 * MOST_PAISA))
-    thefts = st.builds(_theft, valid, st.sampled_from(clients))
+    thefts = st.builds(_with_sender, valid, st.sampled_from(clients))
     nowhere = st.builds(_to_unknown_account, valid)
     # Valid transfers are listed three times, to make them more likely.
     return st.one_of(valid, valid, valid, too_much, thefts, nowhere)
@@ -143,7 +143,7 @@ def _order(client: str, source: str, target: str, amount: int) -> Order:
     return Order(client, Transaction(body))
 
 
-def _theft(order: Order, client: str) -> Order:
+def _with_sender(order: Order, client: str) -> Order:
     """Let ``client`` send the order's transfer, whoever owns the paying account."""
     return Order(client, order.transaction)
 

@@ -37,12 +37,12 @@ class WrongImportFinder:
         if package != KIT or wanted.startswith("_"):
             return
         for module in PUBLIC_MODULES:
-            if _offers(module, wanted):
+            if _exports_name(module, wanted):
                 remedy = f"write: from {module} import {wanted}"
                 raise ImportError(f"cannot import name {wanted!r} from {KIT!r}; {remedy}", name=KIT)
 
 
-def _offers(module_name: str, name: str) -> bool:
+def _exports_name(module_name: str, name: str) -> bool:
     """Whether a module lists ``name`` in its ``__all__``, or has no such list but defines it."""
     try:
         module = import_module(module_name)

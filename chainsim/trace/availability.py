@@ -218,14 +218,14 @@ class Availability:
             self._update_access()
             self.revision += 1
         elif isinstance(record, Reached):
-            return self._leadership_changed() or record.event != LEADER_ELECTED
+            return self._on_leader_change() or record.event != LEADER_ELECTED
         elif isinstance(record, Hindered) or (
             isinstance(record, FaultChanged) and self._entry_nodes
         ):
             self._update_access()
         return True
 
-    def _leadership_changed(self) -> bool:
+    def _on_leader_change(self) -> bool:
         """Recompute access after a change of leader; return whether any client's state changed."""
         if not (self._via_leader and (self.voting.links.cut or self.voting.links.filtered)):
             return False
@@ -255,7 +255,7 @@ class Availability:
         # The number of working members whose replies a client can do without.
         spare = len(voting.working) - self._client_settings.replies_needed(committee)
         lost = (*links.cut, *links.filtered)
-        self.cut_off = frozenset(self._losses(frozenset(links.cut), spare))
+        self.cut_off = frozenset(self._losses_by_client(frozenset(links.cut), spare))
         # The links on which a fault drops the requests that other nodes forward to members.
         unforwarded = (
             link
@@ -266,7 +266,7 @@ class Availability:
         )
         self._lost = frozenset((*lost, *unforwarded))
         entries = self._access = self._judge_entry_nodes(self._entry_nodes)
-        self.losses = self._losses(self._lost, spare) | entries.losses
+        self.losses = self._losses_by_client(self._lost, spare) | entries.losses
         self.blocked = frozenset(self.losses)
         self.cut_off = self.cut_off.union(entries.losses)
         outgoing = [link for link in lost if link[0] in clients]
@@ -279,14 +279,14 @@ class Availability:
         targeted = self._clients_on(links.degraded, 0).union(slow, self.cut_off, entries.obstacles)
         affected = targeted | self.blocked
         # Trouble that all clients share singles out none of them.
-        if self._is_shared(self.blocked, targeted) or self._leaves_none(self.blocked):
+        if self._affects_all_clients(self.blocked, targeted) or self._leaves_none(self.blocked):
             self.singled_out = frozenset()
-        elif self._is_shared(affected | self._clients_on(links.lines, spare), targeted):
+        elif self._affects_all_clients(affected | self._clients_on(links.lines, spare), targeted):
             self.singled_out = self.blocked
         else:
             self.singled_out = affected
 
-    def _losses(self, lost: frozenset[Link], spare: int) -> dict[NodeId, frozenset[Loss]]:
+    def _losses_by_client(self, lost: frozenset[Link], spare: int) -> dict[NodeId, frozenset[Loss]]:
         """For each client that gets no result, the ``lost`` links that are to blame. Each member
         sends its own reply, and a client can do without only ``spare`` of them."""
         blocked: dict[NodeId, frozenset[Loss]] = {}
@@ -294,7 +294,7 @@ class Availability:
             return blocked
         on_lost = {node for link in lost for node in link if node in self.clients}
         for client in sorted(on_lost.difference(self._entry_nodes)):
-            losses = {(Request.TYPE, link) for link in self._stopping_requests(client, lost)}
+            losses = {(Request.TYPE, link) for link in self._links_blocking_requests(client, lost)}
             unheard = lost.intersection((member, client) for member in self.voting.working)
             if len(unheard) > spare:
                 losses.update((Reply.TYPE, link) for link in unheard)
@@ -339,7 +339,7 @@ class Availability:
         voting = self.voting
         if why := voting.failure(node):
             return Health(why.words, forwards=False, follows=False)
-        faults, forwards = voting.faults_of(node), not self._stopping_requests(node, lost)
+        faults, forwards = voting.faults_of(node), not self._links_blocking_requests(node, lost)
         if not forwards or source is None:
             return Health("cut off", forwards=forwards, follows=source is not None)
         if source not in voting.working:
@@ -353,7 +353,7 @@ class Availability:
             return Health("badly connected")
         return Health()
 
-    def _stopping_requests(self, client: NodeId, lost: frozenset[Link]) -> set[Link]:
+    def _links_blocking_requests(self, client: NodeId, lost: frozenset[Link]) -> set[Link]:
         """Return the ``lost`` links that keep a client's requests from being ordered, or an empty
         set if they get through. Reaching one member is enough, if that member can forward them."""
         voting = self.voting
@@ -392,7 +392,7 @@ class Availability:
         """Whether ``nodes`` has at least two clients, and every other client is down."""
         return len(nodes) > 1 and len(nodes | self.down) == len(self.clients)
 
-    def _is_shared(self, nodes: frozenset[NodeId], targeted: frozenset[NodeId]) -> bool:
+    def _affects_all_clients(self, nodes: frozenset[NodeId], targeted: frozenset[NodeId]) -> bool:
         """Whether the trouble of ``nodes`` is general, because they include all clients. If there
         is only one client, its trouble is general only if no fault has ``targeted`` it in
         particular."""

@@ -73,14 +73,14 @@ def taking_part(
         return [node for node in left if node in linked]
     # Removing a poorly linked validator may leave others with too few links, so repeat.
     while cut:
-        kept = _linked(left, cut, quorum)
+        kept = _linked_to_quorum(left, cut, quorum)
         if len(kept) == len(left):
             break
         left = kept
-    return left if len(left) >= quorum else _deciding(running, cut, quorum)
+    return left if len(left) >= quorum else _deciding_validators(running, cut, quorum)
 
 
-def _deciding(alive: list[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
+def _deciding_validators(alive: list[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
     """Return the validators that can vote for a block that gets decided, by playing through PBFT's
     three phases for each leader. This can succeed although no quorum is fully linked, because only
     one validator has to collect the commits."""
@@ -111,7 +111,7 @@ def disconnected(
         return {}
     if working := taking_part(alive, cut, quorum, fault_model, gossip=gossip):
         return {node: Inability.CUT_OFF for node in alive if node not in working}
-    sides = sides_of(alive, cut, gossip=gossip)
+    sides = connected_groups(alive, cut, gossip=gossip)
     tied = [side for side in sides if len(side) == len(sides[0])]
     # Among groups of equal size, prefer one that the cut itself doesn't isolate from the majority.
     isolated = outside(members, cut)
@@ -119,14 +119,14 @@ def disconnected(
     apart = Inability.SPLIT if rivals else Inability.CUT_OFF
     reasons = {node: apart for node in alive if node not in largest}
     if len(largest) >= quorum:
-        linked = _linked(largest, cut, quorum)
+        linked = _linked_to_quorum(largest, cut, quorum)
         if fault_model == "crash" or len(linked) >= quorum:  # no member is to blame, so list all
             linked = []
         reasons |= {node: Inability.FEW_LINKS for node in largest if node not in linked}
     return reasons
 
 
-def _linked(group: Sequence[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
+def _linked_to_quorum(group: Sequence[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
     """The members of ``group`` that have working links to and from a quorum in it."""
     return [
         node
@@ -136,7 +136,7 @@ def _linked(group: Sequence[NodeId], cut: Collection[Link], quorum: int) -> list
     ]
 
 
-def sides_of(
+def connected_groups(
     alive: Sequence[NodeId], cut: Collection[Link], *, gossip: bool
 ) -> tuple[tuple[NodeId, ...], ...]:
     """The groups of running validators that working links or gossip join, largest first."""

@@ -58,7 +58,7 @@ Level = Literal["off", "milestones", "messages"]
 Subscriber = Callable[[Any], object]
 
 
-def shared_field(record: Record) -> str:
+def untraced_field(record: Record) -> str:
     """The name of the record's field that is left out of files and digest, or an empty string."""
     return _SHARED.get(type(record), "")
 

@@ -33,7 +33,7 @@ from chainsim.trace.records import (
     Record,
 )
 from chainsim.trace.requested_rounds import RequestedRounds
-from consensus.causes import Cause, cause_of
+from consensus.causes import Cause, parse_cause
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import Committee, NodeId, View
 from scenarios.faults import Fault
@@ -322,7 +322,9 @@ class Voting:
         if record.event == "halted":
             # A halt is final, with two exceptions. A node that lost its disk (amnesia) may get a
             # new key, and a diverged one still relays clients' requests.
-            if cause_of(record.cause) is not Cause.AMNESIA and not self._diverged.get(record.node):
+            if parse_cause(record.cause) is not Cause.AMNESIA and not self._diverged.get(
+                record.node
+            ):
                 self._halted.add(record.node)
                 self._members_changed()
         elif record.event in ("new-view-entered", "epoch-entered"):

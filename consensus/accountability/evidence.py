@@ -97,7 +97,7 @@ def conflict(what: Misbehaviour, rules: Rules) -> Verdict:
         return no("the two are about different things: an honest validator may sign both")
     if statement(first) == statement(second):
         return no("the two say the same: repeating oneself is no misbehaviour")
-    refused = unsigned((second, first), rules)
+    refused = reject_if_unsigned((second, first), rules)
     if refused:
         return refused
     return yes(
@@ -110,7 +110,7 @@ Judge = Callable[[Misbehaviour, Rules], Verdict]
 """Verifies one kind of misbehaviour; the culprit is already known to be a member."""
 
 
-def contradiction(commit: type[Vote], *before: type[Statement]) -> Judge:
+def contradiction_judge(commit: type[Vote], *before: type[Statement]) -> Judge:
     """Build the verifier for a validator that accepts one digest for a slot and commits to another.
 
     ``commit`` is the type of the COMMIT, and ``before`` has the types of earlier phases' messages.
@@ -125,7 +125,7 @@ def contradiction(commit: type[Vote], *before: type[Statement]) -> Judge:
             return no("the two are about different places: an honest validator may sign both")
         if vote.digest == other.digest:
             return no("the two name the same digest: that is how a decision is made")
-        refused = unsigned((other, vote), rules)
+        refused = reject_if_unsigned((other, vote), rules)
         if refused:
             return refused
         return yes(
@@ -138,7 +138,7 @@ def contradiction(commit: type[Vote], *before: type[Statement]) -> Judge:
     return judged
 
 
-def unsigned(messages: Iterable[Message], rules: Rules) -> Verdict | None:
+def reject_if_unsigned(messages: Iterable[Message], rules: Rules) -> Verdict | None:
     """Return a negative verdict if any of ``messages`` is not authentic, else None."""
     for message in messages:
         if not rules.authentic(message):

@@ -80,7 +80,7 @@ class Findings(msgspec.Struct, frozen=True, kw_only=True):
         return tuple(dict.fromkeys(proof.culprit for proof in self.proofs))
 
 
-def investigate(
+def investigate_forks(
     logs: Iterable[Log], rules_of: Callable[[int], Rules | None], forensics: Forensics
 ) -> Findings:
     """Find the forks among ``logs`` and the validators that provably caused them.
@@ -96,7 +96,7 @@ def investigate(
         if rules is None:
             continue
         same_view = fork.first.view == fork.second.view
-        for evidence in _signed_twice(fork) if same_view else blame(fork):
+        for evidence in _double_vote_evidence(fork) if same_view else blame(fork):
             key = (evidence.culprit, evidence.kind)
             if key not in proofs and verify(evidence, rules).holds:
                 proofs[key] = evidence
@@ -128,7 +128,7 @@ def forks_of(decisions: list[Decision]) -> Iterator[Fork]:
                 yield Fork(first, second)
 
 
-def _signed_twice(fork: Fork) -> Iterator[Misbehaviour]:
+def _double_vote_evidence(fork: Fork) -> Iterator[Misbehaviour]:
     """Yield evidence against each member that voted for both decisions of one view."""
     for id_, vote in fork.first.votes.items():
         other = fork.second.votes.get(id_)

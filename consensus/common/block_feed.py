@@ -15,7 +15,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from consensus.common.core import Core
-from consensus.common.leases import asker_of, unsigned_asker
+from consensus.common.leases import asker_of, unsigned_rate_limit_key
 from consensus.effects import SupplyBlocks
 from consensus.messages import FetchState, Status
 from consensus.types import NodeId, Sequence
@@ -91,7 +91,7 @@ class BlockFeed:
     def skip_to_tip(self, newcomer: NodeId) -> Sequence:
         """Mark all executed blocks as sent to a node that is about to join the validator set, since
         ``newcomers.py`` sends them instead (rule 28). Returns the last block sent before, or 0."""
-        asker = unsigned_asker(newcomer)
+        asker = unsigned_rate_limit_key(newcomer)
         feed = self._feeds.get(asker)
         if feed is None:
             return 0

@@ -42,7 +42,7 @@ QUESTIONS_PER_FOLLOWER: Final = 16
 BATCHES_AHEAD: Final = DEFAULT_LIMITS.batches_ahead
 
 
-def _follows(now: Status, before: Status) -> bool:
+def _keeps_progress(now: Status, before: Status) -> bool:
     """Whether a peer's STATUS ``now`` shows at least the progress of its earlier one, ``before``.
 
     Progress is durable, so a STATUS with less progress is a replay, or its sender's disk lost data.
@@ -319,7 +319,7 @@ class CatchUp(ABC, Generic[C]):
         before = self._previous.get(asker)
         silent_us = core.now_us - heard_us
         was_heard_lately = silent_us < SILENCE * core.parameters.status_interval_us
-        if before is not None and was_heard_lately and not _follows(message, before):
+        if before is not None and was_heard_lately and not _keeps_progress(message, before):
             return
         if not core.membership.may_ask(message):
             return

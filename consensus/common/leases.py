@@ -20,10 +20,10 @@ LEASE_INTERVALS: Final = 8
 def asker_of(request: Status | FetchState) -> str:
     """The key under which a request is rate-limited. Unsigned requests may be forged, so they get
     another key than signed ones."""
-    return request.sender if request.signature else unsigned_asker(request.sender)
+    return request.sender if request.signature else unsigned_rate_limit_key(request.sender)
 
 
-def unsigned_asker(sender: NodeId) -> str:
+def unsigned_rate_limit_key(sender: NodeId) -> str:
     """The key of the unsigned requests in the name of ``sender``."""
     return f"{sender} (unsigned)"
 

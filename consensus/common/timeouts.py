@@ -23,6 +23,6 @@ expires.
 """
 
 
-def least_us(parameters: Parameters, block_us: int) -> int:
+def min_timeout_us(parameters: Parameters, block_us: int) -> int:
     """The shortest workable time-out if a block takes ``block_us`` from proposal to execution."""
     return parameters.block_interval_us + BLOCK_TIMES * block_us

@@ -99,7 +99,7 @@ def declaration_of(name: str) -> Declaration:
     if (stored := declaration_in(name)) is not None:
         return stored
     factory: Any = find_protocol(name)
-    declared: Declaration = getattr(factory, "DECLARATION", None) or _undeclared()
+    declared: Declaration = getattr(factory, "DECLARATION", None) or _default_declaration()
     if declared.specified and "DECLARATION" not in getattr(factory, "__dict__", ()):
         # ``specified`` means that each step is checked against PBFT's specification. A subclass
         # that merely inherits the flag may have changed the rules.
@@ -129,7 +129,7 @@ def has_own_leader_rule(declared: Declaration) -> bool:
     return is_variant and declared.leader is not _shipped_rule(declared)
 
 
-def follows_own_order(declared: Declaration) -> bool:
+def follows_own_leader_rule(declared: Declaration) -> bool:
     """Whether a variant declares its own order of leaders, and makes its replicas use that order
     by setting ``follows_leader``.
 
@@ -168,7 +168,7 @@ def is_external(name: str) -> bool:
 
 
 @cache
-def _undeclared() -> Declaration:
+def _default_declaration() -> Declaration:
     """The default declaration: PBFT's, without forensics and specification checks."""
     return msgspec.structs.replace(
         declaration_of(DEFAULT), forensics=None, specified=False, leaves_on_request=False, family=""

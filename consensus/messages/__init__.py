@@ -142,7 +142,7 @@ SHARED: Final[tuple[type[Message], ...]] = tuple(
 M = TypeVar("M", bound=Message)
 
 
-def union_of(own: Iterable[type[Message]], certificate: type[Certificate]) -> Any:
+def message_union(own: Iterable[type[Message]], certificate: type[Certificate]) -> Any:
     """Build the union type with which a protocol decodes messages: its ``own`` types and the
     ``SHARED`` ones. ``certificate`` is the protocol's proof that a batch was decided.
 
@@ -155,7 +155,7 @@ def union_of(own: Iterable[type[Message]], certificate: type[Certificate]) -> An
 if TYPE_CHECKING:
     ConsensusMessage = Message
 else:
-    ConsensusMessage = union_of(
+    ConsensusMessage = message_union(
         (kind for kind in MESSAGE_TYPES if kind not in SHARED), CommitCertificate
     )
 """Any message of PBFT."""

@@ -4,8 +4,8 @@ The check ``bounded-memory`` tests them during runs. Each ``Bound`` has three pa
 name, the limit in words for the failure message, and a predicate that each table ``t`` must pass.
 
 The helpers from ``consensus.common.self_checks.containers`` build the common limits: ``in_window``
-allows only sequence numbers within the log's window, ``per_node`` only known nodes as keys, and
-``per_party`` only the ledger's parties. ``inner`` yields the values of a nested table.
+allows only sequence numbers within the log's window, ``per_node_bound`` only known nodes as keys,
+and ``per_party_bound`` only the ledger's parties. ``inner`` yields the values of a nested table.
 """
 
 from __future__ import annotations
@@ -17,8 +17,8 @@ from consensus.common.self_checks.containers import (
     LedgerFacts,
     in_window,
     inner,
-    per_node,
-    per_party,
+    per_node_bound,
+    per_party_bound,
 )
 from consensus.messages import NewView, ViewChange
 from consensus.pbft.core import Core
@@ -56,12 +56,12 @@ def bounds(core: Core, ledger: LedgerFacts) -> Iterator[Bound]:
         "no view that was entered",
         lambda t: all(is_pending(entry.new_view) for entry in t.values()),
     )
-    yield per_node(core, {"entrance.answers.given": core.entrance._answers._given})
+    yield per_node_bound(core, {"entrance.answers.given": core.entrance._answers._given})
     yield Bound(
         {"timeouts.deadlines": timeouts._deadlines},
         "no executed request",
         lambda t: not any(ledger.is_executed(client, n) for client, (n, _) in t.items()),
     )
-    yield per_party(ledger, {"timeouts.left_waiting": timeouts._left_waiting})
-    yield per_party(ledger, {"timeouts.served_us": timeouts._served_us})
-    yield per_party(ledger, {"timeouts.extended": timeouts._extended})
+    yield per_party_bound(ledger, {"timeouts.left_waiting": timeouts._left_waiting})
+    yield per_party_bound(ledger, {"timeouts.served_us": timeouts._served_us})
+    yield per_party_bound(ledger, {"timeouts.extended": timeouts._extended})

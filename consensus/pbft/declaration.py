@@ -13,12 +13,12 @@ from consensus.declaration import Declaration, Place, Shown
 from consensus.messages import ViewChange
 from consensus.pbft.evidence import KINDS
 from consensus.pbft.forensics import blame
-from consensus.pbft.new_view import opened
+from consensus.pbft.new_view import build_new_view
 from consensus.records import PreparedRecord
 from consensus.types import Sequence, View
 
 
-def _backs(record: Any) -> Place | None:
+def _prepared_place(record: Any) -> Place | None:
     """Return the (view, sequence, digest) of the prepared certificate in a record of the replica's
     disk log; None for other records."""
     if not isinstance(record, PreparedRecord):
@@ -38,16 +38,16 @@ def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
     return entered if entered is not None and entered.new_view.view == view else None
 
 
-def _prepared(message: ViewChange) -> Shown:
+def _shown_progress(message: ViewChange) -> Shown:
     """The stable checkpoint and the prepared (sequence, view) pairs of a VIEW-CHANGE."""
     return message.stable, tuple((proof.sequence, proof.view) for proof in message.prepared)
 
 
 PBFT: Final = Declaration(
     family="pbft",
-    prepared=_prepared,
-    opens=opened,
-    backs=_backs,
+    prepared=_shown_progress,
+    opens=build_new_view,
+    backs=_prepared_place,
     evidence=KINDS,
     leaves_on_request=True,
     forwards_to_leader=True,

@@ -19,7 +19,7 @@ def compare_prepared(core: Core, message: ViewChange, others: Iterable[ViewChang
     """Report conflicts of a VIEW-CHANGE's prepared certificates with the log or ``others``."""
     shown = {certificate.sequence: certificate for certificate in message.prepared}
     for sequence, certificate in shown.items():
-        _compare_with_slot(core, sequence, certificate)
+        _report_slot_conflicts(core, sequence, certificate)
     for other in others:
         for held in other.prepared:
             same_slot = shown.get(held.sequence)
@@ -27,7 +27,7 @@ def compare_prepared(core: Core, message: ViewChange, others: Iterable[ViewChang
                 _compare_pair(core, held, same_slot)
 
 
-def _compare_with_slot(core: Core, sequence: int, shown: PreparedCertificate) -> None:
+def _report_slot_conflicts(core: Core, sequence: int, shown: PreparedCertificate) -> None:
     """Report conflicts of a peer's certificate with this replica's own slot."""
     slot = core.slots.get(sequence)
     if slot is None:

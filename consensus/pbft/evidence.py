@@ -16,11 +16,11 @@ from consensus.accountability.evidence import (
     Rules,
     Verdict,
     conflict,
-    contradiction,
+    contradiction_judge,
     no,
     place_of,
+    reject_if_unsigned,
     short,
-    unsigned,
     yes,
 )
 from consensus.messages import Commit, NewView, Prepare, PrePrepare, ViewChange
@@ -28,7 +28,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.pbft.new_view import new_view_is_well_formed, select, view_change_is_valid
 
 
-def _bogus_new_view(charge: Misbehaviour, rules: Rules) -> Verdict:
+def _judge_bogus_new_view(charge: Misbehaviour, rules: Rules) -> Verdict:
     """Judge the claim that a NEW-VIEW does not follow from the VIEW-CHANGEs that it names."""
     # An accusation has two messages. This kind needs only one, and gives it twice.
     message = charge.first
@@ -36,7 +36,7 @@ def _bogus_new_view(charge: Misbehaviour, rules: Rules) -> Verdict:
         return no("one NEW-VIEW is wanted, twice")
     if rules.committee.primary(message.view) != message.sender:
         return no(f"{message.sender} is not the primary of view {message.view}: nobody heeds it")
-    refused = unsigned((message,), rules)
+    refused = reject_if_unsigned((message,), rules)
     if refused:
         return refused
     started = f"{charge.culprit} started view {message.view} with a NEW-VIEW that"
@@ -51,7 +51,7 @@ def _bogus_new_view(charge: Misbehaviour, rules: Rules) -> Verdict:
         if not isinstance(proof, ViewChange) or not named:
             return no("a proof is no VIEW-CHANGE that V names")
         voters.append(proof)
-    refused = unsigned(voters, rules)
+    refused = reject_if_unsigned(voters, rules)
     if refused:
         return refused
     for voter in voters:
@@ -64,10 +64,10 @@ def _bogus_new_view(charge: Misbehaviour, rules: Rules) -> Verdict:
             )
     if [voter.sender for voter in voters] != [sender for sender, _ in message.view_changes]:
         return no("VIEW-CHANGEs that V names are missing: what follows from V can't be computed")
-    return _selection(message, voters, started)
+    return _judge_reproposals(message, voters, started)
 
 
-def _selection(message: NewView, voters: list[ViewChange], started: str) -> Verdict:
+def _judge_reproposals(message: NewView, voters: list[ViewChange], started: str) -> Verdict:
     """Compare the NEW-VIEW's proposals with those that its VIEW-CHANGEs require (rule 14).
     ``started`` is the beginning of the verdict's sentence."""
     offered = tuple((p.sequence, p.digest) for p in message.pre_prepares)
@@ -106,7 +106,7 @@ def _forgotten_commit(charge: Misbehaviour, rules: Rules) -> Verdict:
         return no("the VIEW-CHANGE has a stable checkpoint there: nothing had to be shown")
     if any(p.sequence == vote.sequence and p.view >= vote.view for p in change.prepared):
         return no("the VIEW-CHANGE shows a prepared certificate of that view or a later one")
-    refused = unsigned((change, vote), rules)
+    refused = reject_if_unsigned((change, vote), rules)
     if refused:
         return refused
     return yes(
@@ -124,9 +124,9 @@ KINDS: Final[Mapping[str, Judge]] = {
     "conflicting-checkpoint": conflict,
     "conflicting-view-change": conflict,
     "conflicting-new-view": conflict,
-    "bogus-new-view": _bogus_new_view,
+    "bogus-new-view": _judge_bogus_new_view,
     "forgotten-commit": _forgotten_commit,
-    "contradicted-commit": contradiction(Commit, PrePrepare, Prepare),
+    "contradicted-commit": contradiction_judge(Commit, PrePrepare, Prepare),
 }
 """The verifier of each kind of misbehaviour. The last two come to light only when validators' logs
 are compared after a fork (rule 34)."""

@@ -62,7 +62,7 @@ def _evidence_in(record: NewViewRecord, decided: Decision) -> Iterator[Misbehavi
         if vote is not None and shown is None and change.stable < decided.sequence:
             yield Misbehaviour("forgotten-commit", change.sender, vote, change)
         if shown is not None and shown.view == decided.view and shown.digest != decided.digest:
-            yield from _signed_both(shown, decided)
+            yield from _double_vote_evidence(shown, decided)
 
 
 def _certificate_for(change: ViewChange, decided: Decision) -> PreparedCertificate | None:
@@ -73,7 +73,7 @@ def _certificate_for(change: ViewChange, decided: Decision) -> PreparedCertifica
     return None
 
 
-def _signed_both(shown: PreparedCertificate, decided: Decision) -> Iterator[Misbehaviour]:
+def _double_vote_evidence(shown: PreparedCertificate, decided: Decision) -> Iterator[Misbehaviour]:
     """Yield evidence against members that voted for both the decision and a rival certificate."""
     statements: tuple[PrePrepare | Prepare, ...] = (shown.pre_prepare, *shown.prepares)
     for statement in statements:

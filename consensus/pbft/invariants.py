@@ -83,26 +83,26 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         REQUEST: core.timeouts._armed,
         NEW_VIEW: core.timeouts._new_view_running,
     }
-    yield from common.unset(timers, believed_running)
-    yield from _buffers(core)
-    yield from _new_views(core)
-    yield from _prepared_batches(core)
+    yield from common.timer_defects(timers, believed_running)
+    yield from _check_buffers(core)
+    yield from _check_new_views(core)
+    yield from _check_prepared_batches(core)
     low, high, executed = core.stable, core.stable + core.parameters.window, core.executed
     for sequence, slot in core.slots.items():
         if not low < sequence <= high:
             yield f"keeps slot {sequence} outside its window"
         if sequence > executed and slot.pre_prepare is not None:
-            yield from _missed_steps(core, slot)
+            yield from _check_slot_steps(core, slot)
     if not core.may.sign:
         return
     if common.is_sampled(core):  # true only now and then, because this check is slow
-        yield from _false_evidence(core)
+        yield from _check_false_evidence(core)
     asked_views = [change.view for change in core.views.received.values()]
     if asked_views and sum(view > core.view for view in asked_views) > core.committee.f:
         yield "has not joined f+1 others that ask for a later view (rule 19)"
     if core.active:
-        yield from _deadlines(core, timers)
-        yield from _active_view(core, timers)
+        yield from _check_deadlines(core, timers)
+        yield from _check_active_view(core, timers)
         return
     quorum, is_leader = core.committee.quorum, core.leader == core.id
     if sum(view >= core.view for view in asked_views) >= quorum and NEW_VIEW not in timers:
@@ -117,14 +117,14 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         yield from common.withheld(core, [core.current_view.left.view_change], core.catch_up.resend)
 
 
-def _buffers(core: Core) -> Iterator[str]:
+def _check_buffers(core: Core) -> Iterator[str]:
     """Check the messages that the replica keeps for later.
 
     A message for a later view, or above the high watermark, waits in a buffer. It must have a valid
     signature, and must leave the buffer as soon as the replica can handle it.
     """
     early = [vote for kept in core.normal.future._kept.values() for vote in kept.values()]
-    yield from common.forged(core, early)
+    yield from common.signature_defects(core, early)
     for message in early:
         if core.active and message.view == core.view and message.sequence <= core.high:
             yield f"still buffers a {message.TYPE.upper()} of its view and window (rule 12)"
@@ -133,7 +133,7 @@ def _buffers(core: Core) -> Iterator[str]:
             yield f"still examines the NEW-VIEW of the past view {entry.new_view.view} (rule 12)"
 
 
-def _new_views(core: Core) -> Iterator[str]:
+def _check_new_views(core: Core) -> Iterator[str]:
     """Check that the replica acts on a valid NEW-VIEW.
 
     A NEW-VIEW has only the digests of its VIEW-CHANGEs and batches, so the replica may have to
@@ -142,7 +142,7 @@ def _new_views(core: Core) -> Iterator[str]:
     """
     pending, last_received = core.entrance.entries, core.entrance.offered
     for entry in pending.values():
-        if _is_complete(core, entry):
+        if _can_enter_view(core, entry):
             yield f"has all it needs for view {entry.new_view.view}, and has not entered (rule 15)"
     if (
         last_received is not None
@@ -163,7 +163,7 @@ def _cited_changes(core: Core, new_view: NewView) -> list[ViewChange]:
     return [vc for vc in received if (vc.sender, vc.digest_bytes) in new_view.view_changes]
 
 
-def _is_complete(core: Core, entry: PendingNewView) -> bool:
+def _can_enter_view(core: Core, entry: PendingNewView) -> bool:
     """Whether the replica has all that it needs to enter the view of the NEW-VIEW in ``entry``.
 
     It needs a quorum of the VIEW-CHANGEs that the NEW-VIEW refers to, the state at their highest
@@ -217,7 +217,7 @@ def _is_acceptable(core: Core, new_view: NewView) -> bool:
     )
 
 
-def _prepared_batches(core: Core) -> Iterator[str]:
+def _check_prepared_batches(core: Core) -> Iterator[str]:
     """Check that the replica keeps each batch that it has prepared, in memory and on disk.
 
     A later view may have to propose that batch again, and this replica may have the only copy.
@@ -237,26 +237,27 @@ def _prepared_batches(core: Core) -> Iterator[str]:
                 yield f"would drop the prepared batch of slot {sequence} from its log (rule 23)"
 
 
-def _false_evidence(core: Core) -> Iterator[str]:
+def _check_false_evidence(core: Core) -> Iterator[str]:
     """Check that this honest replica can't be framed with its own signed messages.
 
-    Anyone may submit two messages of a replica as proof that it misbehaved. ``common.framed``
-    submits such pairs, and reports each pair that would be accepted as proof.
+    Anyone may submit two messages of a replica as proof that it misbehaved.
+    ``common.framing_defects`` submits such pairs, and reports each pair that would be accepted as
+    proof.
     """
     began, left = core.current_view.began, core.current_view.left
     changes = (*(began.view_changes if began else ()), *([left.view_change] if left else ()))
     for change in (change for change in changes if change.sender == core.id):
         for slot in islice(core.slots.values(), _EVIDENCE_SLOT_COUNT):
             votes = slot.decision.commits if slot.decision else slot.commits.votes.values()
-            yield from common.framed(core, votes, change)
+            yield from common.framing_defects(core, votes, change)
     # Then accuse its NEW-VIEW of being invalid, citing all its VIEW-CHANGEs or only the first. That
     # accusation needs just one message, which is given twice.
     if began is not None:
         for proofs in began.view_changes, began.view_changes[:1]:
-            yield from common.framed(core, [began.new_view], began.new_view, proofs)
+            yield from common.framing_defects(core, [began.new_view], began.new_view, proofs)
 
 
-def _missed_steps(core: Core, slot: Slot) -> Iterator[str]:
+def _check_slot_steps(core: Core, slot: Slot) -> Iterator[str]:
     """Check that the replica has taken every step that the votes in one slot allow.
 
     With a quorum of 3, an accepted proposal and 2 PREPAREs must make the slot prepared, and the
@@ -264,7 +265,7 @@ def _missed_steps(core: Core, slot: Slot) -> Iterator[str]:
     """
     proposal, quorum = slot.pre_prepare, core.committee.quorum
     assert proposal is not None
-    yield from common.invalid(core, proposal)
+    yield from common.batch_defects(core, proposal)
     where = f"slot {slot.sequence} in view {proposal.view}"
     if slot.phase is Phase.PREPARED and support(slot.commits, proposal.digest) >= quorum:
         yield f"has a quorum of COMMITs for {where}, which is not committed (rule 5)"
@@ -282,7 +283,7 @@ def _missed_steps(core: Core, slot: Slot) -> Iterator[str]:
         yield f"prepared {where} without a COMMIT (rule 4)"
 
 
-def _deadlines(core: Core, timers: Timers) -> Iterator[str]:
+def _check_deadlines(core: Core, timers: Timers) -> Iterator[str]:
     """Check that all waiting work has a deadline, so that a silent primary gets replaced."""
     # Client -> (number of its oldest waiting request, time at which that request is due).
     deadlines = core.timeouts._deadlines
@@ -297,7 +298,7 @@ def _deadlines(core: Core, timers: Timers) -> Iterator[str]:
             yield f"has no deadline within one time-out for {work} (rule 18)"
 
 
-def _active_view(core: Core, timers: Timers) -> Iterator[str]:
+def _check_active_view(core: Core, timers: Timers) -> Iterator[str]:
     """Check that nothing can get stuck while no view change is under way."""
     slots = [slot for slot in core.slots.values() if slot.pre_prepare is not None]
     in_flight = [slot for slot in slots if slot.sequence > core.executed]
@@ -310,7 +311,7 @@ def _active_view(core: Core, timers: Timers) -> Iterator[str]:
     # That can be checked only until a checkpoint after the view's start discards slots.
     began = core.current_view.began
     if began is not None and core.stable == max(change.stable for change in began.view_changes):
-        yield from common.stranded(core, (slot.pre_prepare for slot in slots))
+        yield from common.stranded_request_defects(core, (slot.pre_prepare for slot in slots))
     # A peer that has missed one of the replica's messages must be able to get it again.
     sent: list[Message | None] = []
     for slot in in_flight:

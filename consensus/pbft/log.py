@@ -27,10 +27,10 @@ class LogReader:
 
     def __get__(self, replica: Any, _owner: type) -> dict[Sequence, LogEntry]:
         slots = {} if replica is None else replica.core.slots
-        return {sequence: _entry(slot) for sequence, slot in slots.items()}
+        return {sequence: _log_entry(slot) for sequence, slot in slots.items()}
 
 
-def _entry(slot: Slot) -> LogEntry:
+def _log_entry(slot: Slot) -> LogEntry:
     digest = None if slot.pre_prepare is None else slot.pre_prepare.digest
     voters = slot.prepares.voters(digest), slot.commits.voters(digest)
     return LogEntry(slot.view, slot.phase.value, digest, *voters)

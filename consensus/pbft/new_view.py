@@ -120,7 +120,7 @@ def new_view_is_well_formed(
     )
 
 
-def opened(
+def build_new_view(
     head: tuple[bytes, int, NodeId],
     view: View,
     view_changes: Iterable[ViewChange],

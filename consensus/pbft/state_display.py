@@ -16,18 +16,18 @@ HEAD: Final = "   seq view phase         prepares commits prepared-cert. decided
 
 def inside(core: Core, most: int) -> Iterator[tuple[str, str]]:
     """Describe the replica's state as (label, text) rows, at most about ``most`` of them."""
-    lines = [*_state(core)]
+    lines = [*_state_rows(core)]
     yield from lines
     yield HEAD, ""
     max_slots = max(1, (most - len(lines)) * 2 // 3)
     slots = list(core.slots.items())[-max_slots:]
     for sequence, slot in slots:
-        yield "", _slot(core, sequence, slot)
+        yield "", _describe_slot(core, sequence, slot)
     if not slots:
         yield "   the log is empty", ""
 
 
-def _state(core: Core) -> Iterator[tuple[str, str]]:
+def _state_rows(core: Core) -> Iterator[tuple[str, str]]:
     state = "active in" if core.active else "wants"
     progress = f"{state} view {core.view}; stable {core.stable}, executed {core.executed}, "
     yield "replica", f"{progress}may propose to {core.high}"
@@ -43,7 +43,7 @@ def _state(core: Core) -> Iterator[tuple[str, str]]:
         yield "checkpoint", f"{core.stable} proven by {proof}"
 
 
-def _slot(core: Core, sequence: int, slot: Slot) -> str:
+def _describe_slot(core: Core, sequence: int, slot: Slot) -> str:
     digest = slot.pre_prepare.digest if slot.pre_prepare is not None else b""
     certificate = "-" if slot.certificate is None else f"view {slot.certificate.view}"
     decided = "-"

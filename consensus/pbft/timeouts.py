@@ -18,7 +18,7 @@ from bisect import bisect_right
 from typing import Final
 
 from consensus.causes import Cause
-from consensus.common.timeouts import CROWD, MAX_DOUBLINGS, least_us
+from consensus.common.timeouts import CROWD, MAX_DOUBLINGS, min_timeout_us
 from consensus.effects import TimerKey
 from consensus.messages import Batch, Request
 from consensus.pbft.core import Core
@@ -321,7 +321,7 @@ class Timeouts:
         """The number of times to double the configured time-outs to fit the measured latency."""
         parameters = self.core.parameters
         shortest_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
-        needed_us = least_us(parameters, self.block_us)
+        needed_us = min_timeout_us(parameters, self.block_us)
         return (needed_us // max(1, shortest_us)).bit_length()
 
     def _fall_back(self, keep: int = 0) -> None:

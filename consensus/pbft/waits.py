@@ -38,13 +38,13 @@ def waits_for(core: Core) -> str:
         reason = f"no vote ever again, because {core.muted} (rule 11)"
         return f"{missing}; {reason}" if missing else Halted(f"nothing: {reason}")
     missing = _missing_state(core)
-    view = "" if missing else _next_view(core)
+    view = "" if missing else _missing_for_next_view(core)
     if view:  # A replica still executes blocks during a view change, so it may lack both (rule 12).
-        behind = _behind(core, core.committee.weak_quorum)
+        behind = _describe_lag(core, core.committee.weak_quorum)
         missing = f"{view}, and for {behind}" if behind else view
     elif not missing:
         missing = _missing_block(core) or _missing_request(core)
-        if missing and _unwatched(core):
+        if missing and _has_untimed_requests(core):
             missing += "; no timer watches over open requests (rule 18)"
     if not core.votes:
         return missing or Idle(f"nothing: not in the validator set of epoch {core.committee.epoch}")
@@ -76,22 +76,22 @@ def _missing_piece(core: Core, sequence: Sequence, missing: list[str]) -> str:
         text += f" and {len(missing) - 1} more"
     if asked:
         waited_us = core.now_us - min(asked.values())
-        text += f", which {_names(asked)} didn't send in {waited_us / 1_000_000:.1f} s"
+        text += f", which {_names_text(asked)} didn't send in {waited_us / 1_000_000:.1f} s"
     else:
         text += ", which is not requested from any peer"
     without = [id_ for id_ in core.others if id_ in sources.without]
     if without:
-        whose = "all others" if without == list(core.others) else _names(without)
+        whose = "all others" if without == list(core.others) else _names_text(without)
         text += f"; {whose} say that they have nothing of it"
     if sources.refused:
-        text += f"; {_names(sources.refused)} sent wrong ones"
+        text += f"; {_names_text(sources.refused)} sent wrong ones"
     return text
 
 
 # -- another view (rules 12 to 20) -----------------------------------------------------------
 
 
-def _next_view(core: Core) -> str:
+def _missing_for_next_view(core: Core) -> str:
     """Describe what is missing to enter the pending view, or the view that peers are in."""
     view, peers = _view_of_others(core)
     is_confirmed = len(peers) >= core.committee.weak_quorum
@@ -99,7 +99,7 @@ def _next_view(core: Core) -> str:
         if entry.new_view.view == (view if is_confirmed else core.view):
             return _missing_entry(core, entry)
     if is_confirmed:
-        return f"the NEW-VIEW of view {view}, in which {_names(peers)} are (rule 16)"
+        return f"the NEW-VIEW of view {view}, in which {_names_text(peers)} are (rule 16)"
     received = core.views.received
     left = {
         id_: received[id_].view
@@ -107,7 +107,7 @@ def _next_view(core: Core) -> str:
         if id_ in received and received[id_].view > core.view
     }
     if len(left) >= core.committee.weak_quorum:
-        return f"a VIEW-CHANGE to follow {_names(left)} to view {min(left.values())} (rule 19)"
+        return f"a VIEW-CHANGE to follow {_names_text(left)} to view {min(left.values())} (rule 19)"
     return "" if core.active else _pending_view(core)
 
 
@@ -118,7 +118,7 @@ def _pending_view(core: Core) -> str:
     more = core.committee.quorum - (core.committee.n - len(lacking))
     if more > 0:
         votes = _votes_text(core, more, "VIEW-CHANGE", lacking)
-        return f"view {core.view}: {votes}{_elsewhere(core, lacking)} (rule 20)"
+        return f"view {core.view}: {votes}{_describe_peer_views(core, lacking)} (rule 20)"
     primary = core.committee.primary(core.view)
     watched = "" if core.timeouts._new_view_running else ", and no timer runs (rule 20)"
     exact = [id_ for id_, view in requested.items() if view == core.view]
@@ -129,7 +129,7 @@ def _pending_view(core: Core) -> str:
     return f"the NEW-VIEW of view {core.view} from its primary {primary} (rule 14){watched}"
 
 
-def _elsewhere(core: Core, lacking: list[NodeId]) -> str:
+def _describe_peer_views(core: Core, lacking: list[NodeId]) -> str:
     """Describe where the members whose VIEW-CHANGE is missing are, according to their last STATUS:
     in the pending view, or still in a lower one."""
     statuses = core.catch_up._previous
@@ -137,13 +137,13 @@ def _elsewhere(core: Core, lacking: list[NodeId]) -> str:
     left = [status.sender for status in known if not status.active and status.view >= core.view]
     stay = [status.sender for status in known if status.active and status.view < core.view]
     if left:
-        flaw = _own_flaw(core)
+        flaw = _own_view_change_flaw(core)
         why = f"refused, as even its own {flaw}" if flaw else "not sent again, or refused"
         return f" ({len(left)} of them left for it too: {why})"
     return f" ({len(stay)} of them still in a lower view)" if stay else ""
 
 
-def _own_flaw(core: Core) -> str:
+def _own_view_change_flaw(core: Core) -> str:
     """Why rule 13 refuses this replica's own VIEW-CHANGE; empty if it is valid."""
     left = core.current_view.left
     if left is None:
@@ -180,7 +180,7 @@ def _missing_entry(core: Core, entry: PendingNewView) -> str:
     named = f"the NEW-VIEW of view {new_view.view} by {new_view.sender}"
     unknown = [sender for sender, _ in new_view.view_changes if sender not in entry.view_changes]
     if unknown:
-        return f"the VIEW-CHANGE of {_names(unknown)} that {named} counts (rule 15)"
+        return f"the VIEW-CHANGE of {_names_text(unknown)} that {named} counts (rule 15)"
     selection = entry.selection
     if selection is None:
         return f"{named} to be checked (rule 15)"
@@ -203,7 +203,7 @@ def _missing_block(core: Core) -> str:
     if slot is not None and slot.decision is not None and not core.suspect:
         return f"block {sequence} to be executed, which is decided here (rule 6)"
     proposed = slot is not None and slot.pre_prepare is not None
-    behind = _behind(core, core.committee.weak_quorum if proposed else 1)
+    behind = _describe_lag(core, core.committee.weak_quorum if proposed else 1)
     if behind:
         return behind
     if core.boundary is not None and sequence > core.boundary:
@@ -215,7 +215,7 @@ def _missing_block(core: Core) -> str:
     return _missing_proposal(core, sequence)
 
 
-def _behind(core: Core, least: int) -> str:
+def _describe_lag(core: Core, least: int) -> str:
     """Describe the missing next block, if at least ``least`` peers report having executed it."""
     statuses = core.catch_up._previous
     members = core.configurations.newest.ids
@@ -224,7 +224,7 @@ def _behind(core: Core, least: int) -> str:
         return ""
     epoch = max(statuses[id_].epoch for id_ in ahead)
     later = f" in epoch {epoch}, as here it is {core.committee.epoch}"
-    done = f"which {_names(ahead)} executed{later if epoch > core.committee.epoch else ''}"
+    done = f"which {_names_text(ahead)} executed{later if epoch > core.committee.epoch else ''}"
     return f"the certified batch {core.executed + 1}, {done}: not sent, or refused (rule 17)"
 
 
@@ -259,7 +259,7 @@ def _missing_votes(core: Core, slot: Slot) -> str:
     others = [vote.sender for _, vote in sorted(votes.items()) if vote.digest != proposal.digest]
     if agreeing >= needed:
         return f"{place}: it has its {name}s and makes nothing of them ({rule})"
-    differ = f"; {_names(others)} voted for another batch" if others else ""
+    differ = f"; {_names_text(others)} voted for another batch" if others else ""
     return f"{place}: {_votes_text(core, needed - agreeing, name, lacking)}{differ} ({rule})"
 
 
@@ -273,7 +273,7 @@ def _missing_proposal(core: Core, sequence: Sequence) -> str:
     voters = {} if slot is None else {**slot.prepares.votes, **slot.commits.votes}
     later = [n for n, other in core.slots.items() if n > sequence and other.pre_prepare]
     if voters:
-        named = _names(voters[position].sender for position in sorted(voters))
+        named = _names_text(voters[position].sender for position in sorted(voters))
         return f"{place}: the proposal from {primary}, for which {named} voted (rule 3)"
     if later:
         return f"{place}: the proposal from {primary}, who proposed {_slots_text(later)} (rule 6)"
@@ -298,7 +298,7 @@ def _missing_request(core: Core) -> str:
     return f"{primary} to propose request {number} of {client}{more} in view {core.view} (rule 7)"
 
 
-def _unwatched(core: Core) -> bool:
+def _has_untimed_requests(core: Core) -> bool:
     """Whether requests are pending without any timer that could start a view change."""
     timeouts = core.timeouts
     watched = timeouts._new_view_running or (
@@ -318,11 +318,11 @@ def _votes_text(core: Core, more: int, name: str, lacking: list[NodeId]) -> str:
     needed = f"{more} more {name}{'s' if more > 1 else ''}"
     if not lacking:
         return f"{needed}, but every member has voted"
-    senders = "any peer" if lacking == list(core.others) else _names(lacking)
+    senders = "any peer" if lacking == list(core.others) else _names_text(lacking)
     return f"{needed}, with none yet from {senders}"
 
 
-def _names(ids: Iterable[NodeId]) -> str:
+def _names_text(ids: Iterable[NodeId]) -> str:
     names = list(ids)
     more = len(names) - MAX_NAMES
     return ", ".join(names[:MAX_NAMES]) + (f" and {more} more" if more > 0 else "")

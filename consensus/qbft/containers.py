@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from consensus.common.self_checks.containers import Bound, in_window, inner, per_node
+from consensus.common.self_checks.containers import Bound, in_window, inner, per_node_bound
 from consensus.qbft.core import Core
 
 
@@ -23,10 +23,10 @@ def bounds(core: Core) -> Iterator[Bound]:
         "only this height and heights_ahead later ones",
         lambda t: all(0 <= m.sequence - core.height <= core.limits.heights_ahead for m in inner(t)),
     )
-    yield per_node(core, {"agreement.current.changes": current.changes})
-    yield per_node(core, {"agreement.current.repeated": current.repeated})
-    yield per_node(core, {"rounds.absent": core.rounds.absent})
+    yield per_node_bound(core, {"agreement.current.changes": current.changes})
+    yield per_node_bound(core, {"agreement.current.repeated": current.repeated})
+    yield per_node_bound(core, {"rounds.absent": core.rounds.absent})
     commits = {"agreement.current.commits": current.commits}
     yield Bound(commits, "at most two rounds", lambda t: len(t) <= 2)
-    yield per_node(core, {"gossip.checkpoints": core.gossip._checkpoints})
-    yield per_node(core, {"gossip.announced": core.gossip._announced})
+    yield per_node_bound(core, {"gossip.checkpoints": core.gossip._checkpoints})
+    yield per_node_bound(core, {"gossip.announced": core.gossip._announced})

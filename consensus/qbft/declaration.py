@@ -48,7 +48,7 @@ def _recall(replica: Any, event: str, view: View, sequence: Sequence) -> Any:
     return None
 
 
-def _prepared(change: RoundChange) -> Shown:
+def _shown_progress(change: RoundChange) -> Shown:
     """Return what a ROUND-CHANGE says of its sender (rule 8): the last height that it decided, and
     a tuple with the (height, round) that it has prepared, if any."""
     view = change.prepared_view
@@ -61,7 +61,7 @@ QBFT: Final = Declaration(
     votes=(Prepare, Commit),
     proposal_votes=False,
     changes=(RoundChange,),
-    prepared=_prepared,
+    prepared=_shown_progress,
     justification=lambda proposal: (proposal.changes, proposal.prepares),
     others=(),
     certificate=Seals,

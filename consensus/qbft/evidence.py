@@ -14,11 +14,11 @@ from consensus.accountability.evidence import (
     Rules,
     Verdict,
     conflict,
-    contradiction,
+    contradiction_judge,
     no,
     place_of,
+    reject_if_unsigned,
     short,
-    unsigned,
     yes,
 )
 from consensus.misbehaviour import Misbehaviour
@@ -45,7 +45,7 @@ def _forgotten_commit(what: Misbehaviour, rules: Rules) -> Verdict:
         return no("a COMMIT and a ROUND-CHANGE are wanted, and nothing else")
     if keeps(change, vote):
         return no("the two go together: an honest validator may sign both")
-    refused = unsigned((change, vote), rules)
+    refused = reject_if_unsigned((change, vote), rules)
     if refused:
         return refused
     shown = "nothing prepared"
@@ -65,7 +65,7 @@ KINDS: Final[Mapping[str, Judge]] = {
     "conflicting-round-change": conflict,
     "conflicting-checkpoint": conflict,
     "forgotten-commit": _forgotten_commit,
-    "contradicted-commit": contradiction(Commit, Prepare),
+    "contradicted-commit": contradiction_judge(Commit, Prepare),
 }
 """The verifier of each kind of misbehaviour. The last two kinds are found by the analysis of a fork
 (forensics)."""

@@ -62,10 +62,10 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         BLOCK: core.proposer._armed,
         ROUND: core.rounds.started_us is not None,
     }
-    yield from common.unset(timers, awaited)
-    yield from _buffers(core, is_open=is_open)
+    yield from common.timer_defects(timers, awaited)
+    yield from _check_buffers(core, is_open=is_open)
     if current.proposal is not None:
-        yield from common.invalid(core, current.proposal)
+        yield from common.batch_defects(core, current.proposal)
     for height in filter(None, (current, agreement.restored)):
         # A later round may need the prepared block, and this replica may have the only copy.
         prepared = height.prepared and height.prepared.proposal
@@ -73,22 +73,22 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
             yield f"has lost the block that it prepared at height {height.sequence} (rule 8)"
     if is_open and core.may.sign and agreement.restored is None:
         yield from _votes(core, current)
-        yield from _round(core, current, timers)
-        yield from common.stranded(core, [current.proposal])
+        yield from _check_round(core, current, timers)
+        yield from common.stranded_request_defects(core, [current.proposal])
         if current.own is not None and core.options.remember_round and common.is_sampled(core):
-            yield from _evidence(core, current, current.own)
+            yield from _check_false_evidence(core, current, current.own)
         # A peer that reports missing messages must get them again.
         if core.options.resend:
             yield from common.withheld(core, _own_messages(core, current), core.catch_up.resend)
         if core.options.gossip:
-            yield from common.withheld(core, _relayed(core, current), core.gossip.resend)
+            yield from common.withheld(core, _messages_to_relay(core, current), core.gossip.resend)
 
 
-def _buffers(core: Core, *, is_open: bool) -> Iterator[str]:
+def _check_buffers(core: Core, *, is_open: bool) -> Iterator[str]:
     """Check that stored messages are authentic, and that those buffered for later can't be handled
     yet: they must be for a later height or round, unless the height isn't open for voting."""
     early = [m for kept in core.agreement.early.kept._kept.values() for m in kept.values()]
-    yield from common.forged(core, (*early, *core.agreement.current.changes.values()))
+    yield from common.signature_defects(core, (*early, *core.agreement.current.changes.values()))
     for message in early:
         is_later = not is_open or (isinstance(message, Vote) and message.view > core.view)
         ahead = message.sequence - core.height
@@ -114,7 +114,7 @@ def _votes(core: Core, current: Height) -> Iterator[str]:
             yield f"has a quorum of seals in round {known.view}, and has not decided (rule 6)"
 
 
-def _round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
+def _check_round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
     """Check that the round timer runs if there is work, that the replica joins enough peers in a
     later round, and that it proposes when it is the proposer and may do so."""
     options, committee = core.options, core.committee
@@ -137,13 +137,13 @@ def _round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
         yield f"may propose in round {core.view}, has work, and doesn't propose (rules 3 and 9)"
 
 
-def _evidence(core: Core, current: Height, change: RoundChange) -> Iterator[str]:
+def _check_false_evidence(core: Core, current: Height, change: RoundChange) -> Iterator[str]:
     """Check that the replica's own COMMITs and its ROUND-CHANGE ``change`` don't contradict each
     other, which would be evidence of misbehaviour against an honest replica."""
     votes = [vote for ballot in current.commits.values() for vote in ballot.votes.values()]
     if seals := core.agreement.decisions.get(core.executed):
         votes += seals.commits
-    return common.framed(core, votes, change.header)
+    return common.framing_defects(core, votes, change.header)
 
 
 def _own_messages(core: Core, current: Height) -> list[Message]:
@@ -157,7 +157,7 @@ def _own_messages(core: Core, current: Height) -> list[Message]:
     return list(filter(None, sent))
 
 
-def _relayed(core: Core, current: Height) -> list[Message]:
+def _messages_to_relay(core: Core, current: Height) -> list[Message]:
     """Others' messages that the replica must relay to a peer that lacks them (rule 20)."""
     held: list[Message] = [c for c in current.changes.values() if c.view >= core.view]
     held += (*current.prepares.votes.values(), *current.commits[core.view].votes.values())

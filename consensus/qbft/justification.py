@@ -66,16 +66,16 @@ def is_justified(proposal: Proposal, committee: Committee, authentic: Authentic)
     highest round or, if none is prepared, a new one."""
     changes = proposal.changes
     if proposal.view == 0:
-        return not changes and not proposal.prepares and _is_new(proposal)
+        return not changes and not proposal.prepares and _is_new_block(proposal)
     if not are_a_quorum(changes, committee):
         return False
-    if not all(_supports(change, proposal) and authentic(change) for change in changes):
+    if not all(_supports_proposal(change, proposal) and authentic(change) for change in changes):
         return False
     if not _are_consistent(changes):
         return False
     best = highest_prepared(changes)
     if best is None or best.prepared_view is None:
-        return not proposal.prepares and _is_new(proposal)
+        return not proposal.prepares and _is_new_block(proposal)
     if proposal.digest != best.prepared_digest:
         return False
     place = (best.prepared_view, proposal.sequence, proposal.digest)
@@ -91,7 +91,7 @@ def _are_consistent(changes: Iterable[RoundChange]) -> bool:
     )
 
 
-def _supports(change: RoundChange, proposal: Proposal) -> bool:
+def _supports_proposal(change: RoundChange, proposal: Proposal) -> bool:
     """Whether ``change`` is a ROUND-CHANGE for the proposal's round, stripped of attachments."""
     if change.batch is not None or change.prepares:
         return False
@@ -100,6 +100,6 @@ def _supports(change: RoundChange, proposal: Proposal) -> bool:
     return (change.view, change.sequence) == (proposal.view, proposal.sequence)
 
 
-def _is_new(proposal: Proposal) -> bool:
+def _is_new_block(proposal: Proposal) -> bool:
     """Whether the block names the sender as its proposer, as every new block must."""
     return proposal.batch is not None and proposal.batch.proposer == proposal.sender

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Final
 
 from consensus.common.pacing import MIN_IN_FLIGHT
-from consensus.conduct import configured
+from consensus.conduct import configured_conduct
 from consensus.effects import TimerKey
 from consensus.messages import Batch
 from consensus.qbft.core import Core
@@ -28,7 +28,7 @@ class Proposer:
 
     def __init__(self, core: Core, execute_us: int) -> None:
         self.core: Final = core
-        self._max_txs: Final = configured(core.parameters).block_txs(
+        self._max_txs: Final = configured_conduct(core.parameters).block_txs(
             core.parameters.block_max_txs, execute_us
         )
         self._armed = False  # whether the timer ``BLOCK`` is running

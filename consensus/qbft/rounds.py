@@ -16,7 +16,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from consensus.causes import Cause
-from consensus.common.timeouts import MAX_DOUBLINGS, least_us
+from consensus.common.timeouts import MAX_DOUBLINGS, min_timeout_us
 from consensus.effects import TimerKey
 from consensus.qbft.core import Core
 from consensus.qbft.justification import highest_prepared, round_change_is_valid
@@ -70,7 +70,7 @@ class Rounds:
         if not took_us:
             return
         parameters = self.core.parameters
-        needed_us = least_us(parameters, took_us)
+        needed_us = min_timeout_us(parameters, took_us)
         self._first_us = max(parameters.request_timeout_us, min(needed_us, 2 * self._first_us))
 
     def learnt(self, view: View) -> None:

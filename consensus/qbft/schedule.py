@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from consensus.conduct import configured
+from consensus.conduct import configured_conduct
 from consensus.effects import TimerKey
 from consensus.messages import Batch
 from consensus.qbft.core import Core
@@ -37,7 +37,7 @@ class BlockSchedule:
             or empty_us is not None
             or self._lead_us is not None
         )
-        self.conduct: Final = configured(core.parameters)
+        self.conduct: Final = configured_conduct(core.parameters)
         self._block_time_us: int | None = None
         """The time in the last block, if block times are checked and it is known."""
         self._parent_us = 0

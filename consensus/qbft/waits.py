@@ -52,9 +52,9 @@ def _awaited_at_height(core: Core) -> str:
             return f"{where}: the proposal of {core.leader} (rule 4)"
         return ""
     if current.prepared is None or current.prepared.view != core.view:
-        names = _lacking(core, current.prepares)
+        names = _missing_voters_text(core, current.prepares)
         return f"{where}: PREPAREs, with none yet from {names} (rule 5)"
-    names = _lacking(core, current.commits[core.view])
+    names = _missing_voters_text(core, current.commits[core.view])
     return f"{where}: COMMITs, with none yet from {names} (rule 6)"
 
 
@@ -63,6 +63,6 @@ def _requesters(core: Core) -> list[NodeId]:
     return list(core.agreement.current.changes_for(core.view))
 
 
-def _lacking(core: Core, ballot: Ballot[Any]) -> str:
+def _missing_voters_text(core: Core, ballot: Ballot[Any]) -> str:
     ids = core.committee.ids
     return ", ".join(id_ for index, id_ in enumerate(ids) if index not in ballot.votes)

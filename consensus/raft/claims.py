@@ -22,7 +22,7 @@ from consensus.types import NodeId, Sequence, View
 def restored(own_id: NodeId, log: Log) -> Iterator[Claim]:
     """Claim at boot that the disk kept the term, vote and entries promised to peers."""
     yield Claim("voted", (log.term, bool(log.voted_for)), "at-least")
-    yield Claim(f"stored/{own_id}", _position(log.term, log.last), "at-least", "cluster")
+    yield Claim(f"stored/{own_id}", _stored_position(log.term, log.last), "at-least", "cluster")
 
 
 def voted(term: View, candidate: NodeId) -> Iterator[Claim]:
@@ -33,7 +33,7 @@ def voted(term: View, candidate: NodeId) -> Iterator[Claim]:
 
 def acknowledged(own_id: NodeId, log: Log) -> Claim:
     """Claim that a follower keeps the entries that it acknowledges until a later term begins."""
-    return Claim(f"stored/{own_id}", _position(log.term, log.last), "grows", "cluster")
+    return Claim(f"stored/{own_id}", _stored_position(log.term, log.last), "grows", "cluster")
 
 
 def counted(own_id: NodeId, log: Log, stored: dict[NodeId, Sequence]) -> Iterator[Claim]:
@@ -41,7 +41,7 @@ def counted(own_id: NodeId, log: Log, stored: dict[NodeId, Sequence]) -> Iterato
     maps each validator, including the leader, to the last index counted."""
     for node, index in stored.items():
         if index:
-            position = _position(log.term, log.entries[min(index, log.last.index)])
+            position = _stored_position(log.term, log.entries[min(index, log.last.index)])
             rule: Rule = "grows" if node == own_id else "at-most"
             yield Claim(f"stored/{node}", position, rule, "cluster", waits_for_disk=False)
 
@@ -56,7 +56,7 @@ def proposed(entry: Entry) -> Claim:
     return Claim(f"committed/{entry.index}", entry.term, "at-most", "cluster", waits_for_disk=False)
 
 
-def _position(term: View, last: Entry) -> tuple[View, Sequence]:
+def _stored_position(term: View, last: Entry) -> tuple[View, Sequence]:
     """How far a node has stored the entries of ``term``, as (term, index). The index is 0 until it
     has an entry of that term. So the pair never falls, even if a new leader truncates the log."""
     return term, last.index if last.term == term else 0

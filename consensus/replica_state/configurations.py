@@ -16,7 +16,7 @@ from consensus.messages import CertifiedState
 from consensus.types import Committee, Sequence
 
 
-def boundary_after(sequence: Sequence, interval: int, window: int) -> Sequence:
+def epoch_end_after(sequence: Sequence, interval: int, window: int) -> Sequence:
     """The epoch's last slot for a committee change ordered at ``sequence``: the first checkpoint at
     or after ``sequence + window - 1`` (rule 27)."""
     # Slots up to ``sequence + window - 1`` may be in progress already. The division rounds up.

@@ -18,15 +18,15 @@ from nodes.byzantine.wrapper import Byzantine, Disguise, HostileNode
 from nodes.node import Node
 
 
-def is_users(name: str) -> bool:
+def is_user_attack(name: str) -> bool:
     """Whether ``name`` refers to a user's own attack, which is written ``module:Class``."""
     return ":" in name
 
 
-def traits_of(name: str) -> type[Behaviour]:
+def behaviour_traits(name: str) -> type[Behaviour]:
     """The class that declares the traits of the behaviour ``name``, or the base class if the name
     is unknown. No user's code is imported, so the name may come from a stored run."""
-    return UsersBehaviour if is_users(name) else BEHAVIOURS.get(name, Behaviour)
+    return UsersBehaviour if is_user_attack(name) else BEHAVIOURS.get(name, Behaviour)
 
 
 def disguise(behaviour: Behaviour, second: Callable[[], Node]) -> Disguise:
@@ -50,7 +50,7 @@ __all__ = [
     "HostileNode",
     "Options",
     "Twins",
+    "behaviour_traits",
     "disguise",
-    "is_users",
-    "traits_of",
+    "is_user_attack",
 ]

@@ -23,22 +23,22 @@ Sending = tuple[NodeId, Message]
 def alterations(honest: Iterable[Effect], done: Iterable[Effect]) -> Iterator[tuple[Act, Message]]:
     """Yield each message that was changed, added or withheld, once per receiver. Messages are
     compared by value, because a forgery may turn out to be the original."""
-    missing, extra = _unmatched(sendings(honest), sendings(done), eq)
-    replaced_steps = {*map(_step, missing)} & {*map(_step, extra)}
+    missing, extra = _unmatched_sendings(sendings_in(honest), sendings_in(done), eq)
+    replaced_steps = {*map(_replacement_key, missing)} & {*map(_replacement_key, extra)}
     for sending in extra:
-        yield "changed" if _step(sending) in replaced_steps else "added", sending[1]
+        yield "changed" if _replacement_key(sending) in replaced_steps else "added", sending[1]
     for sending in missing:
-        if _step(sending) not in replaced_steps:
+        if _replacement_key(sending) not in replaced_steps:
             yield "withheld", sending[1]
 
 
 def difference(honest: Iterable[Effect], done: Iterable[Effect]) -> int:
     """Count the messages that a Byzantine node built anew, added or dropped, once per receiver."""
-    asked, actual = sendings(honest), sendings(done)
-    return 0 if asked == actual else max(map(len, _unmatched(asked, actual, is_)))
+    asked, actual = sendings_in(honest), sendings_in(done)
+    return 0 if asked == actual else max(map(len, _unmatched_sendings(asked, actual, is_)))
 
 
-def _unmatched(
+def _unmatched_sendings(
     asked: list[Sending], actual: list[Sending], are_same: Callable[[Message, Message], bool]
 ) -> tuple[list[Sending], list[Sending]]:
     """The sendings that were only asked for, and those that only happened."""
@@ -53,12 +53,12 @@ def _unmatched(
     return missing, extra
 
 
-def _step(sending: Sending) -> object:
+def _replacement_key(sending: Sending) -> object:
     """Receiver, type and (view, sequence). A message replaces another that has the same three."""
     return sending[0], sending[1].TYPE, sending[1].slot()
 
 
-def sendings(effects: Iterable[Effect]) -> list[Sending]:
+def sendings_in(effects: Iterable[Effect]) -> list[Sending]:
     """Each message that ``effects`` send, with its receiver."""
     pairs = []
     for effect in effects:

@@ -19,7 +19,7 @@ from consensus.messages import Message, Request, Statement
 from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.sampling import Sampling
-from nodes.ledger.transactions import type_of
+from nodes.ledger.transactions import operation_type_name
 from nodes.touched import Act
 
 SENDING: Final = (Send, Broadcast)
@@ -133,7 +133,7 @@ class Behaviour:
 
     def is_target(self, request: Request) -> bool:
         """Whether the scenario aims the behaviour at ``request``."""
-        options, type_ = self.attacker.options, type_of(request.operation)
+        options, type_ = self.attacker.options, operation_type_name(request.operation)
         return self.selects(options.clients, options.transactions, request.sender, type_)
 
     def is_attack(self, act: Act, message: Message) -> bool:
@@ -150,7 +150,7 @@ class Behaviour:
         step = message.sender, message.TYPE, message.epoch, message.slot()
         content = message.digest if isinstance(message, Statement) else message.digest_bytes
         if step not in self._signed:
-            remember(self._signed, step, content, MAX_STEPS)
+            put_bounded(self._signed, step, content, MAX_STEPS)
         return content != self._signed[step]
 
     def inbound(self, event: Event) -> Iterable[Event]:
@@ -202,7 +202,7 @@ class Rewriter(Behaviour):
         return done
 
 
-def remember(table: dict[Any, T], key: object, value: T, limit: int) -> None:
+def put_bounded(table: dict[Any, T], key: object, value: T, limit: int) -> None:
     """Add an entry to ``table``, evicting the oldest to keep at most ``limit``."""
     while len(table) >= limit:
         del table[next(iter(table))]

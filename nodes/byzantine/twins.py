@@ -49,7 +49,7 @@ class Twins:
         """The time at which the peers are next split between the copies."""
         self._split: dict[NodeId, Copies] = {}
         """The copies that each peer is currently connected to."""
-        self._by_view: Final = _divisions(attacker)
+        self._by_view: Final = _reachable_copies(attacker)
         """The splits that ``options.groups`` configures, indexed by view; empty if it has none."""
         self._view: View = 0
         """The view whose configured split is in use: the highest seen, up to the last split."""
@@ -150,7 +150,7 @@ class Twins:
         return kept
 
 
-def _divisions(attacker: Attacker) -> tuple[dict[NodeId, Copies], ...]:
+def _reachable_copies(attacker: Attacker) -> tuple[dict[NodeId, Copies], ...]:
     """For each configured network split, map every peer to the twin copies that it can reach.
 
     With several splits, a peer in neither group of a split is disconnected.

@@ -21,7 +21,7 @@ import msgspec
 from consensus.effects import Effect, Send, SetTimer, TimerKey
 from consensus.events import Event, LeaveView, TimerFired
 from consensus.types import NodeId
-from nodes.byzantine.alterations import alterations, difference, sendings
+from nodes.byzantine.alterations import alterations, difference, sendings_in
 from nodes.byzantine.base import Behaviour, sent
 from nodes.entry import EntryRequest
 from nodes.node import Node
@@ -109,7 +109,7 @@ class Byzantine:
 
     def _steer(self, now_us: int) -> list[Effect]:
         """Make the node leave for the view that the behaviour wants; return the node's effects."""
-        validator = _unwrapped(self.inner)
+        validator = _honest_node(self.inner)
         self._learn_from(validator)  # the event may have executed a block
         height, view = validator.turn
         wanted = self.behaviour.wanted_view(height, view)
@@ -129,7 +129,7 @@ class Byzantine:
             # These behaviours ignore a request only to prepare their attack, such as equivocation.
             is_incidental = behaviour.CONFLICTS or behaviour.ONLY_DECEIVES_CLIENTS
             own_deeds.add("ignored", at_us, is_attack=not is_incidental, leads=leads)
-        for _, message in sendings(done):
+        for _, message in sendings_in(done):
             if behaviour.conflicts(message):  # in a coalition, the key may be another member's
                 signer = deeds.setdefault(message.sender, Deeds(message.sender))
                 signer.add(
@@ -179,11 +179,11 @@ class Byzantine:
 
 def is_leading(node: Any) -> bool:
     """Whether a validator is the leader of a view that it has entered."""
-    node = _unwrapped(node)
+    node = _honest_node(node)
     return getattr(node, "leader", "") == node.id and bool(node.status()[1])
 
 
-def _unwrapped(node: Any) -> Any:
+def _honest_node(node: Any) -> Any:
     """The honest node inside the wrappers of any other faults."""
     while hasattr(node, "inner"):
         node = node.inner

@@ -22,16 +22,16 @@ ODD_NUMBERS: Final = (0, -1, (1 << 62) + 1, (1 << 63) - 1)
 no numbers for later requests."""
 
 
-def _garbage(attacker: ClientAttacker, request: Request) -> Request:
+def _garbage_operation(attacker: ClientAttacker, request: Request) -> Request:
     operation = bytes(attacker.draws.below(256) for _ in range(attacker.draws.below(64)))
     return replace(request, operation=operation)
 
 
-def _cut_short(attacker: ClientAttacker, request: Request) -> Request:
+def _truncated_operation(attacker: ClientAttacker, request: Request) -> Request:
     return replace(request, operation=request.operation[: -1 - attacker.draws.below(8)])
 
 
-def _too_long(attacker: ClientAttacker, request: Request) -> Request:
+def _oversized_operation(attacker: ClientAttacker, request: Request) -> Request:
     return replace(request, operation=bytes(MAX_OPERATION_BYTES + 1))
 
 
@@ -66,9 +66,9 @@ def _validator_message(attacker: ClientAttacker, request: Request) -> Message:
 
 
 SHAPES: Final[tuple[Callable[[ClientAttacker, Request], Message], ...]] = (
-    _garbage,
-    _cut_short,
-    _too_long,
+    _garbage_operation,
+    _truncated_operation,
+    _oversized_operation,
     _too_many_cosigners,
     _odd_number,
     _wrong_chain_or_epoch,

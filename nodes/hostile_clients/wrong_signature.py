@@ -17,25 +17,25 @@ from consensus.messages import CoSignature, Request
 from nodes.hostile_clients.base import Attack, ClientAttacker
 
 
-def _in_anothers_name(attacker: ClientAttacker, request: Request, owner: str) -> Request:
+def _signed_with_wrong_key(attacker: ClientAttacker, request: Request, owner: str) -> Request:
     """Sign in the owner's name with the attacker's key. The signature is valid for that key, so
     only the ledger notices that the key isn't the owner's."""
     return attacker.sign(replace(request, sender=owner))
 
 
-def _of_another_request(attacker: ClientAttacker, request: Request, owner: str) -> Request:
+def _reused_signature(attacker: ClientAttacker, request: Request, owner: str) -> Request:
     """Attach the valid signature of a different request."""
     other = attacker.request(request.number + 1, request.operation)
     return replace(request, sender=owner, signature=other.signature)
 
 
-def _damaged(attacker: ClientAttacker, request: Request, owner: str) -> Request:
+def _damaged_signature(attacker: ClientAttacker, request: Request, owner: str) -> Request:
     signature = bytearray(request.signature)
     signature[attacker.draws.below(len(signature))] ^= 1 << attacker.draws.below(8)
     return replace(request, signature=bytes(signature))
 
 
-def _missing(attacker: ClientAttacker, request: Request, owner: str) -> Request:
+def _missing_signature(attacker: ClientAttacker, request: Request, owner: str) -> Request:
     return replace(request, sender=owner, signature=b"")
 
 
@@ -48,10 +48,10 @@ def _countersigned_for_another(attacker: ClientAttacker, request: Request, owner
 
 
 FORGERIES: Final[tuple[Callable[[ClientAttacker, Request, str], Request], ...]] = (
-    _in_anothers_name,
-    _of_another_request,
-    _damaged,
-    _missing,
+    _signed_with_wrong_key,
+    _reused_signature,
+    _damaged_signature,
+    _missing_signature,
     _countersigned_for_another,
 )
 """The ways to forge a signature, all equally likely."""

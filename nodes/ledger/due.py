@@ -75,7 +75,7 @@ class DueStep(msgspec.Struct, frozen=True):
     senders: tuple[str, ...] = ()
     """The parties of which one must send it."""
     cost: Cost | None = None
-    """Set by ``routine.with_costs`` for a coupon or redemption."""
+    """Set by ``routine.with_amounts_owed`` for a coupon or redemption."""
 
 
 def servicing(series: Series, closed: ClosedDays) -> Iterator[tuple[date, Servicing]]:
@@ -108,15 +108,15 @@ def steps_due(ledger: Ledger, until: date) -> list[DueStep]:
     rates = [rate for series in unredeemed for rate in _rates(series, closed, today)]
     rates.sort(key=lambda rate: rate[0])
     steps = [
-        *(_opening(ledger, day, rates) for day in days),
-        *_holidays(ledger, today, last),
+        *(_day_open_step(ledger, day, rates) for day in days),
+        *_holiday_steps(ledger, today, last),
         # Exchange rates and prices are never fixed for a past day.
-        *(_fixings(ledger, unredeemed, last) if last >= until else ()),
+        *(_fixing_steps(ledger, unredeemed, last) if last >= until else ()),
         *(step for _, step in rates),
-        *_auctions(ledger),
-        *_offers(ledger, today),
-        *_trades(ledger, today),
-        *(step for series in unredeemed for step in _payments(ledger, series)),
+        *_auction_steps(ledger),
+        *_offer_steps(ledger, today),
+        *_trade_steps(ledger, today),
+        *(step for series in unredeemed for step in _payment_steps(ledger, series)),
     ]
     # The role "sbp" is the central bank, which sends each step that names no other sender.
     bank = tuple(party.id for party in ledger.values(kinds.PARTY) if party.role == "sbp")
@@ -141,27 +141,27 @@ def amount_owed(ledger: Ledger, series: Series, number: int | None) -> int:
     return sum(amount for _, amount in Income(ctx, series, number).entitled())
 
 
-def _step(due: date, body: type[tx.Body], needs: str = "", **fields: str | int) -> DueStep:
+def _due_step(due: date, body: type[tx.Body], needs: str = "", **fields: str | int) -> DueStep:
     return DueStep(due, tx.TYPES[body], tuple(fields.items()), needs)
 
 
-def _holidays(ledger: Ledger, today: date, last: date) -> Iterator[DueStep]:
+def _holiday_steps(ledger: Ledger, today: date, last: date) -> Iterator[DueStep]:
     """Yield a HOLIDAYS_ADD for each year that the calendar lacks, due a month before that year."""
     for year in range(today.year, min(last.year + 1, LATEST_YEAR) + 1):
         if not has_calendar(ledger.reader(), date(year, 1, 1)):
-            yield _step(date(year - 1, 12, 1), tx.HolidaysAdd, f"the holidays of {year}")
+            yield _due_step(date(year - 1, 12, 1), tx.HolidaysAdd, f"the holidays of {year}")
 
 
-def _opening(ledger: Ledger, day: date, rates: list[tuple[date, DueStep]]) -> DueStep:
+def _day_open_step(ledger: Ledger, day: date, rates: list[tuple[date, DueStep]]) -> DueStep:
     """The DAY_OPEN of ``day``. ``rates`` has the missing rate fixings with their record dates."""
     if not has_calendar(ledger.reader(), day):
-        return _step(day, tx.DayOpen, "HOLIDAYS_ADD first", date=str(day))
+        return _due_step(day, tx.DayOpen, "HOLIDAYS_ADD first", date=str(day))
     missed = (dict(step.fields)["series"] for record_date, step in rates if record_date < day)
     needs = next((f"the RATE_FIX of {series} first" for series in missed), "")
-    return _step(day, tx.DayOpen, needs, date=str(day))
+    return _due_step(day, tx.DayOpen, needs, date=str(day))
 
 
-def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[DueStep]:
+def _fixing_steps(ledger: Ledger, live: list[Series], day: date) -> Iterator[DueStep]:
     """Yield the missing exchange rates and metal prices of ``day``. The ledger needs them to value
     new issues of the ``live`` (unredeemed) series against the debt cap."""
     genesis = ledger.genesis
@@ -172,12 +172,12 @@ def _fixings(ledger: Ledger, live: list[Series], day: date) -> Iterator[DueStep]
         fix = ledger.get(*latest_fx_key(genesis, currency))
         if fix is None or fix.date < day:
             named = {} if currency == genesis.currency else {"currency": currency}
-            yield _step(
+            yield _due_step(
                 day, tx.FxFixing, f"the rate of {currency} per {USD}", date=str(day), **named
             )
     for metal in sorted({series.metal for series in live if series.metal}):
         if ledger.get(kinds.PRICE, metal, str(day)) is None:
-            yield _step(day, tx.PriceFixing, "the price", date=str(day), metal=metal)
+            yield _due_step(day, tx.PriceFixing, "the price", date=str(day), metal=metal)
 
 
 def _rates(series: Series, closed: ClosedDays, today: date) -> Iterator[tuple[date, DueStep]]:
@@ -191,25 +191,25 @@ def _rates(series: Series, closed: ClosedDays, today: date) -> Iterator[tuple[da
     for coupon, period in zip(schedule(series, closed), periods(series), strict=True):
         if coupon.number not in fixed and today <= coupon.record_date:
             due, needs = min(period.start, coupon.record_date), f"the rate by {coupon.record_date}"
-            step = _step(due, tx.RateFixing, needs, series=series.id, number=coupon.number)
+            step = _due_step(due, tx.RateFixing, needs, series=series.id, number=coupon.number)
             yield coupon.record_date, step
 
 
-def _auctions(ledger: Ledger) -> Iterator[DueStep]:
+def _auction_steps(ledger: Ledger) -> Iterator[DueStep]:
     for auction in ledger.values(kinds.AUCTION):
         if auction.status == "SETTLED" or ledger.get(kinds.REDEEMED, auction.series) is not None:
             continue
         if auction.status == "OPEN":
-            yield _step(
+            yield _due_step(
                 auction.date, tx.AuctionClose, "the cut-off and the amount", auction=auction.id
             )
         if auction.status != "ALLOTTED":
-            yield _step(auction.date, tx.AuctionAllot, "the allotments", auction=auction.id)
+            yield _due_step(auction.date, tx.AuctionAllot, "the allotments", auction=auction.id)
         needs = "" if auction.status == "ALLOTTED" else "AUCTION_ALLOT first"
-        yield _step(auction.settlement_date, tx.AuctionSettle, needs, auction=auction.id)
+        yield _due_step(auction.settlement_date, tx.AuctionSettle, needs, auction=auction.id)
 
 
-def _offers(ledger: Ledger, today: date) -> Iterator[DueStep]:
+def _offer_steps(ledger: Ledger, today: date) -> Iterator[DueStep]:
     for offer in ledger.values(kinds.OFFER):
         due = (
             min(offer.settlement_date, today)
@@ -219,26 +219,26 @@ def _offers(ledger: Ledger, today: date) -> Iterator[DueStep]:
         if offer.status == "OPEN":
             # A direct offer still takes orders on its settlement date, so it closes later.
             due = closing_day(offer, ledger.closed)
-            yield _step(due, tx.OfferClose, offer=offer.id)
+            yield _due_step(due, tx.OfferClose, offer=offer.id)
         if offer.status != "SETTLED":
-            yield _step(due, tx.OfferSettle, offer=offer.id)
+            yield _due_step(due, tx.OfferSettle, offer=offer.id)
 
 
-def _trades(ledger: Ledger, today: date) -> Iterator[DueStep]:
+def _trade_steps(ledger: Ledger, today: date) -> Iterator[DueStep]:
     for trade in ledger.values(kinds.DVP):
         if trade.status == "ACCEPTED":
-            step = _step(trade.settlement_date or today, tx.DvpSettle, id=trade.id)
+            step = _due_step(trade.settlement_date or today, tx.DvpSettle, id=trade.id)
             yield replace(step, senders=trade.parties)
 
 
-def _payments(ledger: Ledger, series: Series) -> Iterator[DueStep]:
+def _payment_steps(ledger: Ledger, series: Series) -> Iterator[DueStep]:
     """Yield the remaining coupon and redemption steps of a series. Each payment covers all holders
     who are still unpaid."""
     unpaid = ledger.get(kinds.UPCOMING, series.id)
     for day, body in servicing(series, ledger.closed):
         if isinstance(body, tx.Redeem):
-            yield _step(day, tx.Redeem, series=series.id)
+            yield _due_step(day, tx.Redeem, series=series.id)
         elif unpaid and body.number >= unpaid.number:
             is_declared = ledger.get(kinds.COUPON, series.id, str(body.number))
             if isinstance(body, tx.CouponPay) or not is_declared:
-                yield _step(day, type(body), series=series.id, number=body.number)
+                yield _due_step(day, type(body), series=series.id, number=body.number)

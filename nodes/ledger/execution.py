@@ -24,18 +24,18 @@ from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.messages import Batch
 from consensus.types import Digest
 from nodes import merkle
-from nodes.ledger.audit import audit
+from nodes.ledger.audit import audit_state
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance import validators
 from nodes.ledger.memo import Execution, Memo
 from nodes.ledger.plain_payments import Order, PlainPayments
-from nodes.ledger.request_checks.unknown_rules import UnknownRules, check_state
+from nodes.ledger.request_checks.unknown_rules import UnknownRules, check_rules_known
 from nodes.ledger.request_execution import execute
 from nodes.ledger.settlement import dvp, queue_cycle
 from nodes.ledger.store import kinds
-from nodes.ledger.store.kinds import Key, Kind, Parts, ReadKey, Value, entry_of
+from nodes.ledger.store.kinds import Key, Kind, Parts, ReadKey, Value, decode_entry
 from nodes.ledger.store.state import State, closed_days, of_kind
 from nodes.ledger.succession import first_state
 from nodes.ledger.values.codes import OK
@@ -182,8 +182,8 @@ class Ledger:
         Raises ``UnknownRules``.
         """
         # Refuse a state under rules that this release doesn't know, before anything is changed.
-        check_state(height, entries)
-        changes = dict(entry_of(*change) for change in self._state.tree.changes_to(entries))
+        check_rules_known(height, entries)
+        changes = dict(decode_entry(*change) for change in self._state.tree.changes_to(entries))
         self._state.adopt(changes, entries)
         assert not self._state.due(time_us), "a block leaves no live trade past its deadline"
         # Without the reply table, this ledger would execute again a request that its peers refuse
@@ -203,17 +203,17 @@ class Ledger:
 
     def cached_reply(self, party: str, number: int) -> bytes | None:
         """The result of an executed request still inside the window, else None."""
-        return self._replies.cached(self._numbers_of(party), number)
+        return self._replies.cached(self._request_numbers_key(party), number)
 
     def has_passed(self, party: str, number: int) -> bool:
         """Whether ``number`` is below the party's request window, so its result is forgotten."""
-        return self._replies.has_passed(self._numbers_of(party), number)
+        return self._replies.has_passed(self._request_numbers_key(party), number)
 
     def is_stale(self, party: str, number: int) -> bool:
         """Whether ``number`` can't execute any more: executed, or below the window (rule 30)."""
-        return self._replies.is_stale(self._numbers_of(party), number)
+        return self._replies.is_stale(self._request_numbers_key(party), number)
 
-    def _numbers_of(self, party: str) -> str:
+    def _request_numbers_key(self, party: str) -> str:
         """The party's key in the reply table: its id, unless KEY_RECOVER restarted its numbers."""
         return self._state.values.get((kinds.NUMBERS, party)) or party
 
@@ -272,7 +272,7 @@ class Ledger:
 
     def audit(self) -> list[str]:
         """Describe each ledger invariant that is violated. Scans the whole state."""
-        return audit(self.genesis, self._state)
+        return audit_state(self.genesis, self._state)
 
 
 def _expire_dvps(block: BlockScope, due: list[str]) -> tuple[Receipt, ...]:
@@ -296,7 +296,7 @@ def _change_committee(block: BlockScope, number: int) -> tuple[Receipt, ...]:
     ctx = TxContext(block, None)  # an action that returns False writes nothing
     for action, type_name in (
         (validators.end_epoch, EPOCH_END),
-        (validators.remove_queued, VALIDATOR_REMOVAL),
+        (validators.schedule_queued_removal, VALIDATOR_REMOVAL),
     ):
         if action(ctx):
             return (_system_receipt(ctx, number, type_name),)

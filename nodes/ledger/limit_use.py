@@ -160,10 +160,10 @@ def limits_of(
         holdings.by_owner[owner_of(account)] += minor
     reasons: Mapping[str, Sequence[ExcessReason]] = {}
     if history and holdings.excesses():
-        reasons = _reasons(holdings, genesis, history(series.id))
+        reasons = _excess_reasons(holdings, genesis, history(series.id))
     limits = []
     for field in holdings.limits:
-        limit = _measured(holdings, field, lambda minor: amount(minor, series.id), locked)
+        limit = _measure_limit(holdings, field, lambda minor: amount(minor, series.id), locked)
         if limit.is_above:
             limit = replace(limit, reasons=tuple(dict.fromkeys(reasons.get(field, ()))))
         limits.append(limit)
@@ -198,7 +198,7 @@ def stated_limit(field: str, value: int) -> Decimal:
     return Decimal(value) / 10_000 if LIMITS[field].unit == "percent" else Decimal(value)
 
 
-def _measured(
+def _measure_limit(
     holdings: _Holdings, field: str, amount: Callable[[int], A], locked: int
 ) -> HolderLimit[A]:
     """Measure the use of the limit ``field``, without the reasons for any excess."""
@@ -231,7 +231,7 @@ def _measured(
     return replace(limit, unknown_country=amount(unknown))
 
 
-def _reasons(
+def _excess_reasons(
     final: _Holdings, genesis: Genesis, history: Iterable[Accepted]
 ) -> Mapping[str, Sequence[ExcessReason]]:
     """For each limit, the events that have raised its excess since it was last complied with."""

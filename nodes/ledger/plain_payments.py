@@ -84,7 +84,7 @@ class PlainPayments(Generic[Order]):
         """Whether the queue would take a party's payment if ``earlier`` others of its payments were
         entered first."""
         try:
-            self._check_room(party, earlier)
+            self._check_queue_capacity(party, earlier)
         except Refused:
             return False
         return True
@@ -94,7 +94,7 @@ class PlainPayments(Generic[Order]):
         paid at once instead of queued; return whether it was."""
         rules = self._rules
         rules.check_deadline(order.deadline_us, time_us)
-        self._check_room(order.payer, 0)
+        self._check_queue_capacity(order.payer, 0)
         self._entered += 1
         free = self.free[order.source]
         if is_last and rules.settles_at_once(order.source, order.amount, free):
@@ -207,7 +207,7 @@ class PlainPayments(Generic[Order]):
         self._total = values[QUEUE,].waiting
         return ended[PAYMENT_EXPIRE], ended[PAYMENT_SETTLE]
 
-    def _check_room(self, party: str, earlier: int) -> None:
+    def _check_queue_capacity(self, party: str, earlier: int) -> None:
         total = self._total + earlier
         self._rules.check_room(party, self._counts[party] + earlier, total)
         # A firm can't be at its limit while the whole queue is shorter, so skip the look-up then.

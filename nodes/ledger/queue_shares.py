@@ -17,17 +17,17 @@ from nodes.ledger.values.records import Party
 def count(ctx: TxContext, party: str, places: int) -> None:
     """Add places to the share of the party's custodian, if it has one."""
     if ctx.rules.queue_shares:
-        _add(ctx, ctx.existing((PARTY, party)).custodian, places)
+        _add_to_share(ctx, ctx.existing((PARTY, party)).custodian, places)
 
 
 def move(ctx: TxContext, customer: Party, firm: str) -> None:
     """Move a customer's places to the share of its new custodian."""
     if ctx.rules.queue_shares and (queued := ctx.get((QUEUE, customer.id))):
-        _add(ctx, customer.custodian, -queued.waiting)
-        _add(ctx, firm, queued.waiting)
+        _add_to_share(ctx, customer.custodian, -queued.waiting)
+        _add_to_share(ctx, firm, queued.waiting)
 
 
-def count_waiting(ctx: TxContext) -> None:
+def init_queue_shares(ctx: TxContext) -> None:
     """Compute the first shares from the waiting entries, when an upgrade introduces shares."""
     parties = [ctx.existing((PAYMENT, id_)).payer for id_ in ctx.group("queued")]
     # The index of matched trades lacks those of this block, so look at all live ones.
@@ -36,10 +36,10 @@ def count_waiting(ctx: TxContext) -> None:
         if trade.arrival:
             parties.append(trade.counterparty)
     for party in parties:
-        _add(ctx, ctx.existing((PARTY, party)).custodian, 1)
+        _add_to_share(ctx, ctx.existing((PARTY, party)).custodian, 1)
 
 
-def _add(ctx: TxContext, firm: str, places: int) -> None:
+def _add_to_share(ctx: TxContext, firm: str, places: int) -> None:
     if firm and places:
         share = (ctx.get((QUEUE_SHARE, firm)) or 0) + places
         ctx.put((QUEUE_SHARE, firm), share or None)

@@ -33,7 +33,7 @@ from nodes.ledger.issuance import (
     series,
 )
 from nodes.ledger.request_checks import access, approvals, references, units
-from nodes.ledger.request_checks.unknown_rules import later_upgrade
+from nodes.ledger.request_checks.unknown_rules import decode_later_upgrade
 from nodes.ledger.servicing import coupons, days, holidays, redemption
 from nodes.ledger.settlement import credit, dvp, matching, payments, queue, restraint, tax
 from nodes.ledger.store.kinds import PARTY
@@ -77,7 +77,7 @@ def execute(
     """
     sender, number = request.sender, request.number
     # The name under which the reply table keeps the sender's used numbers.
-    window = parties.numbers_of(block, sender)
+    window = parties.request_numbers_key(block, sender)
     # A type or field of later rules must stay malformed until those rules are in force, or
     # validators on different releases would disagree. The upgrade itself is the one exception.
     transaction = decode_under(block.rules_version, request.operation)
@@ -148,7 +148,7 @@ def _authorised_upgrade(
     An upgrade that would fail stays malformed, as it is for validators that run an earlier release.
     Otherwise any party could make old and new releases disagree on a receipt.
     """
-    transaction = decode(request.operation) or later_upgrade(request.operation)
+    transaction = decode(request.operation) or decode_later_upgrade(request.operation)
     if transaction is None or not isinstance(transaction.body, RulesUpgrade):
         return None
     if transaction.reference:

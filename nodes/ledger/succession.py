@@ -15,9 +15,9 @@ from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis, Predecessor, Seat
 from nodes.ledger.store import kinds
-from nodes.ledger.store.kinds import Entries, Kind, Parts, Value, entry_of
+from nodes.ledger.store.kinds import Entries, Kind, Parts, Value, decode_entry
 from nodes.ledger.store.state import State, of_kind, opening_state
-from nodes.ledger.values.records import Configuration, Party, Removals, by_partition
+from nodes.ledger.values.records import Configuration, Party, Removals, amounts_by_partition
 
 
 def successor_of(
@@ -26,7 +26,7 @@ def successor_of(
     """Build the genesis of a new chain that continues from a retired chain's state ``last``.
     ``party_keys`` maps ids to new keys. An unknown id becomes a new party with the role
     ``validator``."""
-    entries = _entries(last)
+    entries = _decode_entries(last)
 
     def every(kind: Kind[Value, *Parts]) -> tuple[Value, ...]:
         return tuple(value for _, value in of_kind(entries, kind))
@@ -67,12 +67,12 @@ def opening_balances(genesis: Genesis) -> dict[tuple[str, str, str], int]:
         opening[place] = opening.get(place, 0) + balance.amount
     if genesis.predecessor:
         balances = of_kind(first_state(genesis).values, kinds.BALANCE)
-        opening |= by_partition((key[1], key[2], balance) for key, balance in balances)
+        opening |= amounts_by_partition((key[1], key[2], balance) for key, balance in balances)
     return opening
 
 
-def _entries(last: Predecessor) -> Entries:
-    return Entries(entry_of(key, value) for key, value in last.entries)
+def _decode_entries(last: Predecessor) -> Entries:
+    return Entries(decode_entry(key, value) for key, value in last.entries)
 
 
 @lru_cache(maxsize=2)
@@ -81,7 +81,7 @@ def _inherited_state(genesis: Genesis) -> State:
     assert genesis.predecessor
     if problems := genesis.problems():
         raise ValueError("; ".join(problems))
-    inherited = _entries(genesis.predecessor).items()
+    inherited = _decode_entries(genesis.predecessor).items()
     values = Entries((key, value) for key, value in inherited if key[0] != kinds.COMMITTEE)
     for party in genesis.parties:
         before = values.get((kinds.PARTY, party.id))

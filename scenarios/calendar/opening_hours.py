@@ -45,13 +45,13 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
 
     def of_day(self, number: int) -> tuple[int, int]:
         """The opening and the close of the business day with this number, from 0."""
-        start_us, length_us = self._days.span_us(number)
+        start_us, length_us = self._day_grid.span_us(number)
         opens_us, closes_us = (start_us + us * length_us // CLOCK_DAY_US for us in self._times_us)
         return opens_us, closes_us
 
     def of_day_at(self, at_us: int) -> tuple[int, int]:
         """The opening and the close of the latest business day that has begun at ``at_us``."""
-        return self.of_day(self._days.number_at(at_us))
+        return self.of_day(self._day_grid.number_at(at_us))
 
     def __contains__(self, at_us: int) -> bool:
         opens_us, closes_us = self.of_day_at(at_us)
@@ -59,7 +59,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
 
     def close_after(self, at_us: int) -> int:
         """The first time after ``at_us`` at which the market closes."""
-        number = self._days.number_at(at_us)
+        number = self._day_grid.number_at(at_us)
         _, close_us = self.of_day(number)
         return close_us if at_us < close_us else self.of_day(number + 1)[1]
 
@@ -67,20 +67,20 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
         """Return the virtual time of the close at ``close_us`` if the hours are extended by
         ``extension_us`` on the market's clock. They end at midnight at the latest."""
         # A close at midnight belongs to the day before, hence the - 1.
-        start_us, length_us = self._days.span_us(self._days.number_at(close_us - 1))
+        start_us, length_us = self._day_grid.span_us(self._day_grid.number_at(close_us - 1))
         clock_us = min(self._times_us[1] + extension_us, CLOCK_DAY_US)
         return start_us + clock_us * length_us // CLOCK_DAY_US
 
     def extension_until(self, close_us: int, at_us: int) -> int:
         """The inverse of ``extended``: the shortest extension that lasts until ``at_us``."""
-        start_us, length_us = self._days.span_us(self._days.number_at(close_us - 1))
+        start_us, length_us = self._day_grid.span_us(self._day_grid.number_at(close_us - 1))
         # The clock time of ``at_us``, rounded up so that the extension reaches it.
         clock_us = -((start_us - at_us) * CLOCK_DAY_US // length_us)
         return max(0, clock_us - self._times_us[1])
 
     def periods(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
         """Yield the start and the end of each open period between two times."""
-        for opens_us, closes_us in map(self.of_day, count(self._days.number_at(from_us))):
+        for opens_us, closes_us in map(self.of_day, count(self._day_grid.number_at(from_us))):
             if opens_us >= until_us:
                 return
             if max(opens_us, from_us) < min(closes_us, until_us):
@@ -96,7 +96,7 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
         return parse_hours(self.text)
 
     @lazy
-    def _days(self) -> DayGrid:
+    def _day_grid(self) -> DayGrid:
         if self.real_weeks:
             return self.real_weeks.timetable(self.day_starts_us)
         return DayGrid(self.day_us, self.day_starts_us)

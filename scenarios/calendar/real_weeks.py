@@ -51,7 +51,7 @@ class RealWeeks(Timetable):
 
     def periods(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
         """Yield the start and the end of each run of business days between two times."""
-        while (from_us := self._open_from(from_us)) < until_us:
+        while (from_us := self._next_open_us(from_us)) < until_us:
             close_us = from_us
             while close_us < until_us and close_us in self:
                 close_us = self.end_after(close_us)
@@ -73,7 +73,7 @@ class RealWeeks(Timetable):
         length_us = min(CLOCK_DAY_US, self.span_us(number + 1)[0] - start_us)
         return datetime.date.fromordinal(ordinal), start_us, length_us
 
-    def _open_from(self, at_us: int) -> int:
+    def _next_open_us(self, at_us: int) -> int:
         """The first time from ``at_us`` on that belongs to a business day."""
         return at_us if at_us in self else self.span_us(self.number_at(at_us) + 1)[0]
 

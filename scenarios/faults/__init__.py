@@ -35,11 +35,11 @@ from scenarios.faults import (
     process,
     stage,
 )
-from scenarios.faults.base import Fault, NodeFault, When, by_kind
+from scenarios.faults.base import Fault, NodeFault, When, index_by_kind
 
-__all__ = ["FAULTS", "Fault", "NodeFault", "When", "traits_of"]
+__all__ = ["FAULTS", "Fault", "NodeFault", "When", "fault_class"]
 
-FAULTS: Final = by_kind(
+FAULTS: Final = index_by_kind(
     process.FAMILY,
     network.FAMILY,
     stage.FAMILY,
@@ -53,6 +53,6 @@ FAULTS: Final = by_kind(
 """The fault class for each ``kind`` in ``[[faults]]``."""
 
 
-def traits_of(kind: str) -> type[Fault]:
+def fault_class(kind: str) -> type[Fault]:
     """The class of the fault ``kind``; the base ``Fault`` if an old run names a removed kind."""
     return FAULTS.get(kind, Fault)

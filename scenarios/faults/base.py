@@ -239,7 +239,7 @@ class Fault(
         raise NotImplementedError
 
 
-def by_kind(*families: Iterable[type[Fault]]) -> dict[str, type[Fault]]:
+def index_by_kind(*families: Iterable[type[Fault]]) -> dict[str, type[Fault]]:
     """Index fault classes by their name in a scenario file, keeping their order."""
     return {str(fault.__struct_config__.tag): fault for family in families for fault in family}
 

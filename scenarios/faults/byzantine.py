@@ -15,7 +15,7 @@ import msgspec
 
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import is_withheld
-from nodes.byzantine import BEHAVIOURS, Behaviour, is_users, traits_of
+from nodes.byzantine import BEHAVIOURS, Behaviour, behaviour_traits, is_user_attack
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean
 from scenarios.faults.base import NodeFault, Selector, Whole
@@ -92,7 +92,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     @property
     def traits(self) -> type[Behaviour]:
         """The class that declares what the behaviour does."""
-        return traits_of(self.behaviour)
+        return behaviour_traits(self.behaviour)
 
     def selects(self, party: str, type_: str) -> bool:
         """Whether ``clients`` and ``transactions`` aim at a party's transaction of this type."""
@@ -107,7 +107,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     def check(self) -> None:
         from nodes.byzantine.behaviours.mutate_round import MUTABLE
 
-        if self.behaviour not in BEHAVIOURS and not is_users(self.behaviour):
+        if self.behaviour not in BEHAVIOURS and not is_user_attack(self.behaviour):
             names = ", ".join((*BEHAVIOURS, "or your own as module:Class"))
             raise ValueError(f'unknown behaviour "{self.behaviour}"; one of {names}')
         self._check_groups()
@@ -155,7 +155,7 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
         return True
 
     def is_steady(self) -> bool:
-        if is_users(self.behaviour):
+        if is_user_attack(self.behaviour):
             return not is_withheld(self.behaviour) and find_attack(self.behaviour).STEADY
         return self.traits.STEADY
 

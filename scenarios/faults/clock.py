@@ -13,7 +13,7 @@ from __future__ import annotations
 from typing import Final
 
 from consensus.protocol import CLOCK_DRIFT_US
-from scenarios.faults.base import NodeFault, by_kind
+from scenarios.faults.base import NodeFault, index_by_kind
 from scenarios.faults.primitives import Pace, Primitive, Step
 from scenarios.values.units import PPM, Factor, SignedDuration
 
@@ -110,4 +110,4 @@ class Jump(ClockFault, frozen=True, kw_only=True, tag="jump"):
 
 
 FAMILY: Final = (Skew, Drift, Jump)
-CLOCK_FAULTS: Final = tuple(by_kind(FAMILY))
+CLOCK_FAULTS: Final = tuple(index_by_kind(FAMILY))

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final, Literal
 
-from scenarios.faults.base import Fault, NodeFault, Selector, by_kind
+from scenarios.faults.base import Fault, NodeFault, Selector, index_by_kind
 from scenarios.faults.primitives import NewKey, Primitive, RecoverNext
 from scenarios.values.client_ids import party_of
 from scenarios.values.units import Duration, show_duration
@@ -163,7 +163,7 @@ class RevokeLicence(CommitteeChange, frozen=True, kw_only=True, tag="revoke-lice
 
 
 FAMILY: Final = (AddValidator, RemoveValidator, RotateKey, ProactiveRecovery, RevokeLicence)
-LASTING: Final = frozenset(by_kind(FAMILY))
+LASTING: Final = frozenset(index_by_kind(FAMILY))
 """Fault kinds that permanently change the committee or a licence and must be planned up front."""
 VERB_OF: Final = {"add-validator": "admit", "remove-validator": "expel", "revoke-licence": "revoke"}
 """The verb that each of these faults means in a network that is already running."""

@@ -33,11 +33,12 @@ def is_over_by(fault: Fault, at_us: int) -> bool:
     if fault.every is not None and (fault.until is None or fault.until > at_us):
         return False
     return all(
-        window.until_us is not None and window.until_us <= at_us for window in windows(fault, at_us)
+        window.until_us is not None and window.until_us <= at_us
+        for window in active_windows(fault, at_us)
     )
 
 
-def windows(fault: Fault, duration_us: int) -> Iterator[Window]:
+def active_windows(fault: Fault, duration_us: int) -> Iterator[Window]:
     """Yield the active intervals of a fault that is scheduled by time rather than by an event."""
     begins_us = fault.begins_us() or 0
     if fault.ENDS_THEN:  # such as a late start: it lasts from time 0 until ``at``

@@ -15,7 +15,7 @@ from scenarios.errors import quoted
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, Record, Table
 from scenarios.files.summary import Proposal
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 
 def warn_of_unused_defaults(table: Table, options: Reading) -> None:
@@ -52,7 +52,7 @@ def apply_nil_names(records: Iterable[Record], options: Reading) -> None:
             record.cells["amount"] = replace(cell, value="nil")
 
 
-def question_missing_balances(table: Table, options: Reading) -> None:
+def ask_about_missing_balances(table: Table, options: Reading) -> None:
     """Raises ``OptionNeeded`` for balances such as "N/A", and advises mapping them to "nil". The
     usual advice for an unreadable cell is to skip its row, but that would drop the holder too."""
     if options.unreadable:
@@ -61,8 +61,8 @@ def question_missing_balances(table: Table, options: Reading) -> None:
     if not cells:
         return
     texts = list(dict.fromkeys(cell.text for cell in cells))
-    text = f"expected a number, got {listed(map(quoted, texts))} "
-    text += f"(line {listed(cell.line for cell in cells)}); enter the balance or, to keep the "
+    text = f"expected a number, got {join_capped(map(quoted, texts))} "
+    text += f"(line {join_capped(cell.line for cell in cells)}); enter the balance or, to keep the "
     text += "participant without an opening balance"
     raise OptionNeeded(text, cells[0].line, cells[0].column, names=dict.fromkeys(texts, "nil"))
 

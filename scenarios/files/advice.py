@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 
 from scenarios.errors import option_advice
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 
 
 class Advice(msgspec.Struct):
@@ -31,32 +31,32 @@ class Advice(msgspec.Struct):
     def ending(self, cause: str, setting: Mapping[str, Any]) -> str:
         """Return the hint that advises ``setting``, to be appended to the error about ``cause``.
         It begins with a comma. If several rows have the same error, all get the same hint."""
-        key = f"{cause}: {assignments(setting)}"
+        key = f"{cause}: {format_assignments(setting)}"
         if key not in self.endings:
             self.endings[key] = self._new_hint(setting)
         return self.endings[key]
 
     def _new_hint(self, setting: Mapping[str, Any]) -> str:
         """Write a new hint, and record its options in ``advised``."""
-        alone = _extended(self.given, setting)  # right if the user follows only this hint
-        together = _extended({**self.given, **self.advised}, setting)  # or all hints so far
+        alone = _extend_setting(self.given, setting)  # right if the user follows only this hint
+        together = _extend_setting({**self.given, **self.advised}, setting)  # or all hints so far
         shared = " and ".join(name for name in setting if name in self.advised)
         present = " and ".join(name for name in setting if name in self.given)
         self.advised |= together
         if shared and together != alone:
-            text = f", set {assignments(together)} in place of the {shared} advised above"
-            return f"{text} (without that advice: {assignments(alone)})"
+            text = f", set {format_assignments(together)} in place of the {shared} advised above"
+            return f"{text} (without that advice: {format_assignments(alone)})"
         if shared:
-            return f", set {assignments(alone)} once, as advised above"
+            return f", set {format_assignments(alone)} once, as advised above"
         if present:
-            return f", set {assignments(alone)} in place of the present {present}"
-        return option_advice(assignments(alone))
+            return f", set {format_assignments(alone)} in place of the present {present}"
+        return option_advice(format_assignments(alone))
 
 
-def _extended(options: Mapping[str, Any], setting: Mapping[str, Any]) -> dict[str, Any]:
+def _extend_setting(options: Mapping[str, Any], setting: Mapping[str, Any]) -> dict[str, Any]:
     """Return ``setting``, with each list or table extended by its entries in ``options``."""
     present = {name: options[name] for name in setting if name in options}
-    return merged(present, with_stated_units(setting, options.get("units", {})))
+    return merge_options(present, with_stated_units(setting, options.get("units", {})))
 
 
 def with_stated_units(setting: Mapping[str, Any], units: Mapping[str, str]) -> dict[str, Any]:
@@ -71,7 +71,7 @@ def with_stated_units(setting: Mapping[str, Any], units: Mapping[str, str]) -> d
     return {**setting, "units": joined}
 
 
-def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
+def merge_options(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
     """Return ``options`` with ``more`` added. Tables and lists are extended, and other values are
     replaced. So is ``header``, because that list names all columns in their order."""
     combined = dict(options)
@@ -85,6 +85,6 @@ def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any
     return combined
 
 
-def assignments(options: Mapping[str, Any]) -> str:
+def format_assignments(options: Mapping[str, Any]) -> str:
     """Format options as TOML assignments on one line, such as ``skip = 2, sheet = "Bids"``."""
-    return inline(dict(options))[2:-2]  # without the inline table's "{ " and " }"
+    return to_inline_toml(dict(options))[2:-2]  # without the inline table's "{ " and " }"

@@ -20,7 +20,7 @@ from nodes.ledger.conventions.currencies import Units
 from scenarios.files import names, table
 from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.directory import Directory
-from scenarios.files.formats import written
+from scenarios.files.formats import split_number
 from scenarios.files.header import Column, find
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import (
@@ -31,14 +31,14 @@ from scenarios.files.quantities.amounts import (
     states_unit,
 )
 from scenarios.files.quantities.money_words import MONEY
-from scenarios.files.quantities.quotes import BASES, PERCENT, factor_of, unknown_word
+from scenarios.files.quantities.quotes import BASES, PERCENT, quote_to_percent_factor, unknown_word
 from scenarios.files.records import SECTION, CellEntry, Record, Table
-from scenarios.files.remedies import converted
-from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.support.short_lists import listed
+from scenarios.files.remedies import convert_records
+from scenarios.files.unused import check_unused_columns, refuse_contradictions
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.raw import Raw
 from scenarios.values.derived_ids import account_id
-from scenarios.values.money import Amount, parse_amount, places_of, show_amount
+from scenarios.values.money import Amount, decimal_places_of, parse_amount, show_amount
 from scenarios.values.units import LOWEST_YIELD_FRACTION, UnitError
 
 _PER_YEAR: Final = PERCENT | {"annum", "p", "a", "pa", "bp", "bps"}
@@ -85,12 +85,12 @@ def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     # Report the parts of the file that are not used. Headings within the table count as used if
     # they only mark the non-competitive bids.
     only_kinds = all(_NON_COMPETITIVE.fullmatch(heading) for heading in headings)
-    account_for(book, COLUMNS, options, used=[SECTION] if only_kinds else [])
+    check_unused_columns(book, COLUMNS, options, used=[SECTION] if only_kinds else [])
     key = _quote_key(book, options, series)
     _move_trailing_minus(book)
-    factor = _factor(book, options, key, series)
+    factor = _percent_factor(book, options, key, series)
     dealers: list[str] = []
-    number_of = _numbering(book, options)
+    number_of = _bid_number_getter(book, options)
 
     def bid(record: Record) -> Raw:
         cell = record.cells.get("currency")
@@ -102,13 +102,13 @@ def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
             text += f"{currency}; auction a series in {asset}, or convert the file to {currency}"
             raise FileError(text, record.line, record.cells["amount"].column, Remedy.STATED)
         if not _is_non_competitive(record, key):
-            row[key] = _quote(book, record.required(key), factor)
+            row[key] = _parse_quote(book, record.required(key), factor)
         if "dealer" in record.cells:
-            row["dealer"] = names.firm(record.cells["dealer"], options, dealers)
+            row["dealer"] = names.resolve_or_add_firm(record.cells["dealer"], options, dealers)
         return row
 
-    rows, book = converted(book, bid, options)
-    _check_size(rows, book, series, options)
+    rows, book = convert_records(book, bid, options)
+    _check_bid_sizes(rows, book, series, options)
     _add_bidders(rows, key, auction, options, directory)
     return rows, book
 
@@ -135,7 +135,7 @@ def _refuse_several_auctions(book: Table, options: Reading) -> None:
         values = list({words(cell): cell for cell in cells}.values())
         if len(values) > 1:
             text = f'an auction sells one security, but the rows differ in "{header}": '
-            text += f"{listed(values)}; to read the first"
+            text += f"{join_capped(values)}; to read the first"
             raise OptionNeeded(text, where={header: values[0]})
 
 
@@ -185,14 +185,14 @@ def _move_trailing_minus(book: Table) -> None:
             record.cells["rate"] = replace(cell, value=f"-{parts[1]}")
 
 
-def _factor(book: Table, options: Reading, key: str, series: Raw) -> Decimal:
+def _percent_factor(book: Table, options: Reading, key: str, series: Raw) -> Decimal:
     """Return the factor that converts the quotes in the column ``key`` to percent. Raises
     ``OptionNeeded`` if they don't look like percent, as when a workbook stores 8.38 % as 0.0838."""
     unit = book.units.get(key, "")
     if word := unknown_word(unit, _PER_YEAR):
         text = f'unknown unit "{word}" of the {key}; use %, fraction, bp, per 1000, per unit'
         raise FileError(text, remedy=Remedy.STATED)
-    if (factor := factor_of(unit, options.units.get("amount", ""))) and (
+    if (factor := quote_to_percent_factor(unit, options.units.get("amount", ""))) and (
         factor != 1 or "unit" in unit
     ):
         return factor
@@ -228,11 +228,11 @@ def _factor(book: Table, options: Reading, key: str, series: Raw) -> Decimal:
     return Decimal(1)
 
 
-def _quote(book: Table, cell: CellEntry, factor: Decimal) -> Decimal:
+def _parse_quote(book: Table, cell: CellEntry, factor: Decimal) -> Decimal:
     number, unit = book.figure(cell)
     if any(word not in _PER_YEAR for word in words(unit).split()):
         raise FileError(f'unknown unit "{unit}"', cell.line, cell.column)
-    factor = factor_of(words(unit)) or factor
+    factor = quote_to_percent_factor(words(unit)) or factor
     return number if factor == 1 else (number * factor).normalize()
 
 
@@ -248,10 +248,10 @@ def _is_non_competitive(record: Record, key: str) -> bool:
     return any(_NON_COMPETITIVE.fullmatch(words(mark)) for mark in marks)
 
 
-def _numbering(book: Table, options: Reading) -> Callable[[Record], int]:
+def _bid_number_getter(book: Table, options: Reading) -> Callable[[Record], int]:
     """A function that gives a bid's reference number: that of the file, or else its position."""
     cells = book.column("number")
-    numbers = (written(str(cell.value)) for cell in cells)
+    numbers = (split_number(str(cell.value)) for cell in cells)
     # A reference such as "B-17" parses as a unit and a negative number, and is no bid number.
     if not any(number and not (number.unit and number.sign) for number in numbers):
         options.summary.ignored += [book.headers["number"]] if cells else []
@@ -269,7 +269,7 @@ def _numbering(book: Table, options: Reading) -> Callable[[Record], int]:
     return stated
 
 
-def _check_size(rows: list[Raw], book: Table, series: Raw, options: Reading) -> None:
+def _check_bid_sizes(rows: list[Raw], book: Table, series: Raw, options: Reading) -> None:
     """Warn of bids that aren't multiples of the denomination. If the amounts have no unit, and most
     are such bids or all are tiny, they may be in millions, so ask the user for the unit."""
     tokens = options.decimals
@@ -286,7 +286,7 @@ def _check_size(rows: list[Raw], book: Table, series: Raw, options: Reading) -> 
     currency = options.currencies.get(step.asset, step.asset)
     refused += f"of the denomination, {Units(decimals=tokens).text(step.minor, currency)}"
     if odd:
-        options.summary.caution(f"{refused}: line {listed(odd)}")
+        options.summary.caution(f"{refused}: line {join_capped(odd)}")
     is_mostly_odd = 2 * len(odd) > len(rows)
     if states_unit(book, "amount") or not (is_mostly_odd or 1000 * sum(amounts) < target.minor):
         return
@@ -294,7 +294,7 @@ def _check_size(rows: list[Raw], book: Table, series: Raw, options: Reading) -> 
     text = f"the amounts have no unit, and in {target.asset} {cause}"
     # Try the amounts as millions. They fit if most are then multiples of the denomination, and
     # their sum is between a thousandth of the target and a hundred times the target.
-    places = 6 + places_of(step.asset, tokens, 2) - options.implied_decimals
+    places = 6 + decimal_places_of(step.asset, tokens, 2) - options.implied_decimals
     written_amounts = readable_numbers(book, book.column("amount"))
     scaled = [int(number.scaleb(places)) for number in written_amounts]
     still_odd = sum(bool(amount % unit) for amount in scaled)
@@ -341,7 +341,7 @@ def _add_bidders(
         account = account_id(dealer, str(auction.get("securities", "bonds")))
         if not directory.has_account(account):
             directory.add_account(account, owner=dealer)
-    names.note_created("new dealers, with cash of twice their bids", funded, options)
+    names.note_created_parties("new dealers, with cash of twice their bids", funded, options)
     if clients:
         text = "non-competitive bids are for new clients, with cash of twice the bid"
-        options.summary.note(f"{text}: {listed(clients)}")
+        options.summary.note(f"{text}: {join_capped(clients)}")

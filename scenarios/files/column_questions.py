@@ -17,13 +17,13 @@ from itertools import islice, pairwise, product
 from typing import Final
 
 from scenarios.errors import quoted
-from scenarios.files.formats import written
-from scenarios.files.headerless import counts_rows, kind_of
+from scenarios.files.formats import split_number
+from scenarios.files.headerless import are_row_numbers, classify_cell
 from scenarios.files.locales.cldr import Codes
 from scenarios.files.options import IGNORE, OPEN, REST, URGENT_IF, OptionNeeded, Reading
 from scenarios.files.quantities.money_words import is_unit
 from scenarios.files.records import Column
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 Samples = Mapping[str, Sequence[str]]
 """Maps the headers of columns to their cells."""
@@ -72,16 +72,16 @@ def _may_be_amounts(cells: Sequence[str]) -> bool:
         steps = {int(later) - int(earlier) for earlier, later in pairwise(cells)}
         if steps == {1} or (len(cells) > _FEW and len(set(cells)) <= 3):
             return False
-    return any(kind_of(cell) == "number" for cell in cells)
+    return any(classify_cell(cell) == "number" for cell in cells)
 
 
-def _choice(field: Column) -> str:
+def _describe_choice(field: Column) -> str:
     if field.key == "priority":
         return f'"{URGENT_IF}VALUE" ({field.meaning}; "A|B" for several values)'
     return f'"{field.key}"' + (f" ({field.meaning})" if field.meaning else "")
 
 
-def meanings_needed(
+def column_meanings_error(
     text: str,
     samples: Samples,
     fields: Iterable[Column],
@@ -98,7 +98,7 @@ def meanings_needed(
     question = OptionNeeded(text, line)
     question.options = {"meanings": dict.fromkeys(samples, OPEN)} if samples else {}
     question.options |= {"units": units} if units else {}
-    choices = list(map(_choice, fields))
+    choices = list(map(_describe_choice, fields))
     choices += [f'"{IGNORE}"', '"only VALUE" (reads only the rows with this value)']
     question.details = [*(commonest(*sample) for sample in samples.items())]
     question.details += [f"each meaning is one of {', '.join(choices)}"] if samples else []
@@ -106,12 +106,12 @@ def meanings_needed(
         question.details.append(f'"{REST}" = "{IGNORE}" ignores all those that you leave out')
     question.examples = [
         {"meanings": dict.fromkeys(samples, IGNORE) | assignment}
-        for assignment in islice(_assignments(samples, lacking, codes), _MAX_EXAMPLES)
+        for assignment in islice(_guess_assignments(samples, lacking, codes), _MAX_EXAMPLES)
     ]
     return question
 
 
-def _assignments(
+def _guess_assignments(
     samples: Samples, fields: Sequence[Column], codes: Codes
 ) -> Iterator[dict[str, str]]:
     """Yield guesses of the form {header: field}, from the look of the cells alone.
@@ -121,7 +121,7 @@ def _assignments(
     and payees do, and then those with the most distinct values.
     """
     values = {
-        header: {*cells} - {""} for header, cells in samples.items() if not counts_rows(cells)
+        header: {*cells} - {""} for header, cells in samples.items() if not are_row_numbers(cells)
     }
 
     kinds = {header: [_kind(cell, codes) for cell in cells] for header, cells in values.items()}
@@ -160,9 +160,10 @@ def _assignments(
 
 
 def _kind(cell: str, codes: Codes) -> str:
-    """Like ``kind_of``, but a number with a currency, such as "1 500,00 kr", is a number too."""
-    kind = kind_of(cell)
-    number = written(cell) if kind == "text" else None
+    """Like ``classify_cell``, but a number with a currency, such as "1 500,00 kr", is a number
+    too."""
+    kind = classify_cell(cell)
+    number = split_number(cell) if kind == "text" else None
     return "number" if number and is_unit(number.unit, codes) else kind
 
 
@@ -170,4 +171,4 @@ def commonest(header: str, cells: Iterable[str]) -> str:
     """Describe a column by its header and its commonest values, with their counts."""
     counts = Counter(cells).most_common()
     values = (f"{quoted(value) if value else 'empty'} ({count:,})" for value, count in counts)
-    return f"{quoted(header)}: {listed(values, _FEW if len(counts) <= _FEW else 3)}"
+    return f"{quoted(header)}: {join_capped(values, _FEW if len(counts) <= _FEW else 3)}"

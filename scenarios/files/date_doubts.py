@@ -13,12 +13,12 @@ from itertools import pairwise
 from typing import Final
 
 from scenarios.errors import quoted
-from scenarios.files.formats import date_and_weekdays, year_last
+from scenarios.files.formats import date_and_weekdays, match_year_last
 from scenarios.files.locales.cldr import Codes
 from scenarios.files.locales.moments import weekdays_named
 from scenarios.files.records import CellEntry, Table
 from scenarios.files.summary import FileSummary
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _MANY: Final = 8
 """The number of dates that a column needs before their order counts as evidence of a swap. Half as
@@ -30,17 +30,17 @@ WEEKDAY_HEADER: Final = re.compile(
 """Matches a header that means "weekday", in several European languages."""
 
 
-def doubt_dates(table: Table, summary: FileSummary) -> None:
+def warn_of_suspect_dates(table: Table, summary: FileSummary) -> None:
     """Check each column of dates that has been read."""
     for column in table.read_dates.values():
         dated = sorted(column.values(), key=lambda pair: pair[0].line)
-        for doubt in (_wrong_weekdays(dated, table), _swap(dated, table.codes)):
+        for doubt in (_weekday_warning(dated, table), _day_month_swap_warning(dated, table.codes)):
             if doubt:
                 summary.warn(doubt)
                 summary.date_doubt = doubt
 
 
-def _wrong_weekdays(dated: Sequence[tuple[CellEntry, date]], table: Table) -> str:
+def _weekday_warning(dated: Sequence[tuple[CellEntry, date]], table: Table) -> str:
     """A warning about weekdays that contradict their date, in its cell or in another column."""
     wrong = list(_wrong_weekday_cells(dated, table))
     for cell, day in dated:
@@ -49,7 +49,9 @@ def _wrong_weekdays(dated: Sequence[tuple[CellEntry, date]], table: Table) -> st
             wrong.append(f"{quoted(cell.text)} on line {cell.line} is read as {day:%A}, {day}")
     if not wrong:
         return ""
-    return f"a weekday contradicts its date: {listed(wrong, 3)}; correct the weekday or the date"
+    return (
+        f"a weekday contradicts its date: {join_capped(wrong, 3)}; correct the weekday or the date"
+    )
 
 
 def _wrong_weekday_cells(dated: Sequence[tuple[CellEntry, date]], table: Table) -> Iterator[str]:
@@ -67,7 +69,7 @@ def _wrong_weekday_cells(dated: Sequence[tuple[CellEntry, date]], table: Table) 
                 yield f"line {record.line} says {quoted(word)}, but {day} is a {day:%A}"
 
 
-def _swap(dated: Sequence[tuple[CellEntry, date]], codes: Codes) -> str:
+def _day_month_swap_warning(dated: Sequence[tuple[CellEntry, date]], codes: Codes) -> str:
     """A warning if a spreadsheet seems to have swapped day and month; otherwise "".
 
     A spreadsheet that expects the day first misreads the American 5/3/2027 as 5 March. It can't
@@ -80,17 +82,17 @@ def _swap(dated: Sequence[tuple[CellEntry, date]], codes: Codes) -> str:
         return ""  # monthly dates, for example, make sense either way
     days = [day for _, day in dated]
     restored = list(map(_swapped, days))
-    disorder, if_restored = _disorder(days), _disorder(restored)
-    late_formats = {_separator(cell, codes) for cell in late}
-    early_formats = {_separator(cell, codes) for cell, _ in early}
+    disorder, if_restored = _count_out_of_order(days), _count_out_of_order(restored)
+    late_formats = {_date_separator(cell, codes) for cell in late}
+    early_formats = {_date_separator(cell, codes) for cell, _ in early}
     if None not in late_formats and late_formats.isdisjoint(early_formats):
         evidence = f"only days above 12 are written like {quoted(late[0].text)}"
         remedy = "write them alike"
         # The formats may also differ because two exports were joined at the 12th of a month. In
         # that case swapping would scatter the dates, so require that it doesn't.
-        is_swapped = (if_restored, _distance(restored)) <= (disorder, _distance(days))
+        is_swapped = (if_restored, _total_gap_days(restored)) <= (disorder, _total_gap_days(days))
         if len(days) < _MANY // 2:
-            is_swapped = 4 * _distance(restored) < _distance(days)
+            is_swapped = 4 * _total_gap_days(restored) < _total_gap_days(days)
         elif disorder:
             # The list is unsorted anyway, so trust the formats unless a swap makes it far worse.
             is_swapped = if_restored <= 2 * disorder
@@ -110,10 +112,10 @@ def _swap(dated: Sequence[tuple[CellEntry, date]], codes: Codes) -> str:
     )
 
 
-def _separator(cell: CellEntry, codes: Codes) -> str | None:
+def _date_separator(cell: CellEntry, codes: Codes) -> str | None:
     """The separator in a numeric date that ends with the year, such as "/"; None for other
     formats."""
-    numbers = year_last(cell.text, codes)
+    numbers = match_year_last(cell.text, codes)
     return numbers[2] if numbers else None
 
 
@@ -121,13 +123,13 @@ def _swapped(day: date) -> date:
     return date(day.year, day.day, day.month) if day.day <= 12 else day
 
 
-def _disorder(days: Sequence[date]) -> int:
+def _count_out_of_order(days: Sequence[date]) -> int:
     """The number of neighbouring pairs that are out of order, whether the list mostly rises or
     falls."""
     back = sum(following < day for day, following in pairwise(days))
     return min(back, len(days) - 1 - back)
 
 
-def _distance(days: Sequence[date]) -> int:
+def _total_gap_days(days: Sequence[date]) -> int:
     """The sum of the days between neighbours."""
     return sum(abs((following - day).days) for day, following in pairwise(days))

@@ -29,7 +29,7 @@ from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.errors import quoted
 from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.market.raw_genesis import RawGenesis
-from scenarios.places.city_names import shipped_cities, spellings
+from scenarios.places.city_names import city_spellings, shipped_cities
 from scenarios.support.short_lists import MAX_LISTED
 from scenarios.syntax.party_names import NameIndex, are_alike, derived_id, letters, name_key
 from scenarios.syntax.raw import Raw, array_at, named_tables
@@ -59,7 +59,7 @@ class Directory:
     def __init__(self, document: Raw) -> None:
         self._document = document
         self.shipped_cities: Final = shipped_cities(document)
-        self.city_spellings: Final = spellings(document)
+        self.city_spellings: Final = city_spellings(document)
         self.genesis: Final = RawGenesis(document)
         merged = self.genesis.merged
         nodes = (*named_tables(document, "validators"), *named_tables(document, "observers"))
@@ -101,9 +101,10 @@ class Directory:
         self._namesakes: dict[str, tuple[str, ...]] = {}
         """``name_key`` -> the ids, for the names that files gave to several parties."""
         self._unpadded = {
-            _unpadded(name): id_ for name, id_ in _names(self.parties.values(), "lei")
+            _strip_padding(name): id_ for name, id_ in _names(self.parties.values(), "lei")
         }
-        """A code or name without padding (see ``_unpadded``) -> the first party that had it."""
+        """A code or name without padding (see ``_strip_padding``) -> the first party that had
+        it."""
         self._first_with_letters: dict[str, str] = {}
         """The ``letters`` of a name -> the first party that a file added under such a name."""
         self._spellings: dict[str, frozenset[str]] = {}
@@ -158,12 +159,12 @@ class Directory:
         is_id = name in self.parties or self._in_crowd(name, "-")
         if not is_id and name not in self._stated_ids and name_key(name) in self._namesakes:
             raise AmbiguousName(name, self._namesakes[name_key(name)])
-        if party := self._find("party", name, self._parties, is_id=is_id):
+        if party := self._find_id("party", name, self._parties, is_id=is_id):
             return party
         # A BIC of eight characters is short for that of the head office, which ends in XXX.
         if bic := _BIC.fullmatch(name):
             other = bic[1] if bic[2] else f"{name}XXX"
-            party = self._find("party", other, self._parties, is_id=other in self.parties)
+            party = self._find_id("party", other, self._parties, is_id=other in self.parties)
             if party:
                 self.matched[name] = party
         return party
@@ -189,9 +190,9 @@ class Directory:
 
     def known_account(self, name: str) -> str | None:
         """The id of the account with this id or name. Raises ``FileError`` if there are several."""
-        return self._find("account", name, self._accounts, is_id=self.has_account(name))
+        return self._find_id("account", name, self._accounts, is_id=self.has_account(name))
 
-    def _find(self, kind: str, name: str, declared: NameIndex, *, is_id: bool) -> str | None:
+    def _find_id(self, kind: str, name: str, declared: NameIndex, *, is_id: bool) -> str | None:
         """Look up a party or account (``kind``) among those that files added, then among the
         ``declared`` ones. ``is_id`` says whether ``name`` is itself an existing id."""
         if is_id and name in self._stated_ids:
@@ -221,7 +222,7 @@ class Directory:
         """
         name = self.parties[party].get("name", party)
         code = self._codes.get(party)
-        if (padded := self._unpadded.get(_unpadded(code or name), party)) != party:
+        if (padded := self._unpadded.get(_strip_padding(code or name), party)) != party:
             return padded
         first = self._first_with_letters[letters(name)]
         if code and first in self._codes:  # their codes show that they differ
@@ -292,7 +293,7 @@ class Directory:
             if earlier != party and earlier in self._codes:
                 self._namesakes[key] = (*self._namesakes.get(key, (earlier,)), party)
             self._added["party", key] = party
-            self._unpadded.setdefault(_unpadded(name), party)
+            self._unpadded.setdefault(_strip_padding(name), party)
 
     def city_of(self, party: str) -> str:
         """The city of a party, or else of its node; empty if neither states one."""
@@ -394,7 +395,7 @@ class Directory:
             genesis[field].append(item)
 
 
-def _unpadded(code: str) -> str:
+def _strip_padding(code: str) -> str:
     """A code without leading zeros, and without the letters X that fill it up."""
     # A SWIFT address is a BIC with the letter of a terminal before its last three characters.
     key = re.sub(r"^([a-z]{6}[a-z0-9]{2})[a-z](?=xxx$)", r"\1", name_key(code))

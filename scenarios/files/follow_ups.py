@@ -15,10 +15,10 @@ from contextlib import suppress
 from itertools import chain, combinations
 from typing import Final
 
-from scenarios.files.advice import merged
+from scenarios.files.advice import merge_options
 from scenarios.files.column_questions import Samples
-from scenarios.files.formats import DateOrder, Dates, Unclear, plain_sign, written
-from scenarios.files.headerless import kind_of
+from scenarios.files.formats import DateOrder, Dates, Unclear, normalise_sign, split_number
+from scenarios.files.headerless import classify_cell
 from scenarios.files.logs.zones import zone_of
 from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.quantities.quotes import BASES
@@ -45,7 +45,7 @@ def add_follow_ups(
         name, _, key = path.partition(".")
         # Ask only for options that the scenario hasn't set. ``OPEN`` is printed as "?".
         if not (key in getattr(options, name) if key else getattr(options, name)):
-            question.options = merged(question.options, {name: {key: OPEN} if key else OPEN})
+            question.options = merge_options(question.options, {name: {key: OPEN} if key else OPEN})
             question.details += [detail] if detail else []
     # An example answer needs a default for each party field to which it assigns no column.
     for example in question.examples:
@@ -58,7 +58,9 @@ def add_follow_ups(
 def _payers_and_payees(samples: Samples) -> set[str]:
     """Guess the names of the parties. Two columns that share at least three texts are taken to be
     the payers and the payees, and all their texts are returned; the set is empty if no two do."""
-    texts = [{cell for cell in cells if kind_of(cell) == "text"} for cells in samples.values()]
+    texts = [
+        {cell for cell in cells if classify_cell(cell) == "text"} for cells in samples.values()
+    ]
     for one, other in combinations(texts[:_MAX_COMPARED], 2):
         if len(one & other) > 2:
             return one | other
@@ -101,7 +103,7 @@ def _options_for_column(
     """Yield (option, explanation) for each option that a log column's distinct values suggest."""
     if any(_is_negative(value) for value in values):
         yield "negative", SIGNS
-    by_day, by_month = (_days(values, order) for order in ("day-first", "month-first"))
+    by_day, by_month = (_leading_dates(values, order) for order in ("day-first", "month-first"))
     # Ask for the order of day and month if both orders parse equally well, but disagree.
     if len(by_day) == len(by_month) and by_day != by_month:
         yield "dates", ""
@@ -120,14 +122,14 @@ def _options_for_column(
 
 
 def _is_negative(text: str) -> bool:
-    number = written(plain_sign(text))
+    number = split_number(normalise_sign(text))
     return number is not None and number.sign == "-"
 
 
-def _days(values: Sequence[str], order: DateOrder) -> list[datetime.date]:
+def _leading_dates(values: Sequence[str], order: DateOrder) -> list[datetime.date]:
     """The dates with which the cells begin, if day and month are in this ``order``."""
     dates, days = Dates((), order), []
-    for text in (value for value in values if kind_of(value) == "time"):
+    for text in (value for value in values if classify_cell(value) == "time"):
         with suppress(Unclear):
             days.append(dates.date(re.split(r"[ T](?=\d\d?:)", text)[0]))
     return days

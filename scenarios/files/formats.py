@@ -20,7 +20,7 @@ from scenarios.errors import WithRemedy
 from scenarios.files.decoding.extent import CURRENCY_SIGNS
 from scenarios.files.decoding.sheets import MAX_TEXT
 from scenarios.files.locales.cldr import Codes
-from scenarios.files.locales.moments import without_weekday, worded_dates
+from scenarios.files.locales.moments import parse_worded_date, split_off_weekday
 
 DecimalMark = Literal[".", ","]
 DateOrder = Literal["day-first", "month-first", "year-first"]
@@ -76,7 +76,7 @@ _UNIT_TEXT: Final = re.compile(rf"[^\W_][.:]?|[\s%{CURRENCY_SIGNS}]|[,'\u2019](?
 """Matches the characters that a unit may have, as in "Rs.", "%" or "$'000"."""
 
 
-def plain_sign(text: str) -> str:
+def normalise_sign(text: str) -> str:
     """Rewrite any notation of an amount's sign as a plus or minus right before its digits."""
     if len(text) > MAX_TEXT or text.replace(".", "").isdecimal():
         return text
@@ -105,7 +105,7 @@ class Written(msgspec.Struct, frozen=True):
     unit: str
 
 
-def written(text: str) -> Written | None:
+def split_number(text: str) -> Written | None:
     """Split a cell into the parts of a number; None unless it contains exactly one."""
     if len(text) > MAX_TEXT or text == "#DIV/0!":  # the one error of a spreadsheet with a digit
         return None
@@ -142,7 +142,7 @@ class Numbers:
         example_by_mark: dict[str, str] = {}
         if setting is None:
             for text in texts:
-                number = written(text) or written(plain_sign(text))
+                number = split_number(text) or split_number(normalise_sign(text))
                 if number is not None and (mark := decimal_mark(number.digits)):
                     example_by_mark.setdefault(mark, text)
         self.ambiguous: Final = example_by_mark.pop("?", "")
@@ -156,15 +156,15 @@ class Numbers:
 
     def number(self, text: str) -> tuple[Decimal, str]:
         """A cell's number and the unit written beside it. Raises ``Unclear``."""
-        parts = written(text)
+        parts = split_number(text)
         if parts is None:
             raise Unclear(f'expected a number, got "{text[:40]}"')
         digits = parts.digits
         if any(mark in digits for mark in ".,"):
-            digits = self._plain(text, digits)
+            digits = self._normalise_digits(text, digits)
         return Decimal(f"{parts.sign}{digits}{parts.power}"), parts.unit
 
-    def _plain(self, text: str, digits: str) -> str:
+    def _normalise_digits(self, text: str, digits: str) -> str:
         """Rewrite the ``digits`` of the cell ``text`` with a decimal point and no grouping."""
         if self.contrary:
             one, other = self.contrary
@@ -242,7 +242,7 @@ class Dates:
         for text in texts:
             if self.order or not _DATE_LIKE.search(text):
                 continue
-            numbers = year_last(text, codes) or _BEFORE_CLOCK.match(text)
+            numbers = match_year_last(text, codes) or _BEFORE_CLOCK.match(text)
             if numbers is None:
                 continue
             # The groups are the first number, the separator, the second number and the year. With a
@@ -258,7 +258,8 @@ class Dates:
     def date(self, text: str, six_digits: str = "") -> date:
         """Parse a cell as a date. Raises ``Unclear``.
 
-        ``six_digits`` is the ``DateOrder`` for dates such as 210403, if ``order_near`` found one.
+        ``six_digits`` is the ``DateOrder`` for dates such as 210403, if ``infer_date_order`` found
+        one.
         """
         bare_date, _ = date_and_weekdays(text, self._codes)
         for pattern in _NAMED:
@@ -267,23 +268,23 @@ class Dates:
                 month = MONTHS.index(parts["name"][:3]) + 1
                 # A foreign month may begin like another English one: Finnish "marras" is November.
                 if not _ENGLISH[month - 1].startswith(parts["name"]):
-                    months = {number for _, number, _ in worded_dates(bare_date, self._codes)}
+                    months = {number for _, number, _ in parse_worded_date(bare_date, self._codes)}
                     month = months.pop() if len(months) == 1 else month
-                return _date(text, parts["year"].lstrip("'"), month, int(parts["day"]))
-        if parts := year_last(text, self._codes):
-            return _in_order(text, parts, self._order_of(text, parts, six_digits))
+                return _checked_date(text, parts["year"].lstrip("'"), month, int(parts["day"]))
+        if parts := match_year_last(text, self._codes):
+            return _date_in_order(text, parts, self._order_of(text, parts, six_digits))
         if self.order == "year-first" and (parts := _SHORT_DAY_LAST.fullmatch(bare_date)):
-            return _in_order(text, parts, self.order)
+            return _date_in_order(text, parts, self.order)
         if parts := _YEAR_FIRST.fullmatch(bare_date):
-            return _date(text, parts[1], int(parts[3]), int(parts[4]))
+            return _checked_date(text, parts[1], int(parts[3]), int(parts[4]))
         if re.fullmatch(r"[3-6]\d{4}(\.0*)?", bare_date):
             raise Misformatted(
                 f'"{text}" is a spreadsheet\'s day number; show the column as dates there'
             )
-        readings = sorted(worded_dates(bare_date, self._codes))
+        readings = sorted(parse_worded_date(bare_date, self._codes))
         if len(readings) == 1:
             year, month, day = readings[0]
-            return _date(text, str(year), month, day)
+            return _checked_date(text, str(year), month, day)
         if readings:
             shown = " or ".join(f"{year}-{month:02}-{day:02}" for year, month, day in readings)
             raise Misformatted(f'"{text}" may be {shown}; write the dates like that')
@@ -293,7 +294,8 @@ class Dates:
         raise Unclear(f'expected a date, like 2026-01-05, got "{text[:40]}"{hint}')
 
     def _order_of(self, text: str, parts: re.Match[str], six_digits: str) -> str:
-        """Decide the ``DateOrder`` for a match of ``year_last``. Raises ``AmbiguousOrder``."""
+        """Decide the ``DateOrder`` for a match of ``match_year_last``. Raises
+        ``AmbiguousOrder``."""
         if len(parts[4]) == 2:
             if self._is_stated:
                 return self.order
@@ -310,23 +312,23 @@ class Dates:
         return "day-first"
 
 
-def year_last(text: str, codes: Codes) -> re.Match[str] | None:
+def match_year_last(text: str, codes: Codes) -> re.Match[str] | None:
     """Match a date such as 3/4/2021, 3/4/21 or 030421. With two digits, the last number need not
     be the year. The groups are: first number, separator, second number, last number."""
     alone, _ = date_and_weekdays(text, codes)
     return _YEAR_LAST.fullmatch(alone) or _COMPACT.fullmatch(alone)
 
 
-def _in_order(text: str, parts: re.Match[str], order: str) -> date:
-    """The date of a match of ``year_last``. Raises ``Unclear``."""
+def _date_in_order(text: str, parts: re.Match[str], order: str) -> date:
+    """The date of a match of ``match_year_last``. Raises ``Unclear``."""
     first, second, third = parts.group(1, 3, 4)
     if order == "year-first":
-        return _date(text, first.zfill(2), int(second), int(third))
+        return _checked_date(text, first.zfill(2), int(second), int(third))
     day, month = (second, first) if order == "month-first" else (first, second)
-    return _date(text, third, int(month), int(day))
+    return _checked_date(text, third, int(month), int(day))
 
 
-def order_near(texts: Iterable[str], first_day: date) -> str:
+def infer_date_order(texts: Iterable[str], first_day: date) -> str:
     """Infer the ``DateOrder`` of six-digit dates from the first day of the simulated run.
 
     Returns the order under which the dates lie within a year of ``first_day``: for a run in 2021,
@@ -338,7 +340,7 @@ def order_near(texts: Iterable[str], first_day: date) -> str:
         days = []
         for match in cells:
             with suppress(Unclear):
-                day = _in_order(match[0], match, order)
+                day = _date_in_order(match[0], match, order)
                 if abs((day - first_day).days) <= _NEAR_DAYS:
                     days.append(day)
         if days:
@@ -358,12 +360,12 @@ def date_and_weekdays(text: str, codes: Codes) -> tuple[str, set[int]]:
         bare_date = _TIME.sub("", _WEEKDAY.sub("", bare_date, count=1)).strip()
         weekdays = {_DAYS.index(english[1] or english[2])}
     elif not any(pattern.fullmatch(bare_date) for pattern in _NAMED):
-        bare_date, weekdays = without_weekday(bare_date, codes)
+        bare_date, weekdays = split_off_weekday(bare_date, codes)
     spaced = _SPACED_DATE.fullmatch(bare_date)
     return ".".join(spaced.groups()) if spaced else bare_date, weekdays
 
 
-def _date(text: str, year: str, month: int, day: int) -> date:
+def _checked_date(text: str, year: str, month: int, day: int) -> date:
     try:
         return date(int(year) + (2000 if len(year) == 2 else 0), month, day)
     except ValueError:

@@ -19,12 +19,12 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from scenarios.errors import did_you_mean, quoted, typing_hint
-from scenarios.files.column_questions import commonest, meanings_needed, possible_fields
+from scenarios.errors import did_you_mean, quoted, typo_hint
+from scenarios.files.column_questions import column_meanings_error, commonest, possible_fields
 from scenarios.files.decoding.extent import DEEPEST_HEADER
 from scenarios.files.decoding.sheets import MAX_TEXT, Cell, FileError, Remedy, Sheet, same, words
 from scenarios.files.follow_ups import DEFAULTS, add_follow_ups
-from scenarios.files.headerless import bare_sheet, kind_of, numbered, with_header
+from scenarios.files.headerless import bare_sheet, classify_cell, numbered_column_names, with_header
 from scenarios.files.options import OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.money_words import with_codes
 from scenarios.files.records import HARMLESS, Column
@@ -99,12 +99,12 @@ def find(
             if row.line in skipped:
                 continue
             places, clash = _places(sheet, index, columns, options, rest=rest)
-            if places and _lacking(Header(sheet, index, places), columns, options):
+            if places and _missing_keys(Header(sheet, index, places), columns, options):
                 # Retry with local currency signs understood as units. The first attempt ignores
                 # them, so that "Value (R$)" doesn't compete with a plain "Amount".
                 places, clash = _places(sheet, index, columns, options, rest=rest, signs=True)
             header = Header(sheet, index, places)
-            if not _lacking(header, columns, options):
+            if not _missing_keys(header, columns, options):
                 if clash is not None:
                     raise clash
                 best.append(header)
@@ -131,7 +131,7 @@ def _no_header_error(
     even = {sheet.separator for sheet in sheets if _is_evenly_split(sheet)}
     candidates = [header for header in candidates if header.sheet.separator in even] or candidates
     likeliest = max(candidates, key=lambda header: _rank_as_header(header, options))
-    return _without_header(sheets, columns, options) or _lacking_columns(
+    return _headerless_error(sheets, columns, options) or _lacking_columns(
         likeliest, columns, options
     )
 
@@ -152,17 +152,17 @@ def _rank_as_header(header: Header, options: Reading) -> tuple[bool, int, float,
     filled = {n for lower in below for n, cell in enumerate(lower.cells) if cell != ""}
     titles = [cell for n, cell in enumerate(row.cells) if cell != "" and n in filled]
     is_above_numbers = any(
-        len(lower.cells) == len(row.cells) and "number" in map(kind_of, lower.cells)
+        len(lower.cells) == len(row.cells) and "number" in map(classify_cell, lower.cells)
         for lower in below[:1]
     )
     is_comment = str(row.cells[0]).startswith("# ") and not is_above_numbers
-    texts = 0 if is_comment else sum(kind_of(cell) == "text" for cell in titles)
+    texts = 0 if is_comment else sum(classify_cell(cell) == "text" for cell in titles)
     mapped = sum(key in options.columns for key, _ in header.places.values())
     text_score = texts + len(header.places) / 2 if len(titles) > 1 else 0
     return not row.line, mapped, text_score, len(titles)
 
 
-def _without_header(
+def _headerless_error(
     sheets: list[Sheet], columns: tuple[Column, ...], options: Reading
 ) -> FileError | None:
     """If the file has no header and begins with data, returns the error that asks the user to name
@@ -174,10 +174,10 @@ def _without_header(
     )
     if sheet is None or any(match(cell, columns) for row in sheet.rows[:20] for cell in row.cells):
         return None
-    names = numbered(sheet.rows[0])
+    names = numbered_column_names(sheet.rows[0])
     sheet = with_header(sheet, tuple(names))
     header = Header(sheet, 0, _mapped(sheet, 0, columns, options))
-    if not _lacking(header, columns, options):
+    if not _missing_keys(header, columns, options):
         return OptionNeeded(
             "begins with data, so it has no header; to name its columns", header=names
         )
@@ -201,7 +201,7 @@ def _check_keys(columns: tuple[Column, ...], options: Reading) -> None:
                 )
 
 
-def _lacking(header: Header, columns: tuple[Column, ...], options: Reading) -> list[str]:
+def _missing_keys(header: Header, columns: tuple[Column, ...], options: Reading) -> list[str]:
     """Returns the keys that are required, or mapped in the options, but missing from ``header``."""
     matched = {key for key, _ in header.places.values()}
     given = {
@@ -254,7 +254,7 @@ def _places(
         elif matched is not None:
             # Of two headers for one column, keep the one with the preferred name, if there is one.
             if key in taken and matched[0].ranked:
-                ranks = [_rank(title, matched[0]) for title in (row.cells[taken[key]], cell)]
+                ranks = [_name_rank(title, matched[0]) for title in (row.cells[taken[key]], cell)]
                 if ranks[0] < ranks[1]:
                     continue
                 if ranks[0] > ranks[1]:
@@ -287,7 +287,7 @@ def cells_below(sheet: Sheet, index: int, number: int, *, whole: bool = False) -
     ]
 
 
-def _rank(header: Cell, column: Column) -> int:
+def _name_rank(header: Cell, column: Column) -> int:
     """The index of the first of ``column.names`` with which ``header`` begins."""
     return next(
         n for n, name in enumerate(column.names) if f"{words(header)} ".startswith(f"{name} ")
@@ -316,9 +316,9 @@ def _mapped(sheet: Sheet, index: int, columns: tuple[Column, ...], options: Read
             text = f'several columns are called "{name}"; to read the first'
             raise OptionNeeded(text, row.line, indexes[1] + 1, columns={key: indexes[0] + 1})
         for number in indexes:
-            if isinstance(name, int) and kind_of(row.cells[number]) != "text":
+            if isinstance(name, int) and classify_cell(row.cells[number]) != "text":
                 text = "has a number in place of a header; if the file has no header"
-                raise OptionNeeded(text, row.line, header=numbered(row))
+                raise OptionNeeded(text, row.line, header=numbered_column_names(row))
             title = str(row.cells[number])
             if "$" in units.get(key, ()):  # a column of money
                 title = with_codes(title[:MAX_TEXT], options.codes)
@@ -331,11 +331,11 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
     """Builds the error for a header that lacks a required column, or one that the options map.
     Where possible, it asks the user what the unrecognised columns mean."""
     line, names = header.sheet.rows[header.index].line or 1, header.names
-    lacking = _lacking(header, columns, options)
+    lacking = _missing_keys(header, columns, options)
     shown = f"the header is taken to be: {', '.join(names)[:200]}"
     if lacking[0] in options.columns:
         name = str(options.columns[lacking[0]])
-        text = f'no column "{name}"{typing_hint(name, names)}; {shown}'
+        text = f'no column "{name}"{typo_hint(name, names)}; {shown}'
         return FileError(text, line, remedy=Remedy.OPTION)
     # The missing column may have been mistaken for another. So uncertain matches are withdrawn, and
     # the user is asked about those columns too.
@@ -356,7 +356,7 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
         if n not in recognised and not options.ignores(names[n]) and names[n] not in options.where
     }
     certain = {n: header.places[n] for n in recognised}
-    lacking = _lacking(Header(header.sheet, header.index, certain), columns, options)
+    lacking = _missing_keys(Header(header.sheet, header.index, certain), columns, options)
     text = f"no column for {', '.join(lacking)}"
     if len(samples) < len({*lacking} - DEFAULTS.keys()):
         text += f"; {shown}; add what is missing, or use another file"
@@ -366,7 +366,7 @@ def _lacking_columns(header: Header, columns: tuple[Column, ...], options: Readi
     fields = [column for column in columns if column.key not in options.columns]
     fields = possible_fields(fields, samples, recognised.values(), options)
     wanted = [column for column in columns if column.key in lacking]
-    question = meanings_needed(text, samples, fields, wanted, line, options.codes)
+    question = column_meanings_error(text, samples, fields, wanted, line, options.codes)
     unmet = [
         field.key
         for field in fields

@@ -15,7 +15,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from scenarios.files.decoding.line_ends import with_line_feeds
+from scenarios.files.decoding.line_ends import normalise_line_ends
 from scenarios.files.decoding.sheets import (
     END_OF_FILE,
     MAX_TEXT,
@@ -36,7 +36,7 @@ _SEPARATOR: Final = re.compile(r"[;\t|]|(?<!\d),|,(?!\d{3}(?!\d))")
 """Matches a semicolon, tab, bar or comma, except a comma between thousands, as in 1,000."""
 
 
-def kind_of(cell: Cell) -> str:
+def classify_cell(cell: Cell) -> str:
     """Classify a cell as "time" (also a date), "number" or "text"."""
     if isinstance(cell, datetime.date) or _MOMENT.fullmatch(str(cell)):
         return "time"
@@ -48,7 +48,7 @@ def with_header(sheet: Sheet, names: tuple[str, ...]) -> Sheet:
     return replace(sheet, rows=(SheetRow(0, names), *sheet.rows))
 
 
-def numbered(row: SheetRow) -> list[str]:
+def numbered_column_names(row: SheetRow) -> list[str]:
     """A neutral name for each of a row's columns."""
     return [f"column {number + 1}" for number in range(len(row.cells))]
 
@@ -61,7 +61,7 @@ def bare_sheet(sheets: Iterable[Sheet]) -> Sheet | None:
     )
     if sheet is None or not sheet.rows[0].line:  # line 0 is a header that chainsim has added
         return None
-    first, *others = (list(map(kind_of, row.cells)) for row in sheet.rows[:_SAMPLED])
+    first, *others = (list(map(classify_cell, row.cells)) for row in sheet.rows[:_SAMPLED])
     filled = [sum(cell != "" for cell in row.cells) for row in sheet.rows[:_SAMPLED]]
     # The first row is data if it isn't all text, and a later row has the same kinds of cell. But a
     # row that is at least half empty is taken for a title.
@@ -74,7 +74,7 @@ def refuse_fixed_width(data: bytes, encoding: str | None) -> None:
     if data.startswith(WORKBOOK):
         return
     text = decoded(data, encoding).removesuffix(END_OF_FILE)[: _SAMPLED * 10 * MAX_TEXT]
-    lines = [line.rstrip() for line in with_line_feeds(text).split("\n") if line.strip("-=_ ")]
+    lines = [line.rstrip() for line in normalise_line_ends(text).split("\n") if line.strip("-=_ ")]
     lines = lines[: 10 * _SAMPLED]
     # Titles and totals may break the pattern, so most lines are enough.
     min_aligned = max(2, len(lines) * 4 // 5)
@@ -82,7 +82,7 @@ def refuse_fixed_width(data: bytes, encoding: str | None) -> None:
     if len(lines) - sum(bool(_SEPARATOR.search(line)) for line in lines) < max(1, len(lines) // 5):
         return
     gaps = Counter(place for line in lines for place in _gaps(line))
-    if max(gaps.values(), default=0) < min_aligned and not _are_packed(lines):
+    if max(gaps.values(), default=0) < min_aligned and not _have_touching_fields(lines):
         return
     has_header = not any(map(str.isdecimal, lines[0]))
     message = "the file seems to have columns of fixed width"
@@ -91,7 +91,7 @@ def refuse_fixed_width(data: bytes, encoding: str | None) -> None:
     raise FileError(message, remedy=Remedy.STATED)
 
 
-def _are_packed(lines: list[str]) -> bool:
+def _have_touching_fields(lines: list[str]) -> bool:
     """Whether all lines have the same length, and fields that touch, as in "20270329BANKA 100"."""
     has_one_length = len(lines) > 1 and len(set(map(len, lines))) == 1
     return has_one_length and all(re.search(r"\d{3}[A-Za-z]{3}.* ", line) for line in lines)
@@ -103,6 +103,6 @@ def _gaps(line: str) -> Iterator[int]:
         yield from range(*gap.span())
 
 
-def counts_rows(cells: Sequence[str]) -> bool:
+def are_row_numbers(cells: Sequence[str]) -> bool:
     """Whether the cells are consecutive row numbers, from 0 or 1."""
     return any(all(cell == str(n) for n, cell in enumerate(cells, start)) for start in (0, 1))

@@ -21,17 +21,17 @@ from scenarios.files.calendars.holidays import Days, holidays
 from scenarios.files.decoding.sheets import Sheet
 from scenarios.files.header import Column, find
 from scenarios.files.holdings.balances import balances
-from scenarios.files.holdings.opening_metal import refusing_metal
-from scenarios.files.holdings.participant_columns import is_list
-from scenarios.files.holdings.participants import participants
+from scenarios.files.holdings.opening_metal import refuse_metal_holdings
+from scenarios.files.holdings.participant_columns import is_participant_list
+from scenarios.files.holdings.participants import read_participants
 from scenarios.files.logs.log import log
 from scenarios.files.options import OF_TABLES, Reading
 from scenarios.files.quantities.amounts import money
 from scenarios.files.quantities.money_words import MONEY
 from scenarios.files.quantities.weights import Weights, weight_words
 from scenarios.files.records import NIL, CellEntry, Record, Table
-from scenarios.files.remedies import converted
-from scenarios.files.unused import account_for
+from scenarios.files.remedies import convert_records
+from scenarios.files.unused import check_unused_columns
 from scenarios.workload.bodies import from_cells
 
 
@@ -49,26 +49,26 @@ class Content(msgspec.Struct, frozen=True):
     places: tuple[Place, ...] = ()
 
 
-def _content(rows: list[dict[str, Any]], parsed: Table) -> Content:
+def _build_content(rows: list[dict[str, Any]], parsed: Table) -> Content:
     columns = (
         {key: cell.column for key, cell in record.cells.items()} for record in parsed.records
     )
     return Content(rows, tuple(map(Place, (record.line for record in parsed.records), columns)))
 
 
-def _parties(sheets: list[Sheet], options: Reading) -> Content:
-    with refusing_metal(sheets, options):
-        return _content(*participants(sheets, options))
+def _read_parties(sheets: list[Sheet], options: Reading) -> Content:
+    with refuse_metal_holdings(sheets, options):
+        return _build_content(*read_participants(sheets, options))
 
 
-def _balances(sheets: list[Sheet], options: Reading) -> Content:
-    if is_list(sheets, options):
-        return _parties(sheets, options)
-    with refusing_metal(sheets, options):
-        return _content(*balances(sheets, options))
+def _read_balances(sheets: list[Sheet], options: Reading) -> Content:
+    if is_participant_list(sheets, options):
+        return _read_parties(sheets, options)
+    with refuse_metal_holdings(sheets, options):
+        return _build_content(*balances(sheets, options))
 
 
-def _log(sheets: list[Sheet], options: Reading) -> Content:
+def _read_log(sheets: list[Sheet], options: Reading) -> Content:
     rows, parsed = log(sheets, options)
     columns = {key: cell.column for key, cell in parsed.records[0].cells.items()}
     return Content(rows, tuple(Place(record.line, columns) for record in parsed.records))
@@ -87,7 +87,7 @@ _STEP_COLUMNS: Final = (
 )
 
 
-def _steps(sheets: list[Sheet], options: Reading) -> Content:
+def _read_steps(sheets: list[Sheet], options: Reading) -> Content:
     """Read a script of steps. Columns beyond ``_STEP_COLUMNS`` are fields of the transactions."""
     columns: tuple[Column, ...] = _STEP_COLUMNS
     if options.metals:
@@ -100,13 +100,15 @@ def _steps(sheets: list[Sheet], options: Reading) -> Content:
     header = find(sheets, columns, options, rest=True)
     parsed = table.read(header, columns, options)
     unused: dict[str, None] = {}
-    steps, kept = converted(parsed, lambda record: _step(parsed, record, options, unused), options)
+    steps, kept = convert_records(
+        parsed, lambda record: _row_to_step(parsed, record, options, unused), options
+    )
     # Columns that name no field of their transaction count as unread, so the user hears of them.
     parsed.unread.update(
         {n: parsed.headers[k] for n, (k, _) in header.places.items() if k in unused}
     )
-    account_for(parsed, (), options)
-    return _content(steps, kept)
+    check_unused_columns(parsed, (), options)
+    return _build_content(steps, kept)
 
 
 _SHORT: Final = {"sec": "s", "seconds": "s", "min": "m", "minutes": "m"}
@@ -116,7 +118,7 @@ _ID: Final = re.compile(r"\d+(/\D|$)")
 """Matches a number that may name a party or an account, like "123" or "123/cash"."""
 
 
-def _step(
+def _row_to_step(
     parsed: Table, record: Record, options: Reading, unused: dict[str, None]
 ) -> dict[str, Any]:
     """Convert a row to a step. The keys of cells that match no field of its transaction are added
@@ -131,9 +133,9 @@ def _step(
         unit = unit or parsed.units.get("at", "")
         step["at"] = f"{number:f}{_SHORT.get(unit, unit)}"
     step["from"] = names.renamed(record.required("from"), options)
-    step["tx"] = _constant(record.required("tx"))
+    step["tx"] = _upper_snake_case(record.required("tx"))
     if "expect_code" in cells:
-        step["expect_code"] = _constant(cells["expect_code"])
+        step["expect_code"] = _upper_snake_case(cells["expect_code"])
     if "cosigners" in cells:
         step["cosigners"] = re.findall(r"[^\s,;|]+", str(cells["cosigners"].value))
     if "via" in cells:
@@ -155,7 +157,7 @@ def _step(
     return step
 
 
-def _constant(cell: CellEntry) -> str:
+def _upper_snake_case(cell: CellEntry) -> str:
     """Normalise a cell to upper snake case, such as E_FREE_BAL."""
     return "_".join(re.findall(r"[^\s_-]+", str(cell.value))).upper()
 
@@ -164,7 +166,7 @@ _OF_STEP: Final = ("at", "from", "tx", "expect_code", "cosigners", "via", "curre
 """The columns that are not passed on as fields of the transaction's body."""
 
 
-def of_days(days: Days, options: Reading) -> Content:
+def holiday_content(days: Days, options: Reading) -> Content:
     """Wrap holiday dates as the ``Content`` of a data file. Raises ``FileError``."""
     for day, line in days:
         options.require_near(day, line)
@@ -172,12 +174,12 @@ def of_days(days: Days, options: Reading) -> Content:
 
 
 KINDS: Final[dict[str, Callable[[list[Sheet], Reading], Content]]] = {
-    "bids": lambda sheets, options: _content(*bids(sheets, options)),
-    "balances": _balances,
-    "parties": _parties,
-    "steps": _steps,
-    "log": _log,
-    "calendar": lambda sheets, options: of_days(holidays(sheets, options), options),
+    "bids": lambda sheets, options: _build_content(*bids(sheets, options)),
+    "balances": _read_balances,
+    "parties": _read_parties,
+    "steps": _read_steps,
+    "log": _read_log,
+    "calendar": lambda sheets, options: holiday_content(holidays(sheets, options), options),
     "latency": lambda sheets, options: Content(matrix.latencies(sheets, options)),
 }
 

@@ -38,15 +38,15 @@ from scenarios.files.decoding.sheets import (
     SheetRow,
     words,
 )
-from scenarios.files.formats import written
+from scenarios.files.formats import split_number
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, cells_below, find
-from scenarios.files.headerless import bare_sheet, kind_of
+from scenarios.files.headerless import bare_sheet, classify_cell
 from scenarios.files.options import OF_TABLES, OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.title_units import doubt_titles
 from scenarios.files.records import CellEntry, Record, Table
-from scenarios.files.remedies import converted, skipping
-from scenarios.files.unused import account_for
-from scenarios.support.short_lists import listed
+from scenarios.files.remedies import convert_records, skipping
+from scenarios.files.unused import check_unused_columns
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.raw import Raw
 
 MAX_KEPT: Final = 50
@@ -117,7 +117,7 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
         cause += f'; the first is "{square.sheet.name}"'
         options.doubt(cause, "to read that one", sheet=square.sheet.name)
     pairs = _from_square(square, options) if square is not None else _from_rows(sheets, options)
-    heading = _measurement(sheets)
+    heading = _detect_latency_kind(sheets)
     if heading and options.measured and heading != options.measured:
         raise FileError(
             f"its header says {heading}, and measured = {options.measured!r}", remedy=Remedy.OPTION
@@ -189,7 +189,7 @@ def _with_corner(sheet: Sheet) -> Sheet:
 def _lacks_corner(header: SheetRow, below: Iterable[SheetRow]) -> bool:
     """Whether ``header`` lacks its corner cell: its first cell is already one of the cities that
     label the rows ``below``."""
-    names = _names(header, -1)
+    names = _header_cities(header, -1)
     if 0 not in names or len(names) < sum(cell != "" for cell in header.cells):
         return False
     first, *others = map(words, names.values())
@@ -214,7 +214,7 @@ def _warn_of_diagonal(pairs: list[Raw], options: Reading) -> None:
                 others.setdefault(city, []).append(pair["ms"])
     far = [city for city, ms in to_itself.items() if city in others and ms > median(others[city])]
     if far:
-        cities = listed(
+        cities = join_capped(
             f"{city} ({to_itself[city]:,.1f} ms)"
             for city in sorted(far, key=lambda c: -to_itself[c])
         )
@@ -229,7 +229,7 @@ def _refuse_unnamed_cities(sheets: list[Sheet]) -> None:
         if (
             cells
             and len(cells) == len(sheet.rows)
-            and all(kind_of(cell) == "number" for cell in cells)
+            and all(classify_cell(cell) == "number" for cell in cells)
         ):
             text = "has no header, so its cities have no names; with yours in place of these"
             raise OptionNeeded(text, header=[f"city-{n + 1}" for n in range(len(cells))])
@@ -254,7 +254,7 @@ def _merge_repeats(pairs: list[Raw], options: Reading) -> list[Raw]:
     ]
 
 
-def _measurement(sheets: list[Sheet]) -> str:
+def _detect_latency_kind(sheets: list[Sheet]) -> str:
     """Detect "one-way" or "round-trip" in titles and headers; empty if absent or ambiguous."""
     texts = (words(cell) for sheet in sheets for row in sheet.rows[:20] for cell in row.cells
              if isinstance(cell, str))  # fmt: skip
@@ -283,7 +283,7 @@ def _square(sheet: Sheet) -> _Square | None:
     }
     for index, row in enumerate(sheet.rows[:DEEPEST_HEADER]):
         for side, cells in sides.items():
-            above = {words(name) for name in _names(row, side).values()}
+            above = {words(name) for name in _header_cities(row, side).values()}
             labels = {cell for cell in cells[index + 1 :] if cell is not None}
             common = len(above & labels)
             # At least two names, and more than half of them, must label both a column and a row.
@@ -299,10 +299,10 @@ def _unlabelled_square(sheet: Sheet) -> _Square | None:
     Columns with the same name are numbered, as in "Paris (1)" and "Paris (2)".
     """
     for index, row in enumerate(sheet.rows[:DEEPEST_HEADER]):
-        names = _names(row, -1)
+        names = _header_cities(row, -1)
         if len(names) < 2 or len(names) < sum(cell != "" for cell in row.cells):
             continue
-        below = [r for r in sheet.rows[index + 1 :] if _all_numbers(r, names)]
+        below = [r for r in sheet.rows[index + 1 :] if _has_only_numbers(r, names)]
         corner = next(iter(names))
         if len(below) == len(names) - 1 and not any(any(r.cells[: corner + 1]) for r in below):
             del names[corner]  # It is not a city, but the title of an empty label column.
@@ -331,7 +331,7 @@ def _unlabelled_square(sheet: Sheet) -> _Square | None:
     return None
 
 
-def _all_numbers(row: SheetRow, names: dict[int, str]) -> bool:
+def _has_only_numbers(row: SheetRow, names: dict[int, str]) -> bool:
     """Whether a row has only numbers or blanks in the city columns, and is blank elsewhere."""
     filled = {n: cell for n, cell in enumerate(row.cells) if cell not in ("", "-")}
     return filled.keys() <= names.keys() and all(
@@ -339,7 +339,7 @@ def _all_numbers(row: SheetRow, names: dict[int, str]) -> bool:
     )
 
 
-def _names(row: SheetRow, side: int) -> dict[int, str]:
+def _header_cities(row: SheetRow, side: int) -> dict[int, str]:
     """The city names in a header row by column index, skipping column ``side`` (-1 for none)."""
     cells = enumerate(row.cells)
     return {n: c for n, c in cells if n != side and isinstance(c, str) and _is_name(c)}
@@ -349,7 +349,7 @@ def _is_name(text: str) -> bool:
     """Whether a cell names a place. "UK South 2" and "ap1" do; "12", "12 ms" and "n/a" don't."""
     if text.replace(".", "").isdigit():  # the usual cell of a large file
         return text.count(".") == 3  # an IP address
-    number = written(text)
+    number = split_number(text)
     if number is None:
         return bool(words(text)) and not re.fullmatch(r"(?i)#?n/a|nan", text)
     return text[0].isalpha() or text[0] == "*"
@@ -369,7 +369,7 @@ def _refuse_second_table(square: _Square) -> None:
         return words(row.cells[side]) if side < len(row.cells) else ""
 
     for row, below in pairwise(rows[1:]):
-        names = {words(name) for name in _names(row, side).values()}
+        names = {words(name) for name in _header_cities(row, side).values()}
         # A long table may repeat its header, followed by cities that had no row yet.
         is_continued = row.cells == rows[0].cells and label(below) not in seen
         if len(names) > 1 and label(below) in names and not is_continued:
@@ -383,7 +383,7 @@ def _refuse_second_table(square: _Square) -> None:
 def _drop_unneeded(square: _Square, options: Reading) -> tuple[Sheet, dict[int, str], list[str]]:
     """Drop unneeded cities; return the smaller sheet, its city columns and the dropped names."""
     sheet, index, side = square.sheet, square.header_index, square.label_column
-    columns = _names(sheet.rows[index], side)
+    columns = _header_cities(sheet.rows[index], side)
     below = (row for row in sheet.rows[index + 1 :] if sum(cell != "" for cell in row.cells) > 1)
     labels = {row.line: words(row.cells[side]) for row in below if side < len(row.cells)}
     needed, labelled = _needed((*columns.values(), *labels.values()), options), {*labels.values()}
@@ -416,7 +416,7 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
         raise FileError("units accepts only the key latency", remedy=Remedy.OPTION)
     parsed = table.read(header, columns, replace(options, units={}))
     options.summary.rows += len(square.sheet.rows) - len(sheet.rows)
-    account_for(parsed, (), options, used=others)
+    check_unused_columns(parsed, (), options, used=others)
     corner = SheetRow(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
     unit = unit or _unit_in_notes((*parsed.remarks, corner))
     doubt_titles(() if unit else parsed.remarks, "latency", options.warn)
@@ -442,10 +442,10 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
             # Text in a column or row that is not a city's is a remark, and is skipped.
             if is_pair or _UNMEASURED.fullmatch(text) or not _is_name(text):
                 row = {"from": city, "to": row_cities.get(words(name), name)}
-                pairs.append({**row, "ms": _ms(parsed, cell, unit)})
+                pairs.append({**row, "ms": _latency_ms(parsed, cell, unit)})
         return pairs
 
-    return [pair for pairs in converted(parsed, pairs_of, options)[0] for pair in pairs]
+    return [pair for pairs in convert_records(parsed, pairs_of, options)[0] for pair in pairs]
 
 
 def _drop_unmeasured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]:
@@ -502,7 +502,7 @@ def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
     doubt_titles(() if unit else parsed.remarks, "latency", options.warn)
     options.summary.note(f'latencies are from "{parsed.headers.get("latency")}", in {unit or "ms"}')
 
-    account_for(parsed, _COLUMNS, options)
+    check_unused_columns(parsed, _COLUMNS, options)
     needed = _needed((str(cell.value) for key in _ENDS for cell in parsed.column(key)), options)
     is_needed = cache(lambda name: words(name) in needed)
     records = (
@@ -513,9 +513,9 @@ def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
 
     def pair(record: Record) -> Raw:
         row: Raw = {key: str(record.required(key).value) for key in _ENDS}
-        return {**row, "ms": _ms(parsed, record.cells.get("latency"), unit)}
+        return {**row, "ms": _latency_ms(parsed, record.cells.get("latency"), unit)}
 
-    return converted(parsed, pair, options, records)[0]
+    return convert_records(parsed, pair, options, records)[0]
 
 
 def _unit_in_notes(rows: Iterable[SheetRow]) -> str:
@@ -530,7 +530,7 @@ def _unit_in_notes(rows: Iterable[SheetRow]) -> str:
     return name
 
 
-def _ms(parsed: Table, cell: CellEntry | None, unit: str) -> Decimal | None:
+def _latency_ms(parsed: Table, cell: CellEntry | None, unit: str) -> Decimal | None:
     """A cell's latency in milliseconds, using its own unit, else the column's, else ms; None if
     the pair was not measured."""
     if cell is None or _UNMEASURED.fullmatch(str(cell.value)):

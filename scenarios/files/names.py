@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, Final
 
-from scenarios.errors import did_you_mean, quoted, typing_hint
+from scenarios.errors import did_you_mean, quoted, typo_hint
 from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.directory import Directory
 from scenarios.files.header import Column
@@ -23,8 +23,8 @@ from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.quantities.shared_signs import chosen_currency
 from scenarios.files.records import ERRORS, CellEntry, Table
-from scenarios.support.short_lists import MAX_LISTED, listed
-from scenarios.syntax.toml_writer import inline
+from scenarios.support.short_lists import MAX_LISTED, join_capped
+from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.values.money import CURRENCIES
 
 _MAX_UNKNOWN: Final = 100
@@ -160,10 +160,12 @@ def refuse_unknown_assets(table: Table, options: Reading) -> None:
             shown, example = unknown[:_MAX_UNKNOWN], next(iter(directory.series), home)
             if is_cash:
                 text = f"unknown currency {quoted(unknown[0])} ({len(unknown):,} unknown in all); "
-                text += f"add names = {inline(dict.fromkeys(shown, 'ISO CODE'))}"
+                text += f"add names = {to_inline_toml(dict.fromkeys(shown, 'ISO CODE'))}"
                 example = home
             else:
-                text = f"unknown assets ({len(unknown):,}): {listed(shown, _MAX_UNKNOWN)}; add "
+                text = (
+                    f"unknown assets ({len(unknown):,}): {join_capped(shown, _MAX_UNKNOWN)}; add "
+                )
                 text += "each to genesis.series, with this id, name or isin"
             # Also offer to read only the rows of the most frequent asset, preferably a known one.
             usual = next((text for text in names if text not in unknown), unknown[0])
@@ -175,26 +177,26 @@ def refuse_unknown_assets(table: Table, options: Reading) -> None:
         if len(lacking) > 1:
             text = f"amounts are in {', '.join(lacking)}, which the ledger lacks; set "
             raise FileError(
-                f"{text}genesis.currencies = {inline([*directory.currencies, *lacking])}",
+                f"{text}genesis.currencies = {to_inline_toml([*directory.currencies, *lacking])}",
                 remedy=Remedy.STATED,
             )
 
 
-def firm(cell: CellEntry, options: Reading, created: list[str]) -> str:
+def resolve_or_add_firm(cell: CellEntry, options: Reading, created: list[str]) -> str:
     """The id of a dealer or custodian. An unknown one is added as a dealer and listed in
     ``created``, unless its name looks like a misspelt id."""
     name, directory = renamed(cell, options), options.directory
     if party := directory.party(name):
         return party
     if str(cell.value) not in options.names and (near := directory.misspelt(name)):
-        hint = typing_hint(name, [near]) or f'; the scenario has "{near}".'
+        hint = typo_hint(name, [near]) or f'; the scenario has "{near}".'
         text = f'unknown party "{name}"{hint} To add it as a new dealer'
         raise OptionNeeded(text, cell.line, cell.column, names={name: name})
     created.append(directory.add_party(name, "dealer"))
     return created[-1]
 
 
-def note_created(what: str, ids: list[str], options: Reading) -> None:
+def note_created_parties(what: str, ids: list[str], options: Reading) -> None:
     """Add a note to a file's summary that lists the parties created for it, and warn of those
     that may exist already."""
     named = ((options.directory.key_in_file(id_), id_) for id_ in ids)
@@ -202,10 +204,12 @@ def note_created(what: str, ids: list[str], options: Reading) -> None:
     doubts = [(name, other) for name, other in others if other and name not in options.names]
     for name, other in doubts[:MAX_LISTED]:
         text = f"{quoted(name)} became a new party beside {other}; set names = "
-        options.summary.warn(f"{text}{inline({name: other})}, or map it to itself if it is new")
+        options.summary.warn(
+            f"{text}{to_inline_toml({name: other})}, or map it to itself if it is new"
+        )
     if rest := doubts[MAX_LISTED:]:
         options.summary.warn(
-            f"more new parties resemble others: {listed(name for name, _ in rest)}"
+            f"more new parties resemble others: {join_capped(name for name, _ in rest)}"
         )
     if ids:
-        options.summary.note(f"{what}: {listed(map(options.directory.shown, ids))}")
+        options.summary.note(f"{what}: {join_capped(map(options.directory.shown, ids))}")

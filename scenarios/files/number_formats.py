@@ -16,8 +16,8 @@ from operator import add
 from typing import Final
 
 from scenarios.files.decoding.sheets import words
-from scenarios.files.formats import plain_sign, stray_symbol
-from scenarios.files.locales.cldr import Codes, is_sign
+from scenarios.files.formats import normalise_sign, stray_symbol
+from scenarios.files.locales.cldr import Codes, is_currency_sign
 from scenarios.files.quantities.money_words import MoneyUnit, is_unit, unit_of
 
 _SECTION: Final = re.compile(r'(?:^|;)((?:"[^"]*"|[\\_*].|[^;])*)')
@@ -51,12 +51,12 @@ def _section(code: str, number: Decimal) -> str:
 
 
 @lru_cache(maxsize=256)
-def _rendered(section: str) -> str:
+def _render_section(section: str) -> str:
     """The text that a section shows for the number 1, such as "€1" or "-1"."""
     # Drop the dash of a whole amount, which would read as a minus, but keep the quotes balanced.
     section = _DECIMALS_DASH.sub(lambda dash: '"' * (dash[0].count('"') % 2), section)
     text = _PART.sub(lambda part: "1" if part["number"] else "".join(part.groups("")), section)
-    return plain_sign(" ".join(text.split()))
+    return normalise_sign(" ".join(text.split()))
 
 
 def shown_number(code: str, number: Decimal, codes: frozenset[str]) -> Decimal:
@@ -66,7 +66,7 @@ def shown_number(code: str, number: Decimal, codes: frozenset[str]) -> Decimal:
     "Dr", the number stays negative, unless the column shows such a mark on positive numbers.
     """
     section = _section(code, number)
-    is_marked = "-1" in _rendered(section)
+    is_marked = "-1" in _render_section(section)
     if section == _section(code, abs(number)):  # one section serves both signs
         return -number if is_marked else number
     return -number if not is_marked and _reverses_signs(codes) else number
@@ -74,7 +74,7 @@ def shown_number(code: str, number: Decimal, codes: frozenset[str]) -> Decimal:
 
 @lru_cache(maxsize=32)
 def _reverses_signs(codes: frozenset[str]) -> bool:
-    return any("-1" in _rendered(_section(code, Decimal(1))) for code in codes)
+    return any("-1" in _render_section(_section(code, Decimal(1))) for code in codes)
 
 
 def shown_id(code: str, digits: str) -> str:
@@ -92,9 +92,9 @@ def shown_id(code: str, digits: str) -> str:
     return first + digits[: -len(texts)] + "".join(map(add, digits[-len(texts) :], texts))
 
 
-def format_text(code: str, number: Decimal) -> str:
+def text_in_format(code: str, number: Decimal) -> str:
     """The text that a format shows beside a number, apart from its sign."""
-    return re.sub("[+-]?1", " ", _rendered(_section(code, abs(number))), count=1).strip()
+    return re.sub("[+-]?1", " ", _render_section(_section(code, abs(number))), count=1).strip()
 
 
 @lru_cache(maxsize=32)
@@ -107,10 +107,10 @@ def has_debits(codes: frozenset[str]) -> bool:
 @lru_cache(maxsize=32)
 def are_alike(codes: frozenset[str]) -> bool:
     """Whether all of a column's formats show the same words."""
-    return len({words(format_text(code, Decimal(1))) for code in codes}) == 1
+    return len({words(text_in_format(code, Decimal(1))) for code in codes}) == 1
 
 
-def format_unit(
+def unit_in_format(
     code: str, number: Decimal, *, has_credits: bool, currencies: Codes = frozenset()
 ) -> MoneyUnit:
     """Return the currency and scale that a format such as ``[$€-407] #,##0`` shows.
@@ -118,8 +118,8 @@ def format_unit(
     ``has_credits`` is the result of ``has_debits``. The local signs of the ``currencies`` are
     recognised too. Raises ``ValueError``.
     """
-    text = format_text(code, number)
-    if (symbol := stray_symbol(text)) and not is_sign(text, currencies):
+    text = text_in_format(code, number)
+    if (symbol := stray_symbol(text)) and not is_currency_sign(text, currencies):
         raise ValueError(f"unknown symbol {symbol}")
     unit = unit_of(re.sub(r"(?i)\bcr\b", "", text) if has_credits else text, currencies)
     if symbol and not unit.currency:  # such as "B/.", the balboa, whose B is no scale

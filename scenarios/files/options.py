@@ -25,7 +25,7 @@ from msgspec.structs import asdict, replace
 
 from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, Weekend
 from nodes.ledger.conventions.currencies import CURRENCIES
-from scenarios.files.advice import merged, with_stated_units
+from scenarios.files.advice import merge_options, with_stated_units
 from scenarios.files.decoding.sheets import FileError, Remedy, header_key
 from scenarios.files.directory import Directory
 from scenarios.files.formats import DateOrder, DecimalMark
@@ -316,7 +316,7 @@ class Reading(FileTable, frozen=True, kw_only=True):
             if header not in new_headers and field not in new_fields
         }
         # A unit in an answer extends the user's: "EUR" and "million" give "EUR million".
-        return Reading(**merged(given, with_stated_units(answers, self.units))).resolved()
+        return Reading(**merge_options(given, with_stated_units(answers, self.units))).resolved()
 
     @property
     def codes(self) -> Codes:

@@ -21,14 +21,14 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from scenarios.files.advice import assignments, merged
+from scenarios.files.advice import format_assignments, merge_options
 from scenarios.files.decoding.sheets import FileError, Sheet
 from scenarios.files.options import IGNORE, OPEN, OptionNeeded, Reading, answered
 from scenarios.files.references import FRAME
-from scenarios.files.remedies import explained
+from scenarios.files.remedies import explain_file_error
 from scenarios.files.summary import FileSummary
 from scenarios.syntax.earlier_amounts import EarlierReading
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 
 MAX_TRIALS: Final = 30
 """The maximum number of times that a refused file is read again."""
@@ -64,7 +64,7 @@ def refusal(
     in the scenario is still "?", and ``options`` has the others.
     """
     if cause is not None and not isinstance(cause, OptionNeeded):
-        return [explained(cause, options)]
+        return [explain_file_error(cause, options)]
     trials = _Trials(read)
     asked, error = (
         trials.questions_from(options) if cause is None else trials.questions_after(cause, options)
@@ -81,16 +81,20 @@ def refusal(
     ordered = sorted(asked, key=lambda question: bool(question.guesses))
     for guesses, group in groupby(ordered, key=lambda question: question.guesses):
         if guesses:
-            lines.append(f"# only if the meanings are like {inline(guesses)}, which is a guess:")
+            lines.append(
+                f"# only if the meanings are like {to_inline_toml(guesses)}, which is a guess:"
+            )
         lines += [f"# {line}" for question in group for line in _comment(question, options)]
     for question in asked:
-        given = merged(merged(given, _mask_values(question.options)), question.certain)
+        given = merge_options(
+            merge_options(given, _mask_values(question.options)), question.certain
+        )
     if error is not None:
-        lines.append(f"# a trial with example answers ends at {explained(error, options)}")
+        lines.append(f"# a trial with example answers ends at {explain_file_error(error, options)}")
     return [*lines, _format_options(given, options.summary.field)]
 
 
-def settle_proposals(options: Reading, read: Callable[[Reading], Any]) -> None:
+def report_proposals(options: Reading, read: Callable[[Reading], Any]) -> None:
     """Reports the *proposals* that a reader made about a file that it could read.
 
     A proposal is a doubt, with a setting that would read the file differently. That setting is
@@ -104,7 +108,7 @@ def settle_proposals(options: Reading, read: Callable[[Reading], Any]) -> None:
             condition, setting = proposal.alternative
             text += f"; {condition}{summary.advice.ending(proposal.cause, setting)}"
         try:
-            read(_for_trial(options.assuming(proposal.setting)))
+            read(_trial_options(options.assuming(proposal.setting)))
         except FileError:
             if not proposal.is_hint:
                 summary.warn(text)
@@ -115,7 +119,7 @@ def settle_proposals(options: Reading, read: Callable[[Reading], Any]) -> None:
     summary.proposals.clear()
 
 
-def _for_trial(options: Reading) -> Reading:
+def _trial_options(options: Reading) -> Reading:
     """A copy of the options with which reading leaves no trace in the summary or the scenario."""
     return replace(
         options.resolved(),
@@ -139,7 +143,7 @@ class _Trials:
             return [], None
         self._trials_left -= 1
         try:
-            self._read(replace(_for_trial(options), is_strict=True))
+            self._read(replace(_trial_options(options), is_strict=True))
         except OptionNeeded as question:
             return self.questions_after(question, options)
         except FileError as error:
@@ -228,10 +232,10 @@ def _comment(question: OptionNeeded, options: Reading) -> list[str]:
     lists = {
         name: getattr(options, name) for name, value in example.items() if isinstance(value, list)
     }
-    example = merged(lists, example)
+    example = merge_options(lists, example)
     choices = (".".join(path) for path in _paths(question.options))
     return [
-        f"{options.file}{question}" + (f": {assignments(example)}" if example else ""),
+        f"{options.file}{question}" + (f": {format_assignments(example)}" if example else ""),
         *(f"  {detail}" for detail in question.details),
         *(f"  {option} is {_CHOICES[option]}" for option in choices if option in _CHOICES),
     ]
@@ -240,5 +244,5 @@ def _comment(question: OptionNeeded, options: Reading) -> list[str]:
 def _format_options(given: dict[str, Any], field: str) -> str:
     """Formats a file's options as TOML, or as a Python dict if the data came from a DataFrame."""
     if given.pop("text", None) is None or given["file"] != FRAME:
-        return f"{field.rpartition('.')[2]} = {inline(given)}"
+        return f"{field.rpartition('.')[2]} = {to_inline_toml(given)}"
     return json.dumps(given, ensure_ascii=False).replace(f'"{FRAME}"', "frame", 1)

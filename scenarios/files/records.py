@@ -25,11 +25,11 @@ from scenarios.files.formats import (
     Dates,
     Numbers,
     Unclear,
-    plain_sign,
+    normalise_sign,
+    split_number,
     stray_symbol,
-    written,
 )
-from scenarios.files.locales.cldr import Codes, signs_of
+from scenarios.files.locales.cldr import Codes, currency_signs
 from scenarios.files.number_formats import shown_id, shown_number
 from scenarios.files.options import OptionNeeded
 
@@ -189,7 +189,7 @@ class Table(msgspec.Struct, frozen=True):
         """The distinct units, such as "EUR" or "%", beside the numbers in the column ``key``. A
         trailing "Cr" (credit) is removed."""
         if key not in self._marks:
-            numbers = (written(plain_sign(str(cell.value))) for cell in self.column(key))
+            numbers = (split_number(normalise_sign(str(cell.value))) for cell in self.column(key))
             units = {number.unit for number in numbers if number}
             self._marks[key] = frozenset(re.sub(r"(?i) +cr\.?$", "", unit) for unit in units)
         return self._marks[key]
@@ -202,13 +202,13 @@ class Table(msgspec.Struct, frozen=True):
         if isinstance(cell.value, Decimal):
             codes = self.formats.get(cell.column, frozenset())
             return shown_number(cell.format, cell.value, codes) if cell.format else cell.value, ""
-        text = plain_sign(str(cell.value))
+        text = normalise_sign(str(cell.value))
         number, unit = self.number(CellEntry(text, cell.line, cell.column))
         symbol = unit and stray_symbol(unit)
         may_be_scale = unit.lower() in ("k", "m", "b") and text.startswith(unit)
         # Try the local currency signs first: "S/5" is five soles, and "K5" may be five kwacha.
         if symbol or may_be_scale:
-            currencies = [code for code in self.codes if unit in signs_of(code)]
+            currencies = [code for code in self.codes if unit in currency_signs(code)]
             if len(currencies) == 1:
                 return number, currencies[0]
         if symbol:

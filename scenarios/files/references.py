@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from scenarios.errors import ScenarioError
-from scenarios.support.paths import is_file, with_slashes
-from scenarios.syntax.raw import placed_tables, table_at
+from scenarios.support.paths import is_file_path, with_slashes
+from scenarios.syntax.raw import table_at, tables_with_paths
 
 SUFFIXES: Final = (
     ".csv", ".tsv", ".tab", ".txt", ".xlsx", ".xlsm", ".xlsb", ".xls", ".ods", ".ics",
@@ -38,14 +38,14 @@ def named_files(document: dict[str, Any], folder: Path) -> list[Path]:
     for table, key, _, _ in _places(document):
         value = table[key]
         for item in value if isinstance(value, list) else [value]:
-            name = item.get("file") if isinstance(item, dict) else is_file(item) and item
+            name = item.get("file") if isinstance(item, dict) else is_file_path(item) and item
             # A table with "text" carries the file's content itself, so it needs no file.
             if isinstance(name, str) and not (isinstance(item, dict) and "text" in item):
                 paths[folder / with_slashes(name, folder)] = None
     return list(paths)
 
 
-def move_files(document: dict[str, Any], folder: Path) -> None:
+def prefix_file_paths(document: dict[str, Any], folder: Path) -> None:
     """Prefix the relative paths of a document's data files with ``folder``, in place."""
 
     def moved(item: Any) -> Any:
@@ -53,7 +53,7 @@ def move_files(document: dict[str, Any], folder: Path) -> None:
             return list(map(moved, item))
         if isinstance(item, dict) and isinstance(item.get("file"), str) and "text" not in item:
             return item | {"file": (folder / item["file"]).as_posix()}
-        return (folder / item).as_posix() if is_file(item) and folder.parts else item
+        return (folder / item).as_posix() if is_file_path(item) and folder.parts else item
 
     for table, key, _, _ in file_fields(document):
         table[key] = moved(table[key])
@@ -83,15 +83,15 @@ def _names_files(table: dict[str, Any], key: str, _path: str, kind: str) -> bool
     if kind == "calendar" and isinstance(value, list):
         return any(isinstance(item, str | dict) for item in value)
     if kind == "parties" and isinstance(value, list):
-        return any(map(is_reference, value))
+        return any(map(is_file_reference, value))
     if kind == "calendar" and is_country_or_market(value):
         return True
-    return is_reference(value)
+    return is_file_reference(value)
 
 
-def is_reference(value: Any) -> bool:
+def is_file_reference(value: Any) -> bool:
     """Whether a value is a file's path, or a table of a file and its options."""
-    return is_file(value) or (isinstance(value, dict) and "file" in value)
+    return is_file_path(value) or (isinstance(value, dict) and "file" in value)
 
 
 def _places(document: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, str, str]]:
@@ -105,7 +105,7 @@ def _places(document: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str, str
         table = table_at(document, section)
         if key in table:
             yield table, key, f"{section}.{key}", kind
-    for path, table in placed_tables(document, "workload"):
+    for path, table in tables_with_paths(document, "workload"):
         for key, kind in (("bids", "bids"), ("steps", "steps"), ("rows", "log")):
             if key in table:
                 yield table, key, f"{path}.{key}", kind

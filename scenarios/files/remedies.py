@@ -1,8 +1,8 @@
 """Adds a *remedy*, a sentence on what the user can do, to each error in a data file.
 
 Data files are the CSV files and workbooks that a scenario imports. Their readers convert rows
-through ``converted``, which reports all unreadable rows at once and suggests an import option that
-skips them. ``Remedy.STATED`` marks an error whose message has a remedy already.
+through ``convert_records``, which reports all unreadable rows at once and suggests an import option
+that skips them. ``Remedy.STATED`` marks an error whose message has a remedy already.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from typing import Final, TypeVar
 from msgspec.structs import replace
 
 from scenarios.files.advice import Advice
-from scenarios.files.date_doubts import doubt_dates
+from scenarios.files.date_doubts import warn_of_suspect_dates
 from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import Record, Table
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 T = TypeVar("T")
 
@@ -27,7 +27,7 @@ MAX_SKIPPED: Final = 10
 ``unreadable = "skip"`` is suggested, which skips all bad rows."""
 
 
-def explained(error: FileError, options: FileTable) -> str:
+def explain_file_error(error: FileError, options: FileTable) -> str:
     """The message for an error in a file, with its place and remedy."""
     text = f"{options.file}{error}"
     if isinstance(error, OptionNeeded):
@@ -36,7 +36,7 @@ def explained(error: FileError, options: FileTable) -> str:
         return text
     text += " Otherwise, " if text.endswith("?") else "; "
     if error.remedy is Remedy.GENERAL and error.line and error.line not in SkippedLines(options):
-        return explained(skipping(error, [error.line]), options)
+        return explain_file_error(skipping(error, [error.line]), options)
     return text + error.remedy.format(file=options.file)
 
 
@@ -47,14 +47,16 @@ def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) ->
     if len(lines) == 1:
         text += "correct the row or, to leave it out"
     else:
-        text += f"correct the {len(lines):,} rows with errors (line {listed(lines)}) or, to leave "
+        text += (
+            f"correct the {len(lines):,} rows with errors (line {join_capped(lines)}) or, to leave "
+        )
         text += "them out"
     if by_line:
-        return OptionNeeded(text, error.line, error.column, skip=abridged(lines))
+        return OptionNeeded(text, error.line, error.column, skip=collapse_to_ranges(lines))
     return OptionNeeded(text, error.line, error.column, unreadable="skip")
 
 
-def abridged(lines: Sequence[int]) -> list[int | str]:
+def collapse_to_ranges(lines: Sequence[int]) -> list[int | str]:
     """Shorten ascending line numbers by replacing each long consecutive run with a range."""
     entries: list[int | str] = []
     # Consecutive line numbers have the same difference from their index.
@@ -64,7 +66,7 @@ def abridged(lines: Sequence[int]) -> list[int | str]:
     return entries
 
 
-def converted(
+def convert_records(
     table: Table,
     convert: Callable[[Record], T],
     options: Reading,
@@ -105,7 +107,7 @@ def converted(
         if not options.unreadable:
             raise skipping(first, lines, by_line=len(lines) <= MAX_SKIPPED)
         summary.rows = len(readable)
-        text = f"rows skipped as unreadable: {len(lines):,} (line {listed(lines)})"
+        text = f"rows skipped as unreadable: {len(lines):,} (line {join_capped(lines)})"
         summary.note(f"{text}; the first: {first.message}")
-    doubt_dates(table, summary)  # may warn that dates were misread
+    warn_of_suspect_dates(table, summary)  # may warn that dates were misread
     return values, replace(table, records=tuple(readable))

@@ -26,35 +26,35 @@ from msgspec.structs import asdict, replace
 
 from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.calendar.weekdays import weekend_of
-from scenarios.errors import ScenarioError, option_advice, printable
+from scenarios.errors import ScenarioError, escape_unprintable, option_advice
 from scenarios.files.advice import Advice
 from scenarios.files.calendars.countries import named_holidays
-from scenarios.files.calendars.icalendar import ICALENDAR, MAX_LINES, from_icalendar
+from scenarios.files.calendars.icalendar import ICALENDAR, MAX_LINES, read_icalendar_days
 from scenarios.files.calendars.weekends import Weekends
-from scenarios.files.decoding.line_ends import unfolded
+from scenarios.files.decoding.line_ends import unfold_lines
 from scenarios.files.decoding.sheets import WORKBOOK, FileError, Remedy, decoded, file_bytes, sheets
 from scenarios.files.directory import Directory
 from scenarios.files.header import SAMPLED_ROWS
 from scenarios.files.headerless import refuse_fixed_width
-from scenarios.files.kinds import KINDS, OPTIONS, Content, Place, of_days
+from scenarios.files.kinds import KINDS, OPTIONS, Content, Place, holiday_content
 from scenarios.files.logs.log_columns import SIZE as LOG_SIZE
 from scenarios.files.matrix import SIZE as LATENCY_SIZE
 from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines, answered
-from scenarios.files.questions import refusal, sampled, settle_proposals
-from scenarios.files.references import Located, is_country_or_market, is_reference
-from scenarios.files.remedies import explained, skipping
+from scenarios.files.questions import refusal, report_proposals, sampled
+from scenarios.files.references import Located, is_country_or_market, is_file_reference
+from scenarios.files.remedies import explain_file_error, skipping
 from scenarios.files.summary import FileSummary, Report, Shift
-from scenarios.files.worksheets import read_chosen
+from scenarios.files.worksheets import read_chosen_sheet
 from scenarios.market.genesis import USUAL_START
 from scenarios.support.data_files import shipped_calendars, shipped_holidays
-from scenarios.support.paths import is_file, with_slashes
-from scenarios.support.short_lists import listed
+from scenarios.support.paths import is_file_path, with_slashes
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.earlier_amounts import EarlierReading
-from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
+from scenarios.syntax.minor_units import has_rules_version_1, minor_codes, token_decimals
 from scenarios.syntax.party_names import matches_note
 from scenarios.syntax.raw import table_at, tables
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.tables.meanings import Meanings
 
 _STAND_INS: Final[dict[str, Any]] = {
@@ -75,9 +75,9 @@ Origins = dict[str, tuple[FileTable, tuple[Place, ...], list[Shift]]]
 line and columns, the time-zone conversions that may be wrong)."""
 
 
-def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioError]:
+def _with_file_locations(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioError]:
     """Add the source file, line and column, and a remedy, to errors about imported values."""
-    sources = [_source(origins, error) for error in errors]
+    sources = [_trace_to_file(origins, error) for error in errors]
     # The faulty lines of each file, for the advice to skip them.
     lines: dict[str, set[int]] = {path: set() for path in origins}
     for path, cause in filter(None, sources):
@@ -102,7 +102,7 @@ def _located(origins: Origins, errors: list[ScenarioError]) -> list[ScenarioErro
             else:
                 text = f"{cause.message}; no row is valid: correct the file, its units or the "
                 cause = FileError(f"{text}scenario", cause.line, cause.column, Remedy.STATED)
-        result.append(ScenarioError(path, explained(cause, origins[path][0]), error.line))
+        result.append(ScenarioError(path, explain_file_error(cause, origins[path][0]), error.line))
     return result
 
 
@@ -116,7 +116,7 @@ def _with_latency_file(origins: Origins, error: ScenarioError) -> ScenarioError:
     )
 
 
-def _source(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | None:
+def _trace_to_file(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | None:
     """Trace an error in an imported value to its file: (scenario field, error with its line)."""
     for path, (_, places, shifts) in origins.items():
         item = _ITEM.match(error.path, len(path)) if error.path.startswith(path) else None
@@ -128,13 +128,13 @@ def _source(origins: Origins, error: ScenarioError) -> tuple[str, FileError] | N
             named = f"{field}: " if error.message.startswith("missing") and not column else ""
             shift = next((candidate for candidate in shifts if place.line in candidate.lines), None)
             if shift and field in _TIME_FIELDS:
-                return path, _after_shift(error.message, place.line, shift)
+                return path, _zone_shift_error(error.message, place.line, shift)
             remedy = Remedy.STATED if error.has_remedy else Remedy.GENERAL
             return path, FileError(named + error.message, place.line, column, remedy)
     return None
 
 
-def _after_shift(message: str, line: int, shift: Shift) -> FileError:
+def _zone_shift_error(message: str, line: int, shift: Shift) -> FileError:
     """Builds the error for a row whose time may have been converted from the wrong time zone.
 
     The row itself may be right, so the remedy concerns the time zone.
@@ -166,7 +166,7 @@ def fill(
     def content(named: Any, path: str, use: str, parent: dict[str, Any]) -> Content:
         """Read one data file; return a placeholder value if the file is refused."""
         named = {"file": named} if isinstance(named, str) else named
-        if (options := _options(answered(named), path, errors)) is not None:
+        if (options := _parse_file_options(answered(named), path, errors)) is not None:
             summary = FileSummary(file=options.file, field=path, decimals=context.decimals)
             summary.advice = Advice(options.stated())
             # Read the weekend afresh, because an earlier calendar file may have set it.
@@ -175,7 +175,7 @@ def fill(
                 context, **asdict(options), parent=parent, summary=summary, weekend=weekend
             )
             unanswered = answered(named, is_open=True)
-            if (imported := _content(use, reading, unanswered, folder, errors)) is not None:
+            if (imported := _read_content(use, reading, unanswered, folder, errors)) is not None:
                 if directory.matched:
                     summary.note(matches_note(directory.matched))
                 report(summary)
@@ -189,7 +189,7 @@ def fill(
     for table, key, path, use in places:
         named = table.pop(key)
         if use == "parties" and isinstance(named, list):
-            table[key] = [item for item in named if not is_reference(item)]
+            table[key] = [item for item in named if not is_file_reference(item)]
             directory.is_complete = False
             text = "expected either tables or one file; keep the tables here, and name the list of "
             errors.append(ScenarioError(path, f"{text}participants as genesis.balances"))
@@ -199,10 +199,10 @@ def fill(
             # A calendar can mix files, names of countries or markets, and single dates.
             table[key], weekends = [], Weekends(document)
             for item in named if isinstance(named, list) else [named]:
-                if is_file(item) or isinstance(item, dict):
+                if is_file_path(item) or isinstance(item, dict):
                     table[key] += content(item, path, use, table).value or ()
                 else:
-                    table[key] += _days(item, document, weekends, report, errors)
+                    table[key] += _expand_calendar(item, document, weekends, report, errors)
             if warning := weekends.apply():
                 report(warning)
             origins.pop(path, None)
@@ -213,7 +213,7 @@ def fill(
         if not document["genesis"].get("balances"):
             origins["genesis.balances"] = origin
         _add_holdings(document["genesis"], holdings, report)
-    return errors, partial(_located, origins)
+    return errors, partial(_with_file_locations, origins)
 
 
 def _shared_reading(
@@ -225,7 +225,7 @@ def _shared_reading(
         file="",
         currencies=_currencies(directory),
         minor_codes=minor_codes(genesis),
-        first_rules=has_first_rules(genesis),
+        first_rules=has_rules_version_1(genesis),
         decimals=token_decimals(genesis),
         series_places=directory.genesis.series_places(),
         directory=directory,
@@ -244,7 +244,7 @@ def _add_holdings(genesis: dict[str, Any], holdings: list[dict[str, Any]], repor
     """Add the balances from a file of parties, unless ``genesis.balances`` has their account."""
     registered = {str(row.get("account")) for row in tables(genesis, "balances")}
     if both := sorted(registered & {row["account"] for row in holdings}):
-        report(f"genesis.balances replaces the amounts in genesis.parties of {listed(both)}")
+        report(f"genesis.balances replaces the amounts in genesis.parties of {join_capped(both)}")
     if isinstance(genesis.setdefault("balances", []), list):
         genesis["balances"] += [row for row in holdings if row["account"] not in registered]
 
@@ -256,7 +256,7 @@ def _currencies(directory: Directory) -> dict[str, str]:
     return {code: code for code in genesis.currencies} | {"": genesis.home} | series
 
 
-def _days(
+def _expand_calendar(
     item: Any,
     document: dict[str, Any],
     weekends: Weekends,
@@ -293,14 +293,14 @@ def _first_day(document: dict[str, Any]) -> date | None:
     return None
 
 
-def _options(named: Any, path: str, errors: list[ScenarioError]) -> FileTable | None:
+def _parse_file_options(named: Any, path: str, errors: list[ScenarioError]) -> FileTable | None:
     converter = Converter({})
     options = converter.struct(FileTable, named, path)
     errors += converter.errors
     return options if isinstance(options, FileTable) and not converter.errors else None
 
 
-def _content(
+def _read_content(
     use: str,
     options: Reading,
     unanswered: dict[str, Any],
@@ -314,7 +314,7 @@ def _content(
         outcome = _content_or_refusal(use, options, unanswered, folder)
     if isinstance(outcome, Content):
         return outcome
-    message = "\n".join(map(printable, outcome))
+    message = "\n".join(map(escape_unprintable, outcome))
     errors.append(ScenarioError(options.summary.field, message, has_lines=True))
     return None
 
@@ -329,14 +329,14 @@ def _content_or_refusal(
     try:
         read = _reader(use, options.resolved(), folder)
     except FileError as error:
-        return [explained(error, options)]
+        return [explain_file_error(error, options)]
     if unanswered:
         return refusal(untouched, None, unanswered, read)
     try:
         content = read(options.resolved())
     except FileError as error:
         return refusal(untouched, error, unanswered, read)
-    settle_proposals(untouched, read)
+    report_proposals(untouched, read)
     return content
 
 
@@ -351,9 +351,9 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     if data.startswith(WORKBOOK) and options.encoding:
         raise FileError("the option encoding has no effect on a workbook", remedy=Remedy.OPTION)
     if use == "calendar" and not data.startswith(WORKBOOK):
-        text = decoded(unfolded(data, MAX_LINES), options.encoding, options.warn)
+        text = decoded(unfold_lines(data, MAX_LINES), options.encoding, options.warn)
         if text.lstrip().lower().startswith(ICALENDAR) or "\nBEGIN:VEVENT" in text:
-            return lambda reading: of_days(from_icalendar(text, reading), reading)
+            return lambda reading: holiday_content(read_icalendar_days(text, reading), reading)
     options.refuse_others("this kind of table", *OPTIONS[use])
     all_sheets = sheets(data, options.encoding, size, options.warn)
     end = max((sheet.rows[-1].line for sheet in all_sheets if sheet.rows), default=0)
@@ -366,11 +366,11 @@ def _reader(use: str, options: Reading, folder: Path) -> Callable[[Reading], Con
     def read(reading: Reading) -> Content:
         used = sample() if reading.is_trial and use != "latency" else all_sheets
         try:
-            return read_chosen(KINDS[use], used, reading)
+            return read_chosen_sheet(KINDS[use], used, reading)
         except OptionNeeded as question:
             if "sheet" in question.options:
                 question.details.append(
-                    f"its sheets are {inline([sheet.name for sheet in all_sheets])}"
+                    f"its sheets are {to_inline_toml([sheet.name for sheet in all_sheets])}"
                 )
             rows = sum(len(sheet.rows) for sheet in used)
             if used != all_sheets:

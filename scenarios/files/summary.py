@@ -19,9 +19,9 @@ from typing import Any
 import msgspec
 
 from nodes.ledger.conventions.currencies import amount
-from scenarios.errors import printable
+from scenarios.errors import escape_unprintable
 from scenarios.files.advice import Advice
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 
 class Proposal(msgspec.Struct, frozen=True):
@@ -157,7 +157,7 @@ class FileSummary(msgspec.Struct, kw_only=True):
             for text, days in self.cautions.items()
             if not days or any(first <= day <= last for day in days)
         )
-        return [printable(f"{self.file}: {text}") for text in (*cautions, *self.warnings)]
+        return [escape_unprintable(f"{self.file}: {text}") for text in (*cautions, *self.warnings)]
 
     @property
     def extent(self) -> str:
@@ -176,12 +176,12 @@ class FileSummary(msgspec.Struct, kw_only=True):
             total = f"{change.normalize():+,f} {self.currencies.get(asset, asset)}"
             lines.append(f"  rounded amounts of {asset}: {count:,}; the total changes by {total}")
         lines += [f"  warning: {warning}" for warning in self.warnings]
-        # The lines quote the file, so ``printable`` makes control characters harmless.
-        return "\n".join(map(printable, lines))
+        # The lines quote the file, so ``escape_unprintable`` makes control characters harmless.
+        return "\n".join(map(escape_unprintable, lines))
 
     def amounts(self, totals: dict[str, int]) -> str:
         """Format sums of the file's assets, which are given in minor units."""
-        return listed(
+        return join_capped(
             amount(total, asset, self.currencies.get(asset, ""), self.decimals)
             for asset, total in totals.items()
         )

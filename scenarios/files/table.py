@@ -9,7 +9,7 @@
 
 Here, ``read`` returns a ``Table`` with records for lines 3 and 4. The caller has already found the
 header (line 2), and lists the ``Column``s that it expects. Afterwards, it converts the records, and
-must call ``unused.account_for``, which checks that no important column was left unread.
+must call ``unused.check_unused_columns``, which checks that no important column was left unread.
 
 The scenario can give options for the file. Two of them matter throughout this module:
 
@@ -39,19 +39,19 @@ from scenarios.files.decoding.sheets import (
     FileError,
     Remedy,
     SheetRow,
-    folded,
+    filter_key,
     header_key,
     same,
     too_large,
     words,
 )
-from scenarios.files.formats import SIX_DIGITS, Dates, Numbers, order_near, written
+from scenarios.files.formats import SIX_DIGITS, Dates, Numbers, infer_date_order, split_number
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
 from scenarios.files.options import REST, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import ERRORS, SECTION, CellEntry, Record, Table
-from scenarios.files.row_totals.double_counting import doubt_double_counting
-from scenarios.files.row_totals.totals import Doubts, question_sum, without_totals
-from scenarios.support.short_lists import listed
+from scenarios.files.row_totals.double_counting import warn_of_double_counting
+from scenarios.files.row_totals.totals import Doubts, report_sum_row, without_totals
+from scenarios.support.short_lists import join_capped
 
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""
@@ -77,12 +77,14 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     options.summary.sheet = sheet.name
     skip = SkippedLines(options)
     rows = [row for row in sheet.rows[header.index + 1 :] if row.line not in skip]
-    has_unit_row = rows and _is_units(rows[0], places, columns)
+    has_unit_row = rows and _is_units_row(rows[0], places, columns)
     units = _stated_units(places, rows.pop(0).cells if has_unit_row else ())
     # Begin the list of titles and notes with the rows above the header (index -1: no header).
     remarks = [row for row in sheet.rows[: max(0, header.index)] if row.line not in skip]
     if remarks:
-        options.summary.note(f"skipped as titles: {listed(quoted(row.text) for row in remarks)}")
+        options.summary.note(
+            f"skipped as titles: {join_capped(quoted(row.text) for row in remarks)}"
+        )
     records, damaged = _parse_rows(header, rows, columns, options, remarks)
     # ``size`` can at most double the limit for a workbook.
     if len(records) > (limit := MAX_ROWS * (size if sheet.separator else min(size, 2))):
@@ -125,7 +127,7 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     skipped = [record for record in skipped if options.lines.get(str(record.line)) != "total"]
     table = replace(table, records=tuple(records))
     # Apply ``where``. An unreliable amount or a possible total is an error only in a selected row.
-    records = _selected(records, header, doubts.lines, options)
+    records = _filter_by_where(records, header, doubts.lines, options)
     selected_lines = {record.line for record in records}
     _refuse_doubtful(selected_lines, damaged, doubts, hidden, options)
     _refuse_uncalculated(records, places, header)
@@ -134,13 +136,13 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
         if record.line in doubts.questions and record.line not in selected_lines:
             doubts.warn_if_total_of_groups(record, where_columns, options)
     # If the table has amounts that can be added up, look for rows that are counted twice. In a
-    # table without known totals, ``question_sum`` first looks for a last or first row that is the
+    # table without known totals, ``report_sum_row`` first looks for a last or first row that is the
     # sum of the others. If it reports such a row, the general check isn't needed.
     if any(column.summed for column in columns):
-        if has_totals or not question_sum(table, records, options):
-            doubt_double_counting(table, totals, skipped, selected_lines, header, options)
+        if has_totals or not report_sum_row(table, records, options):
+            warn_of_double_counting(table, totals, skipped, selected_lines, header, options)
         if options.skip:
-            options.summary.note(f"left out by the options: line {listed(options.skip)}")
+            options.summary.note(f"left out by the options: line {join_capped(options.skip)}")
     options.summary.rows = len(records)
     if hidden:
         options.summary.hidden_lines = hidden & selected_lines
@@ -201,7 +203,9 @@ def _refuse_doubtful(
         doubts.ask(selected, options)
     except OptionNeeded as question:
         if hidden:  # the total of a filtered table often covers only the rows that are shown
-            question.details.append(f"hidden rows are counted too: line {listed(sorted(hidden))}")
+            question.details.append(
+                f"hidden rows are counted too: line {join_capped(sorted(hidden))}"
+            )
         raise
 
 
@@ -281,7 +285,7 @@ def _parse_rows(
         # The row is longer than the header. An unquoted 1,500 may have become two cells.
         if header.sheet.separator == "," and any(row.cells[len(header_cells) :]):
             numeric = (record.cells.get(column.key) for column in columns if column.numeric)
-            if split := _split_number(row, filter(None, numeric)):
+            if split := _split_number_error(row, filter(None, numeric)):
                 # The extra cell shifts all later cells. If ``where`` tests one of those, it
                 # can't tell whether the row is needed, so the error can't wait.
                 if not options.where or split.column <= last_where_index:
@@ -292,19 +296,19 @@ def _parse_rows(
         text = f"a title or note has more than {MAX_REMARK:,} characters; to leave it out"
         raise OptionNeeded(text, long[0], skip=long)
     if skipped:
-        options.summary.note(f"skipped as notes: line {listed(skipped)}")
+        options.summary.note(f"skipped as notes: line {join_capped(skipped)}")
     if notes := [quoted(row.text) for row in remarks[title_count:]]:
-        options.summary.note(f"the notes say: {listed(notes)}")
+        options.summary.note(f"the notes say: {join_capped(notes)}")
     return records, damaged
 
 
-def _selected(
+def _filter_by_where(
     records: list[Record], header: Header, doubtful: Collection[int], options: Reading
 ) -> list[Record]:
     """Return the records that match every entry of ``where``.
 
     ``{ Currency = "EUR|USD" }`` keeps the rows with EUR or USD in the column Currency. Values are
-    compared ``folded``, that is, without letter case and spaces. ``doubtful`` has the lines that
+    compared without letter case and spaces. ``doubtful`` has the lines that
     may be totals. Raises ``FileError`` for an unknown column, or for a value that no row has.
     """
     names = header.names
@@ -323,9 +327,9 @@ def _selected(
         ]
         labels = [cell for cell in cells if cell]
         # "EUR|USD" means either value, unless some cell literally contains "EUR|USD".
-        wanted = [value] if folded(value) in map(folded, set(cells)) else value.split("|")
-        keys = set(map(folded, wanted))
-        chosen = {cell for cell in set(cells) if folded(cell) in keys}
+        wanted = [value] if filter_key(value) in map(filter_key, set(cells)) else value.split("|")
+        keys = set(map(filter_key, wanted))
+        chosen = {cell for cell in set(cells) if filter_key(cell) in keys}
         # A table may write "EUR" only in the first row of a group, and leave the cells below empty.
         # The option ``blanks`` says whether empty cells repeat the cell above.
         repeated = _filled_down(cells)
@@ -339,8 +343,8 @@ def _selected(
                 options.doubt(cause, 'if not, write "empty"; if so', blanks="repeat")
             cells = repeated
         # A wanted value that no row has is probably misspelt. Report the first such value.
-        present = set(map(folded, set(cells)))
-        for absent in (label for label in wanted if folded(label) not in present):
+        present = set(map(filter_key, set(cells)))
+        for absent in (label for label in wanted if filter_key(label) not in present):
             text = f'no row has {name} = "{absent}"{did_you_mean(absent, labels)}'
             text += "" if indexes or labels else "; the lines that are read include no heading"
             raise FileError(text, remedy=Remedy.OPTION)
@@ -368,12 +372,12 @@ def lines_of_other_groups(header: Header, options: Reading) -> set[int]:
     rows = header.sheet.rows[header.index + 1 :]
     lines = set()
     for name, value in options.where.items():
-        wanted = set(map(folded, (value, *value.split("|"))))
+        wanted = set(map(filter_key, (value, *value.split("|"))))
         for index in (n for n, title in enumerate(header.names) if same(title, name)):
             cells = [str(row.cells[index]) if index < len(row.cells) else "" for row in rows]
             labels = cells if options.blanks == "empty" else _filled_down(cells)
             for row, cell, label in zip(rows, cells, labels, strict=True):
-                if folded(cell) not in wanted and folded(label) not in wanted:
+                if filter_key(cell) not in wanted and filter_key(label) not in wanted:
                     lines.add(row.line)
     return lines
 
@@ -386,8 +390,8 @@ def _likely_selection(
         return records, []
     lines = lines_of_other_groups(header, options)
     if section := options.where.get(SECTION):
-        wanted = set(map(folded, (section, *section.split("|"))))
-        lines.update(record.line for record in records if folded(record.section) not in wanted)
+        wanted = set(map(filter_key, (section, *section.split("|"))))
+        lines.update(record.line for record in records if filter_key(record.section) not in wanted)
     likely = [record for record in records if record.line not in lines]
     return likely, [record for record in records if record.line in lines]
 
@@ -406,22 +410,22 @@ def _labels_groups(cells: list[str], records: list[Record], doubtful: Collection
 def _shown_ids(header: Header, index: int, value: str) -> dict[int, str]:
     """Let ``where`` match a workbook's cells as they are displayed, such as 0042 for the number 42.
     Returns line -> displayed text, for the cells in column ``index`` that match ``value``."""
-    wanted = folded(value).split("|")
+    wanted = filter_key(value).split("|")
     # Only a workbook's rows have ``formats``. ``_record`` is borrowed to get one column's cell.
     rows = (row for row in header.sheet.rows if row.formats)
     cells = (cell for row in rows for cell in _record(row, {index: ("id", "")}).cells.values())
-    return {cell.line: cell.text for cell in cells if folded(cell.text) in wanted}
+    return {cell.line: cell.text for cell in cells if filter_key(cell.text) in wanted}
 
 
-def _split_number(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError | None:
+def _split_number_error(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError | None:
     """Return an error if a comma seems to have split one of the row's ``numbers``, or else None.
 
     The CSV row ``Bank A,1,500`` has the cells "1" and "500". Joined again, they give "1,500", which
-    ``written`` recognises as a number.
+    ``split_number`` recognises as a number.
     """
     for cell in numbers:
         joined = ",".join(map(str, row.cells[cell.column - 1 : cell.column + 1]))
-        if re.search(r"\d,\d", joined) and written(joined):
+        if re.search(r"\d,\d", joined) and split_number(joined):
             text = f"the row has more cells than the header; if {joined} is one number, quote it"
             return FileError(text, cell.line, cell.column, Remedy.STATED)
     return None
@@ -530,10 +534,10 @@ def _six_digit_orders(
         # day. Column 0 is a value from the option ``defaults``.
         if options.dates or options.first_day is None or not column:
             return ""
-        order = order_near(texts_of([*records, *left_out], column), options.first_day)
+        order = infer_date_order(texts_of([*records, *left_out], column), options.first_day)
         # Rows that ``where`` leaves out may be far from the run's dates, so try without them.
         if left_out and not order:
-            order = order_near(texts_of(records, column), options.first_day)
+            order = infer_date_order(texts_of(records, column), options.first_day)
         if order:
             text = f"the dates of six digits in {quoted(names[column - 1])} are read as {order}"
             options.summary.note(f"{text}, which alone fits calendar.start")
@@ -547,7 +551,7 @@ def _texts(cells: Iterable[Cell]) -> Iterable[str]:
     return dict.fromkeys(cell for cell in cells if isinstance(cell, str))
 
 
-def _is_units(row: SheetRow, places: Places, columns: tuple[Column, ...]) -> bool:
+def _is_units_row(row: SheetRow, places: Places, columns: tuple[Column, ...]) -> bool:
     """Whether a row states units, such as "EUR million", and isn't a record. At least one of its
     numeric columns must be filled, and all of those may contain only known unit words."""
     units = {column.key: column.units for column in columns if column.numeric}
@@ -575,7 +579,7 @@ def _is_note(row: SheetRow, options: Reading, *, needs_several: bool) -> bool:
         return False  # the text names an account or party, so this is a record without its amount
     if options.lines.get(str(row.line)) == "record":
         return False  # the user has declared the line to be a record
-    number = written(filled[0])
+    number = split_number(filled[0])
     # A text without a number can be a heading. So can "3 Month" or "FY24", despite their digits.
     is_heading = number is None or bool(re.search(r"(?i)day|week|month|year|[a-z]{2}\d", filled[0]))
     # In a list of holidays, a date alone is a complete record. If ``where`` asks for headings in

@@ -18,20 +18,20 @@ from typing import Final
 
 from scenarios.errors import quoted
 from scenarios.files import names
-from scenarios.files.column_questions import meanings_needed, possible_fields
+from scenarios.files.column_questions import column_meanings_error, possible_fields
 from scenarios.files.decoding.sheets import header_key, words
 from scenarios.files.header import Column, match
-from scenarios.files.headerless import counts_rows
+from scenarios.files.headerless import are_row_numbers
 from scenarios.files.options import Reading
 from scenarios.files.quantities.money_words import SCALES, is_unit, titles, unit_of
 from scenarios.files.records import HARMLESS, SECTION, Table
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _SAMPLED: Final = 1000
 """The number of a column's distinct values that are searched for assets and units."""
 
 
-def account_for(
+def check_unused_columns(
     table: Table,
     columns: tuple[Column, ...],
     options: Reading,
@@ -58,7 +58,7 @@ def account_for(
         field = match(header, columns)
         is_replaced = field and (name.endswith(" name") or field[0].key in options.columns)
         # Spreadsheets and pandas export row numbers in a column without a header.
-        is_index = name in (f"column {index + 1}", "unnamed 0") and counts_rows(cells)
+        is_index = name in (f"column {index + 1}", "unnamed 0") and are_row_numbers(cells)
         is_harmless = HARMLESS.fullmatch(name) or (harmless and re.fullmatch(harmless, name))
         if not (is_harmless or is_replaced or is_index):
             unused[header] = cells
@@ -85,17 +85,18 @@ def question(
     meanings. Under ``schema = 1``, it only adds a warning.
     """
     if unused and options.is_strict:
-        text = f"nothing accounts for {listed(map(quoted, unused))}{remark}"
-        raise meanings_needed(f"{text}; say what these columns mean", unused, fields)
+        text = f"nothing accounts for {join_capped(map(quoted, unused))}{remark}"
+        raise column_meanings_error(f"{text}; say what these columns mean", unused, fields)
     if unused:
         shown = (
-            f"{quoted(header)} ({listed(_values(cells), 3)})" for header, cells in unused.items()
+            f"{quoted(header)} ({join_capped(_values_by_frequency(cells), 3)})"
+            for header, cells in unused.items()
         )
-        text = f"these unread columns may change what the rows mean: {listed(shown, 4)}"
+        text = f"these unread columns may change what the rows mean: {join_capped(shown, 4)}"
         options.summary.warn(f"{text}; account for each column with ignore, where or columns")
 
 
-def _values(cells: Iterable[str]) -> list[str]:
+def _values_by_frequency(cells: Iterable[str]) -> list[str]:
     """The distinct filled cells, the commonest first."""
     return [cell[:60] for cell, _ in Counter(filter(None, cells)).most_common()]
 
@@ -125,11 +126,11 @@ def refuse_contradictions(table: Table, options: Reading, home: str, *keys: str)
 
     for index, header in table.unread.items():
         cells = [] if options.ignores(header) else [record.at(index) for record in table.records]
-        values = _values(cells)[:_SAMPLED]
+        values = _values_by_frequency(cells)[:_SAMPLED]
         for key in (field for field in keys if field not in table.headers):
             contrary = [value for value in values if contradicts(key, value)]
             if contrary and 2 * len(contrary) >= len(values):
                 text = f"{quoted(contrary[0])} in the column {quoted(header)} may be the {key}"
-                question = meanings_needed(text, {header: cells}, [Column(key, ())])
+                question = column_meanings_error(text, {header: cells}, [Column(key, ())])
                 question.examples = [{"meanings": {header: key}}]
                 raise question

@@ -1,7 +1,7 @@
 """Chooses among the sheets of a workbook, and reports the hidden sheets and rows that are read.
 
-Every table in a data file is read through ``read_chosen``. A text file also arrives as a list of
-sheets, one for each separator that may split its lines.
+Every table in a data file is read through ``read_chosen_sheet``. A text file also arrives as a list
+of sheets, one for each separator that may split its lines.
 """
 
 from __future__ import annotations
@@ -13,13 +13,13 @@ from msgspec.structs import replace
 
 from scenarios.errors import quoted
 from scenarios.files.decoding.sheets import FileError, Remedy, Sheet
-from scenarios.files.headerless import kind_of, with_header
+from scenarios.files.headerless import classify_cell, with_header
 from scenarios.files.kinds import Content
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.remedies import abridged
+from scenarios.files.remedies import collapse_to_ranges
 from scenarios.files.summary import FileSummary
-from scenarios.support.short_lists import listed
-from scenarios.syntax.toml_writer import inline
+from scenarios.support.short_lists import join_capped
+from scenarios.syntax.toml_writer import to_inline_toml
 
 MAX_SUGGESTED: Final = 100
 """A warning suggests the option ``skip`` only if that needs at most this many lines and ranges."""
@@ -28,10 +28,10 @@ Reader = Callable[[list[Sheet], Reading], Content]
 """Finds one kind of table among some sheets, and converts it."""
 
 
-def read_chosen(reader: Reader, sheets: list[Sheet], options: Reading) -> Content:
+def read_chosen_sheet(reader: Reader, sheets: list[Sheet], options: Reading) -> Content:
     """Read the sheet that the option ``sheet`` names, or else preferably a visible one. Raises
     ``FileError``."""
-    candidates = _with_headers(_named(sheets, options), options)
+    candidates = _with_headers(_requested_sheets(sheets, options), options)
     visible = [sheet for sheet in candidates if not sheet.is_hidden]
     hidden = [sheet.name for sheet in candidates if sheet.is_hidden and sheet.rows]
     if options.sheet is not None or not hidden:
@@ -49,7 +49,7 @@ def read_chosen(reader: Reader, sheets: list[Sheet], options: Reading) -> Conten
     return content
 
 
-def _named(sheets: list[Sheet], options: Reading) -> list[Sheet]:
+def _requested_sheets(sheets: list[Sheet], options: Reading) -> list[Sheet]:
     """The sheet that the option ``sheet`` names, or all of them. Raises ``FileError``."""
     if options.sheet is None:
         return sheets
@@ -76,17 +76,17 @@ def _needs_hidden(
     reader: Reader, visible: list[Sheet], all_sheets: list[Sheet], options: Reading
 ) -> bool:
     """Whether the table is on a hidden sheet, behind a cover sheet for example."""
-    error = _trial(reader, visible, options)
+    error = _trial_read_error(reader, visible, options)
     if error is None:
         return False
     # A visible sheet has data, and may only need an option to explain its headers. Ask the user for
     # that, instead of falling back to a hidden sheet.
     if options.is_strict and isinstance(error, OptionNeeded) and any(map(_has_figures, visible)):
         return False
-    return _trial(reader, all_sheets, options) is None
+    return _trial_read_error(reader, all_sheets, options) is None
 
 
-def _trial(reader: Reader, sheets: list[Sheet], options: Reading) -> FileError | None:
+def _trial_read_error(reader: Reader, sheets: list[Sheet], options: Reading) -> FileError | None:
     """Read the sheets without changing the scenario; return the error, or None on success."""
     summary = FileSummary(file=options.file, decimals=options.decimals)
     try:
@@ -100,15 +100,15 @@ def _trial(reader: Reader, sheets: list[Sheet], options: Reading) -> FileError |
 
 def _has_figures(sheet: Sheet) -> bool:
     """Whether a sheet has a number, date or time below its first row."""
-    return any(kind_of(cell) != "text" for row in sheet.rows[1:] for cell in row.cells)
+    return any(classify_cell(cell) != "text" for row in sheet.rows[1:] for cell in row.cells)
 
 
 def _read_visible(
     reader: Reader, visible: list[Sheet], hidden: list[str], options: Reading
 ) -> Content:
     """Read a visible sheet, and mention the ``hidden`` ones in the summary or in the error."""
-    left_out = f"hidden sheets are not read: {listed(map(quoted, hidden))}"
-    advice = f"{left_out}; to read one, add an option like sheet = {inline(hidden[0])}"
+    left_out = f"hidden sheets are not read: {join_capped(map(quoted, hidden))}"
+    advice = f"{left_out}; to read one, add an option like sheet = {to_inline_toml(hidden[0])}"
     if not any(sheet.rows for sheet in visible):
         raise FileError(f"the visible sheets are empty, and {advice}", remedy=Remedy.STATED)
     try:
@@ -131,11 +131,11 @@ def _warn_of_hidden_rows(options: Reading) -> None:
     lines = sorted(summary.hidden_lines)
     if not lines:
         return
-    text = f"hidden or filtered rows are read too: {len(lines):,} (line {listed(lines)})"
+    text = f"hidden or filtered rows are read too: {len(lines):,} (line {join_capped(lines)})"
     if summary.hidden_totals:
         text += f", with a total of {summary.amounts(summary.hidden_totals)}"
     text += "; to keep them without this warning, unhide them"
-    skip = abridged(lines)
+    skip = collapse_to_ranges(lines)
     if len(skip) > MAX_SUGGESTED:
         text += "; to leave them out, delete them or select rows with the option where"
     elif len(lines) < summary.rows:  # a table without any row would be refused

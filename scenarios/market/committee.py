@@ -6,7 +6,7 @@ It serves code that needs only quorums and leaders, and so avoids building keys 
 from __future__ import annotations
 
 from consensus.types import Committee, Member, NodeId
-from scenarios.derived_facts import configured_bound, seats
+from scenarios.derived_facts import configured_fault_bound, seats
 from scenarios.market.node_groups import ALL_VALIDATORS, group_selectors
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries
@@ -15,7 +15,7 @@ from scenarios.syntax.conversion import entries
 def keyless_committee(scenario: Scenario) -> Committee:
     """The committee of the scenario's genesis, with empty public keys."""
     members = (Member(validator.id, b"") for validator in seats(scenario))
-    return Committee(0, members, configured_bound(scenario), listed_leaders(scenario))
+    return Committee(0, members, configured_fault_bound(scenario), listed_leaders(scenario))
 
 
 def listed_leaders(scenario: Scenario) -> tuple[NodeId, ...]:

@@ -15,7 +15,7 @@ from scenarios.workload.days import Days
 PAR_E4: Final = 10_000
 
 
-def stated_rates(workloads: Iterable[Workload], genesis: Genesis) -> dict[str, int]:
+def stated_usd_rates(workloads: Iterable[Workload], genesis: Genesis) -> dict[str, int]:
     """Currency -> its units per US dollar, in ten-thousandths. Empty if the home currency has no
     rate.
 

@@ -19,7 +19,7 @@ from msgspec.structs import asdict, replace
 
 from scenarios.schema import Scenario
 from scenarios.support.data_files import data_names, data_text
-from scenarios.syntax.conversion import FAILED, Converter, whole
+from scenarios.syntax.conversion import FAILED, Converter, is_fully_converted
 from scenarios.tables.genesis_spec import (
     HOLDER_ROLES,
     PARTY_ROLES,
@@ -80,7 +80,7 @@ def by_key(below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
     """Merge two arrays of tables, whose entries the field ``key`` identifies."""
     items = {getattr(item, key): item for item in below}
     for item in above:
-        if not whole(getattr(item, key, FAILED)):
+        if not is_fully_converted(getattr(item, key, FAILED)):
             continue  # reported already
         name = getattr(item, key)
         items[name] = _over(items[name], item) if name in items else item
@@ -96,7 +96,7 @@ def stated_fields(table: msgspec.Struct) -> dict[str, Any]:
     return {name: value for name, value in asdict(table).items() if value is not None}
 
 
-def merged(scenario: Scenario) -> GenesisSpec:
+def merged_genesis(scenario: Scenario) -> GenesisSpec:
     """The scenario's genesis section merged over the one that it includes."""
     stated = scenario.genesis
     for section, spec in _LATEST_MERGE:
@@ -125,7 +125,7 @@ def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> Gene
     accounts = {account.id: account for account in spec.accounts}
     held: dict[str, tuple[str, ...]] = {}
     for row in balances:
-        if not whole(row):
+        if not is_fully_converted(row):
             continue  # reported already
         if row.account not in accounts and (member := _member_named(row.account, spec)):
             accounts[row.account] = member
@@ -138,7 +138,7 @@ def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> Gene
         replace(account, balance=held.get(id_, account.balance))
         for id_, account in accounts.items()
     )
-    frozen = tuple(row for row in balances if whole(row) and row.frozen_by)
+    frozen = tuple(row for row in balances if is_fully_converted(row) and row.frozen_by)
     return replace(spec, accounts=completed, balances=frozen)
 
 
@@ -147,36 +147,36 @@ def _member_named(account: str, spec: GenesisSpec) -> AccountSpec | None:
     name, _, number = account.rpartition("/")
     for crowd in spec.crowds:
         if crowd.id == name and number.isdecimal() and 0 < int(number) <= (crowd.count or 0):
-            member = _member(crowd, int(number))
+            member = _crowd_account(crowd, int(number))
             return member if member.id == account else None
     return None
 
 
 def members(crowd: CrowdSpec) -> Iterator[AccountSpec]:
     """Expand a batch of identical accounts (a crowd) into its numbered accounts."""
-    return (_member(crowd, number) for number in range(1, (crowd.count or 0) + 1))
+    return (_crowd_account(crowd, number) for number in range(1, (crowd.count or 0) + 1))
 
 
-def unlisted(crowd: CrowdSpec, spec: GenesisSpec) -> Iterator[AccountSpec]:
+def unlisted_crowd_accounts(crowd: CrowdSpec, spec: GenesisSpec) -> Iterator[AccountSpec]:
     """The accounts of a batch (a crowd) that the genesis doesn't also list individually."""
     listed = {account.id for account in spec.accounts}
     return (member for member in members(crowd) if member.id not in listed)
 
 
-def _member(crowd: CrowdSpec, number: int) -> AccountSpec:
+def _crowd_account(crowd: CrowdSpec, number: int) -> AccountSpec:
     return AccountSpec(
         id=account_id(crowd.id, f"{number:05d}"),
-        owner=_investor(crowd, number) if crowd.investors else crowd.owner,
+        owner=_investor_id(crowd, number) if crowd.investors else crowd.owner,
         custodian=crowd.custodian,
         balance=crowd.balance,
     )
 
 
-def _investor(crowd: CrowdSpec, number: int) -> str:
+def _investor_id(crowd: CrowdSpec, number: int) -> str:
     return f"{crowd.id}-{number:05d}"
 
 
 def investors(crowd: CrowdSpec) -> Iterator[str]:
     """The ids of the investors that own the accounts of a batch (a crowd), one each."""
     count = (crowd.count or 0) if crowd.investors else 0
-    return (_investor(crowd, number) for number in range(1, count + 1))
+    return (_investor_id(crowd, number) for number in range(1, count + 1))

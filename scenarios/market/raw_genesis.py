@@ -19,7 +19,7 @@ from scenarios.syntax.minor_units import token_decimals
 from scenarios.syntax.raw import Raw, named_tables, table_at, tables
 from scenarios.tables.genesis_spec import GenesisSpec
 from scenarios.values.commodity_units import unit_named
-from scenarios.values.money import places_of
+from scenarios.values.money import decimal_places_of
 
 
 def raw_commodity_unit(series: Raw) -> str:
@@ -28,7 +28,7 @@ def raw_commodity_unit(series: Raw) -> str:
 
 
 @cache
-def _included(name: str) -> Raw:
+def _included_genesis(name: str) -> Raw:
     if name not in data_names("genesis-", ".toml"):
         return {}
     return tomllib.loads(data_text(f"genesis-{name}.toml"), parse_float=Decimal)
@@ -40,7 +40,7 @@ class RawGenesis:
     def __init__(self, document: Raw) -> None:
         self._document: Final = document
         self._own: Final = table_at(document, "genesis")
-        self._base: Final = _included(str(self._own.get("include", GenesisSpec().include)))
+        self._base: Final = _included_genesis(str(self._own.get("include", GenesisSpec().include)))
         codes = self._own.get("currencies", self._base.get("currencies"))
         self.currencies: Final = [str(code) for code in codes] if isinstance(codes, list) else [PKR]
         self.home: Final = next(iter(self.currencies), PKR) if PKR not in self.currencies else PKR
@@ -99,7 +99,7 @@ class RawGenesis:
         """The decimal places of each series: those of its currency, or of a commodity's unit."""
         tokens = token_decimals(self._own)
         return {
-            id_: places_of(unit, tokens)
+            id_: decimal_places_of(unit, tokens)
             for id_, unit in self.series_units().items()
             if id_ not in self.currencies
         }

@@ -5,8 +5,8 @@ A shipped matrix is a CSV in ``scenarios/data``, ``latency-NAME.csv``, with the 
 its own (``schema.MatrixLatency``).
 
 A *client* is the node through which a party (such as a bank) sends its transactions, and a *crowd*
-a batch of identical investors. Parties may also come from an *included* genesis file; ``merged``
-adds those to the scenario's own. ``whole`` tests that a value was parsed without errors.
+a batch of identical investors. Parties may also come from an *included* genesis file;
+``merged_genesis`` adds those to the scenario's own.
 
 ``meanings.stated_cities`` is set from version 4 of the scenario format, in which saving never turns
 a default city into a stated one. ``DEFAULT_NODE_CITY`` is compared with ``is``, to tell it from a
@@ -25,14 +25,14 @@ from typing import Final
 import msgspec
 
 from scenarios.derived_facts import ledger_nodes
-from scenarios.market.genesis_merge import investors, merged
+from scenarios.market.genesis_merge import investors, merged_genesis
 from scenarios.schema import MatrixLatency, Scenario
 from scenarios.support.data_files import data_names, data_text
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.tables.genesis_spec import PartySpec
-from scenarios.values.units import UnitError, microseconds
+from scenarios.values.units import UnitError, latency_ms_to_us
 
 DEFAULT_CITY: Final = "karachi"
 """The default city of clients; nodes have their own, ``DEFAULT_NODE_CITY``."""
@@ -96,11 +96,11 @@ def own_matrix(latency: MatrixLatency) -> tuple[CityMatrix, list[tuple[str, str]
         place = (pair.from_, pair.to)
         if place in times:
             raise UnitError(f"{pair.from_} to {pair.to} is listed twice; keep one, like the median")
-        times[place] = microseconds(pair.ms * share)
+        times[place] = latency_ms_to_us(pair.ms * share)
     return _symmetric(times)
 
 
-def matrix_lines(cities: Sequence[str], known: CityMatrix) -> str:
+def latency_matrix_advice(cities: Sequence[str], known: CityMatrix) -> str:
     """The end of an error message that asks for a matrix: a TOML template for ``cities``, or for
     more than six of them, the advice to use a CSV file."""
     if len(cities) > 6:
@@ -109,7 +109,7 @@ def matrix_lines(cities: Sequence[str], known: CityMatrix) -> str:
     for pair in list(combinations(cities, 2)) or [(city, city) for city in cities]:
         is_known = pair in known.one_ways_us
         ms = Decimal(known.round_trip_us(*pair)) / 1000 if is_known else 50
-        row = inline({"from": pair[0], "to": pair[1], "ms": ms})
+        row = to_inline_toml({"from": pair[0], "to": pair[1], "ms": ms})
         lines.append(f"  {row}," if is_known else f"  {row},  # replace 50 with your estimate")
     return "\n".join([*lines, "]"])
 
@@ -138,13 +138,13 @@ def party_cities(scenario: Scenario) -> dict[str, str | None]:
 
     A party inherits its validator's city, and a crowd's investor that of its custodian.
     """
-    spec, nodes = merged(scenario), node_cities(scenario)
+    spec, nodes = merged_genesis(scenario), node_cities(scenario)
     cities = {party.id: party.city or nodes.get(party.id) for party in spec.parties}
     if scenario.meanings.stated_cities:
         # A validator's city overrides that of an included genesis, but not the scenario's own.
         listed = entries("", scenario.genesis.parties, PartySpec)
         cities |= nodes | {party.id: party.city for _, party in listed if party.city}
-    for crowd in filter(whole, spec.crowds):
+    for crowd in filter(is_fully_converted, spec.crowds):
         cities |= dict.fromkeys(investors(crowd), crowd.city or cities.get(crowd.custodian or ""))
     if known := _known_cities(scenario):
         return {party: known.get(city_key(city or "")) for party, city in cities.items()}
@@ -155,7 +155,7 @@ def investor_cities(scenario: Scenario) -> dict[str, str]:
     """Party id -> city for the investors of crowds."""
     custodians, known = client_cities(scenario), _known_cities(scenario)
     cities: dict[str, str] = {}
-    for crowd in merged(scenario).crowds:
+    for crowd in merged_genesis(scenario).crowds:
         city = crowd.city or custodians.get(crowd.custodian or "") or default_city(scenario)
         city = known.get(city_key(city), default_city(scenario)) if known else city
         cities.update(dict.fromkeys(investors(crowd), city))
@@ -168,7 +168,7 @@ def client_cities(scenario: Scenario) -> dict[str, str]:
     elsewhere = default_city(scenario)
     by_party = {
         party.id: party.city or cities.get(party.id) or elsewhere
-        for party in merged(scenario).parties
+        for party in merged_genesis(scenario).parties
     }
     if scenario.meanings.stated_cities:
         placed = party_cities(scenario)
@@ -196,5 +196,7 @@ def latency_cities(scenario: Scenario) -> tuple[str, ...]:
 def _known_cities(scenario: Scenario) -> dict[str, str]:
     """The cities of the scenario's custom latency matrix, if any, by normalised name."""
     latency = scenario.network.latency
-    pairs = latency.pairs if isinstance(latency, MatrixLatency) and whole(latency) else ()
+    pairs = (
+        latency.pairs if isinstance(latency, MatrixLatency) and is_fully_converted(latency) else ()
+    )
     return {city_key(city): city for pair in pairs for city in (pair.from_, pair.to)}

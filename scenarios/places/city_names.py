@@ -22,7 +22,7 @@ def shipped_cities(document: Raw) -> tuple[str, ...]:
     return city_matrix(latency).cities if latency in matrix_names() else ()
 
 
-def spellings(document: Raw) -> dict[str, str]:
+def city_spellings(document: Raw) -> dict[str, str]:
     """The first spelling of each city that the scenario states, by ``city_key``."""
     return {city_key(holder[key]): holder[key] for holder, key in reversed([*_places(document)])}
 
@@ -38,7 +38,7 @@ def unify_cities(document: Raw) -> list[str]:
         *shipped_cities(document),
         *RawGenesis(document).included_cities,
     )
-    spelled = spellings(document) | {city_key(city): city for city in fixed}
+    spelled = city_spellings(document) | {city_key(city): city for city in fixed}
     for holder, key in _places(document):
         holder[key] = spelled[city_key(holder[key])]
     by_city = table_at(document, "reliability", "cities")

@@ -16,8 +16,8 @@ from nodes.chain_spec import EntryNodes
 from scenarios.derived_facts import ledger_nodes
 from scenarios.places.cities import client_cities
 from scenarios.schema import ClientSettings, Scenario, Validator
-from scenarios.support.short_lists import listed
-from scenarios.syntax.conversion import entries, whole
+from scenarios.support.short_lists import join_capped
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.genesis_spec import PartySpec
 from scenarios.tables.standby_spec import Standby
 from scenarios.values.client_ids import party_of
@@ -50,11 +50,11 @@ def without_lost_entry_nodes(scenario: Scenario) -> Scenario:
         via = party.via and tuple(node for node in party.via if node in nodes)
         parties.append(replace(party, via=via))
     genesis = replace(scenario.genesis, parties=(*parties,))
-    workloads = tuple(_addressed_only_to(nodes, workload) for workload in scenario.workload)
+    workloads = tuple(_without_unknown_via(nodes, workload) for workload in scenario.workload)
     return replace(scenario, clients=clients, genesis=genesis, workload=workloads)
 
 
-def _addressed_only_to(nodes: Collection[str], workload: Any) -> Any:
+def _without_unknown_via(nodes: Collection[str], workload: Any) -> Any:
     """Returns the workload with ``via`` cleared in each step that names a node outside
     ``nodes``."""
     if not isinstance(workload, Script | Verbs):
@@ -97,7 +97,7 @@ def stated_standbys(scenario: Scenario) -> Iterator[tuple[str, Validator | Party
         *entries("genesis.parties", scenario.genesis.parties, PartySpec),
     ]
     for path, holder in holders:
-        if isinstance(holder.standby, Standby) and whole(holder.standby):
+        if isinstance(holder.standby, Standby) and is_fully_converted(holder.standby):
             yield f"{path}.standby", holder, holder.standby
 
 
@@ -134,5 +134,5 @@ def site_obstacle(scenario: Scenario) -> str:
         return ""
     return (
         "entry nodes and standby sites exist only in a simulation; to use real processes, "
-        f"remove {listed(paths)}"
+        f"remove {join_capped(paths)}"
     )

@@ -10,15 +10,15 @@ from typing import Final
 
 from consensus.types import NodeId
 from nodes.byzantine.coalition import removed_by
-from nodes.ledger.transactions import types_with
+from nodes.ledger.transactions import types_with_trait
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.workload.base import Submission
 
-ROUTINE: Final = types_with("routine")
+ROUTINE: Final = types_with_trait("routine")
 """The transaction types that only keep the market running, and don't count as users' business."""
 
 
-def opposes(
+def censors_step(
     fault: ByzantineFault, members: Collection[NodeId], step: Submission, quorum: int
 ) -> bool:
     """Whether a fault censors a step: because it is a target, or because it would remove one of the

@@ -14,7 +14,7 @@ import msgspec
 from consensus.declaring.lookup import is_external
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import ValidatorUpdate
-from scenarios.derived_facts import declared, ledger_nodes, light_observers
+from scenarios.derived_facts import ledger_nodes, light_observers, protocol_declaration
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, MembershipFault, RevokeLicence
 from scenarios.market.genesis import cheap_keys, make_genesis, registration_country
@@ -23,11 +23,11 @@ from scenarios.places.sites import entry_nodes
 from scenarios.plan.openings import hours_of, planned_timetable, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.genesis_spec import SeriesSpec
 from scenarios.values.client_ids import party_of
 from scenarios.verbs.names import Names
-from scenarios.verbs.register import PlannedChange, withdrawal
+from scenarios.verbs.register import PlannedChange, suspension_and_revocation
 from scenarios.verbs.surroundings import Topology
 from scenarios.workload.base import Context, Workload
 from scenarios.workload.verbs import planner_after
@@ -36,7 +36,9 @@ from scenarios.workload.verbs import planner_after
 def context_of(scenario: Scenario, genesis: Genesis, keys: Keys, index: int = 0) -> Context:
     """The context in which the workload at ``index`` is planned or validated."""
     attacks = entries("faults", scenario.faults, ClientFault)
-    nodes = (name for _, fault in attacks if whole(fault) for name in fault.selectors())
+    nodes = (
+        name for _, fault in attacks if is_fully_converted(fault) for name in fault.selectors()
+    )
     workloads = tuple(workload for _, workload in entries("workload", scenario.workload, Workload))
     valid = msgspec.structs.replace(scenario, workload=workloads)
     return Context(
@@ -88,14 +90,18 @@ def fault_changes(scenario: Scenario) -> list[PlannedChange]:
     yet, and a sender only if the fault names one."""
     changes = []
     for index, (path, fault) in enumerate(entries("faults", scenario.faults, object)):
-        if not isinstance(fault, CommitteeChange) or not whole(fault) or fault.node is None:
+        if (
+            not isinstance(fault, CommitteeChange)
+            or not is_fully_converted(fault)
+            or fault.node is None
+        ):
             continue  # Validation reports a malformed one.
         at_us = fault.at or 0
         if isinstance(fault, MembershipFault):
             update = ValidatorUpdate(change=fault.CHANGE, validator=fault.about)
             changes.append(PlannedChange(at_us, fault.proposer or "", update, path, index))
         elif isinstance(fault, RevokeLicence):
-            suspension, revocation = withdrawal(fault.about)
+            suspension, revocation = suspension_and_revocation(fault.about)
             sender = fault.by or ""
             if fault.notice:
                 changes.append(PlannedChange(at_us - fault.notice, sender, suspension, path, index))
@@ -107,6 +113,7 @@ def _topology(scenario: Scenario) -> Topology:
     return Topology(
         nodes=[node.id for node in (*ledger_nodes(scenario), *light_observers(scenario))],
         cities=latency_cities(scenario),
-        has_fixed_validators=declared(scenario).opaque or is_external(scenario.consensus.protocol),
+        has_fixed_validators=protocol_declaration(scenario).opaque
+        or is_external(scenario.consensus.protocol),
         entry_nodes=entry_nodes(scenario),
     )

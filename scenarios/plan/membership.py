@@ -47,7 +47,7 @@ def membership_changes(scenario: Scenario, keys: Keys) -> Iterator[Submission]:
         register.enter(change.body)
 
 
-def later_terms(scenario: Scenario) -> Counter[NodeId]:
+def spare_key_counts(scenario: Scenario) -> Counter[NodeId]:
     """Count the spare keys that each node needs at the start of the run.
 
     A node needs a new key each time that it rejoins the validator set. The count covers its returns

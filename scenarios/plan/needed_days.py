@@ -24,7 +24,7 @@ from scenarios.plan.context import cheap_context
 from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.syntax.raw import Raw, expectations, tables
 from scenarios.tables.genesis_spec import PARTY_ROLES
 from scenarios.values.units import CLOCK_DAY_US, show_duration
@@ -36,7 +36,7 @@ from scenarios.workload.log import Log, LogRow
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
-_DATED: Final = tx.types_with("dated")
+_DATED: Final = tx.types_with_trait("dated")
 _DATE_FIELDS: Final = frozenset({"expires", "hold_days", "settlement_date"})
 _CODES_NEEDING_DAY: Final = ("", OK, E_LATE, E_FX_STALE, E_STALE_ATTEST)
 """The values of a step's ``expect_code`` that can come true only on an open day; "" expects
@@ -83,12 +83,11 @@ def days_to_add(document: Raw, scenario: Scenario) -> Raw | None:
     if all(PARTY_ROLES.get(str(party.get("role"))) != "sbp" for party in parties):
         return None
     start_us = 0
-    # Compressed days must begin together with those of a daily workload. ``whole`` tests that a
-    # value was parsed without errors.
-    if whole(scenario.calendar) and scenario.calendar.day != CLOCK_DAY_US:
+    # Compressed days must begin together with those of a daily workload.
+    if is_fully_converted(scenario.calendar) and scenario.calendar.day != CLOCK_DAY_US:
         workloads = (load for _, load in entries("workload", scenario.workload, Workload))
         daily = (load for load in workloads if isinstance(load, Coupons | Commodity))
-        start_us = min((load.start for load in daily if whole(load.start)), default=0)
+        start_us = min((load.start for load in daily if is_fully_converted(load.start)), default=0)
     return {"kind": "days", "start": show_duration(start_us)}
 
 

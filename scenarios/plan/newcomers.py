@@ -22,10 +22,10 @@ from typing import Final, NamedTuple, cast
 from msgspec.structs import replace
 
 from scenarios.derived_facts import ledger_nodes, seats
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.cities import client_cities, default_city, latency_cities, party_cities
 from scenarios.schema import Scenario, Validator
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.genesis_spec import PARTY_ROLES, plain_role
 from scenarios.tables.table import ROLES, Role
@@ -56,10 +56,10 @@ class Entrants(NamedTuple):
 
 def governance_verbs(scenario: Scenario) -> Iterator[Verb]:
     """Yield the verbs that change parties, licences or validators. The scenario may not be valid
-    yet, so skip those that failed to parse (are not ``whole``)."""
+    yet, so skip those that failed to parse."""
     for _, workload in entries("workload", scenario.workload, Verbs):
         for _, verb in entries("steps", workload.steps, Verb):
-            if any(_subjects(verb)) and whole(verb):
+            if any(_subjects(verb)) and is_fully_converted(verb):
                 yield verb
 
 
@@ -70,12 +70,12 @@ def newcomers(scenario: Scenario) -> Entrants:
     in its party's city, or else in that of the first validator."""
     entrants = Entrants({}, {})
     verbs = [verb for verb in governance_verbs(scenario) if verb.onboard or verb.admit]
-    if not verbs or not seats(scenario) or not whole(scenario.validators):
+    if not verbs or not seats(scenario) or not is_fully_converted(scenario.validators):
         return entrants
     first_nodes = {node.id: node.city for node in ledger_nodes(scenario)}
-    known = {party.id: party for party in merged(scenario).parties}
+    known = {party.id: party for party in merged_genesis(scenario).parties}
     cities = first_nodes | client_cities(scenario)
-    in_use = filter(whole, (*cities.values(), *latency_cities(scenario)))
+    in_use = filter(is_fully_converted, (*cities.values(), *latency_cities(scenario)))
     spellings = {city_key(city): city for city in in_use}
     placed = {party: city for party, city in party_cities(scenario).items() if city}
     # Onboardings come first, since an `admit` takes over its party's role and city.

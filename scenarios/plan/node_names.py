@@ -13,13 +13,13 @@ from functools import cached_property
 from typing import Any, Final
 
 from scenarios.derived_facts import ledger_nodes, light_observers, seats
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario
 from scenarios.syntax.party_names import NameIndex, distinct_names
-from scenarios.syntax.raw import Raw, named_tables, placed_steps, table_at, tables
+from scenarios.syntax.raw import Raw, named_tables, steps_with_paths, table_at, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 from scenarios.values.client_ids import client_id
 
@@ -54,7 +54,7 @@ class NodeNames:
         clients = (*client_parties(scenario), *(client_id(id_, late.nodes) for id_ in late.nodes))
         nodes = (*ledger_nodes(scenario), *light_observers(scenario))
         named = [(node.id, node.name) for node in nodes]
-        named += ((party.id, party.name or "") for party in merged(scenario).parties)
+        named += ((party.id, party.name or "") for party in merged_genesis(scenario).parties)
         named += ((id_, "") for id_ in (*clients, *late.parties))
         return cls([seat.id for seat in seats(scenario)], named, cities)
 
@@ -128,7 +128,7 @@ def resolve_nodes(document: Raw, cities: Collection[str]) -> None:
             consensus["leaders"] = [word.strip() for word in consensus["leaders"].split(",")]
         consensus.update(names.resolved(consensus, "leaders"))
     parties = tables(document, "genesis", "parties")
-    steps = [step for _, step in placed_steps(document)]
+    steps = [step for _, step in steps_with_paths(document)]
     expected = document.get("expect"), table_at(document, "expect", "advisory")
     for table in (*expected, document.get("clients"), *parties, *steps):
         if isinstance(table, dict):

@@ -17,7 +17,7 @@ from scenarios.calendar.business_days import Timetable
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks, StoredWeeks
 from scenarios.market.genesis import closed_days, first_business_day
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US
 from scenarios.workload.days import Days
@@ -70,7 +70,7 @@ def planned_days(scenario: Scenario) -> tuple[datetime.date, ClosedDays, list[in
     Days after the last listed one open at regular intervals, so a single time usually suffices.
     Holidays that depend on the seed are not among the closed days.
     """
-    spec, workloads = merged(scenario), scenario.workload
+    spec, workloads = merged_genesis(scenario), scenario.workload
     first = first_business_day(scenario, spec)
     closed = closed_days(spec).union(*(load.holidays(first) for load in workloads))
     days = next((load for load in workloads if isinstance(load, Days)), None)

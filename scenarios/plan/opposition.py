@@ -16,10 +16,10 @@ from msgspec.structs import replace
 
 from nodes.ledger.transactions import ValidatorUpdate, decode
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.windows import windows
-from scenarios.plan.selectors import selected
+from scenarios.faults.windows import active_windows
+from scenarios.plan.selectors import selected_node_ids
 from scenarios.schema import Scenario
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.workload.base import Opposition, Submission
 
 
@@ -53,14 +53,20 @@ def _coalition_of(scenario: Scenario, validator: str, at_us: int) -> set[str]:
     """The validators that defend ``validator`` at ``at_us``, including itself."""
     defenders: set[str] = set()
     for _, fault in entries("faults", scenario.faults, ByzantineFault):
-        if not whole(fault) or not fault.traits.DEFENDS_MEMBERS or fault.when is not None:
+        if (
+            not is_fully_converted(fault)
+            or not fault.traits.DEFENDS_MEMBERS
+            or fault.when is not None
+        ):
             continue
-        members = {id_ for name in fault.selectors() for id_ in selected(scenario, name) or ()}
+        members = {
+            id_ for name in fault.selectors() for id_ in selected_node_ids(scenario, name) or ()
+        }
         if validator in members and _is_active(fault, at_us):
             defenders |= members
     return defenders
 
 
 def _is_active(fault: ByzantineFault, at_us: int) -> bool:
-    begun = (window for window in windows(fault, at_us + 1) if window.from_us <= at_us)
+    begun = (window for window in active_windows(fault, at_us + 1) if window.from_us <= at_us)
     return any(window.until_us is None or at_us < window.until_us for window in begun)

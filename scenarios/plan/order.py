@@ -53,12 +53,12 @@ Holding = tuple[str, str]
 Debit = tuple[Holding, int]
 """A holding, and the minor units that a step takes from its free balance."""
 
-OPERATOR_TYPES: Final = tx.types_with("operator")
+OPERATOR_TYPES: Final = tx.types_with_trait("operator")
 """The types of operators' steps. Any other type must have legs, or a case in ``subjects_of``."""
 
 _UNDOES: Final = {order.lifted_by: name for name, order in tx.RESTRAINTS.items() if order.lifted_by}
 """Transaction type -> the type of restrictive order that it may undo."""
-_RESTRICTIONS: Final = tx.RESTRAINTS.keys() - tx.types_with("sets key")
+_RESTRICTIONS: Final = tx.RESTRAINTS.keys() - tx.types_with_trait("sets key")
 """The types of unannounced orders. Those that set a key are left out, since later steps may need
 that key."""
 ALL_ORDERS: Final = "all orders"
@@ -193,12 +193,12 @@ def places(
         steps = list(instant)
         for step, place in zip(steps, placer.instant(steps), strict=True):
             if place and unannounced_orders:
-                yield _among_orders(step, place, groups, seats_hold_rounds=seats_hold_rounds)
+                yield _with_order_groups(step, place, groups, seats_hold_rounds=seats_hold_rounds)
             else:
                 yield place
 
 
-def _among_orders(
+def _with_order_groups(
     step: Submission, place: StepPlace, groups: set[str], *, seats_hold_rounds: bool
 ) -> StepPlace:
     """Add to a step's place the groups that it belongs to, and those that it waits for.
@@ -232,7 +232,7 @@ def _among_orders(
         and not (step.verb.spec.wait or seats_hold_rounds)
     ):
         joined = (ALL_SEATS,)
-    if ALL_SEATS in groups and _follows_seats(step):
+    if ALL_SEATS in groups and _waits_for_seat_changes(step):
         relevant = [*relevant, ALL_SEATS]
     groups.update(joined)
     awaited = tuple(group for group in relevant if group in groups)
@@ -241,7 +241,7 @@ def _among_orders(
     )
 
 
-def _follows_seats(step: Submission) -> bool:
+def _waits_for_seat_changes(step: Submission) -> bool:
     """Whether a step waits for earlier ``admit`` and ``expel`` verbs. A scripted transaction does,
     as it may depend on the validator set. So does a licence's revocation, which ends a seat."""
     if step.is_scripted or step.ordering == "round":

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from scenarios.derived_facts import followers, seats
+from scenarios.derived_facts import full_observers, seats
 from scenarios.faults.membership import AddValidator
 from scenarios.market.node_groups import owner_of
 from scenarios.plan.newcomers import governance_verbs, newcomers
@@ -25,7 +25,7 @@ def owners(scenario: Scenario) -> dict[str, list[str]]:
     """Map each owner to its validators, including the nodes that a fault or a verb admits."""
     added = {fault.node for _, fault in entries("faults", scenario.faults, AddValidator)}
     added |= {verb.admit for verb in governance_verbs(scenario)}
-    others = (*followers(scenario), *newcomers(scenario).nodes.values())
+    others = (*full_observers(scenario), *newcomers(scenario).nodes.values())
     joining = (node for node in others if node.id in added)
     ids_of: dict[str, list[str]] = {}
     for validator in (*seats(scenario), *joining):

@@ -38,7 +38,7 @@ VAULT_STATEMENTS: Final = ("VAULT_ATTEST", "VAULT_REPORT")
 """The transactions in which a vault states its stock."""
 REMEDIES: Final = {
     # The types that pay what is owed: coupons, redemptions and settlements.
-    **dict.fromkeys(UNFUNDED, tuple(sorted(tx.types_with("meets obligations")))),
+    **dict.fromkeys(UNFUNDED, tuple(sorted(tx.types_with_trait("meets obligations")))),
     **dict.fromkeys(OVER_LIMIT, ("SERIES_RESTRICT",)),
     codes.E_BACKING: (*VAULT_STATEMENTS, "ASSET_REGISTER"),
     codes.E_FX_STALE: ("FX_FIX", "PRICE_FIX"),
@@ -66,27 +66,27 @@ def provided(step: Submission, place: StepPlace | None) -> list[Key]:
             accounts = tuple(leg.target for leg in legs)
         elif tx.deal_kind(body) in ("burn", "order") or isinstance(body, tx.Bid | tx.BidReveal):
             accounts = ()  # these bring no money
-        return [*(("account", account) for account in accounts), *deal_of(place)]
+        return [*(("account", account) for account in accounts), *deal_keys(place)]
     return [("type", step.type), *(("name", name) for name in _names(body_of(step)))]
 
 
 def lacked(step: Submission, place: StepPlace | None, code: str) -> list[Key]:
     """The keys, such as accounts and deals, whose change could remove a step's refusal ``code``."""
-    names = names_of(step, place)
-    keys = [*(("name", name) for name in names), *deal_of(place)]
+    names = ids_named_by(step, place)
+    keys = [*(("name", name) for name in names), *deal_keys(place)]
     if code in UNFUNDED:
         payers = [leg.source for leg in tx.paid_legs(body_of(step))] or names
         keys += (("account", name) for name in payers)
     return keys + [("type", type_) for type_ in REMEDIES.get(code, ())]
 
 
-def names_of(step: Submission, place: StepPlace | None) -> list[str]:
+def ids_named_by(step: Submission, place: StepPlace | None) -> list[str]:
     """The ids of everything that a step names, including its sender."""
     accounts = place.subjects.accounts if place and place.subjects else ()
     return [step.party, *_names(body_of(step)), *accounts]
 
 
-def deal_of(place: StepPlace | None) -> list[Key]:
+def deal_keys(place: StepPlace | None) -> list[Key]:
     """The lookup key of the trade, payment or bid that a step belongs to, if any."""
     deal = place.subjects.deal if place and place.subjects else ""
     return [("deal", deal)] if deal else []

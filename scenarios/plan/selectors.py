@@ -17,7 +17,7 @@ from scenarios.schema import Scenario
 from scenarios.values.client_ids import client_id
 
 
-def selected(scenario: Scenario, selector: str) -> list[str] | None:
+def selected_node_ids(scenario: Scenario, selector: str) -> list[str] | None:
     """Return the ids of the ledger nodes that a selector picks; None if only known at run time."""
     kind, _, value = selector.partition(":")
     if selector == "primary" or (kind == "random" and value):
@@ -28,7 +28,7 @@ def selected(scenario: Scenario, selector: str) -> list[str] | None:
     return [node.id for node in nodes if selector in (node.id, *group_selectors(node))]
 
 
-def corruptible(scenario: Scenario) -> set[str]:
+def corruptible_nodes(scenario: Scenario) -> set[str]:
     """The nodes that can be Byzantine: the initial validators, and those admitted later."""
     admitted = {verb.admit for verb in governance_verbs(scenario) if verb.admit}
     return admitted.union(seat.id for seat in seats(scenario))
@@ -59,10 +59,10 @@ def _nodes_hit(scenario: Scenario, fault: Fault, selector: str) -> list[str]:
     """
     if not selector.startswith((OWNER, ALL_VALIDATORS)):
         return [selector]
-    validators = selected(scenario, ALL_VALIDATORS) or ()
-    ids = [id_ for id_ in selected(scenario, selector) or () if id_ in validators]
+    validators = selected_node_ids(scenario, ALL_VALIDATORS) or ()
+    ids = [id_ for id_ in selected_node_ids(scenario, selector) or () if id_ in validators]
     if isinstance(fault, ByzantineFault):
-        possible = corruptible(scenario)
+        possible = corruptible_nodes(scenario)
         ids = [id_ for id_ in ids if id_ in possible] or ids
     elif selector != ALL_VALIDATORS and not isinstance(fault, Diverge | ChangeView):
         parties = {*client_parties(scenario).values(), *newcomers(scenario).parties}

@@ -32,7 +32,7 @@ from scenarios.plan.order import body_of, phase_of
 from scenarios.plan.unordered import earlier_ordering
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload.auction import Auction
 from scenarios.workload.base import Submission, Workload
@@ -45,13 +45,15 @@ _AT: Final = attrgetter("at_us")
 def submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[Submission]:
     """Yield all planned submissions in time order. Those of the same time are sorted by
     ``phase_of``, which puts a day's opening first, and then by workload."""
-    plans = [of_workload(scenario, genesis, keys, n) for n in range(len(scenario.workload))]
+    plans = [
+        workload_submissions(scenario, genesis, keys, n) for n in range(len(scenario.workload))
+    ]
     validators = genesis.committee.ids
     for index, workload in enumerate(scenario.workload):
         if isinstance(workload, Script | Verbs):
             # Members of a Byzantine coalition won't sign the removal of one of their own.
             plans[index] = (as_signed(scenario, step, validators) for step in plans[index])
-    plans += membership_changes(scenario, keys), revocations(scenario, genesis)
+    plans += membership_changes(scenario, keys), licence_revocations(scenario, genesis)
     # Later steps must wait for one that relaxes a limit on holders, since they may rely on it.
     merged = with_easings_announced(heapq.merge(*plans, key=_AT), genesis)
     for _, instant in groupby(merged, _AT):
@@ -76,7 +78,7 @@ def price_days(steps: Iterable[Submission]) -> dict[DvpPropose, datetime.date]:
     return days
 
 
-def of_workload(
+def workload_submissions(
     scenario: Scenario, genesis: Genesis, keys: Keys, index: int
 ) -> Iterator[Submission]:
     """Yield the submissions of the workload at ``index``, in time order."""
@@ -109,7 +111,7 @@ LICENSOR = "pvara"
 """The ledger role of the regulator that licenses exchanges (role "vasp"); see roles.csv."""
 
 
-def revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
+def licence_revocations(scenario: Scenario, genesis: Genesis) -> Iterator[Submission]:
     """Yield the LICENCE_SET transactions of all ``revoke-licence`` faults, in time order."""
     for change in fault_changes(scenario):
         if isinstance(change.body, LicenceSet) and change.fault is not None:
@@ -130,7 +132,7 @@ def revocation_problems(scenario: Scenario, genesis: Genesis) -> Iterator[Scenar
             if not licensors:
                 role = plain_role(LICENSOR)
                 yield ScenarioError(path, f"genesis has no party with the role {role}")
-        elif whole(fault.by) and fault.by not in licensors:
+        elif is_fully_converted(fault.by) and fault.by not in licensors:
             message = f'"{fault.by}" is not allowed to set licences'
             yield ScenarioError(f"{path}.by", f"{message}{did_you_mean(fault.by, licensors)}")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 
 from consensus.crypto import SCHEMES, Scheme, Signer
-from scenarios.support.rng import derive
+from scenarios.support.rng import derive_bytes
 
 
 class Keys:
@@ -34,4 +34,4 @@ class Keys:
         return self._signer("validator", f"{id_}/{generation}" if generation else id_)
 
     def _signer(self, use: str, id_: str) -> Signer:
-        return self.scheme.signer(derive(self._seed, f"key/{use}/{id_}"))
+        return self.scheme.signer(derive_bytes(self._seed, f"key/{use}/{id_}"))

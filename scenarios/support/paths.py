@@ -12,7 +12,7 @@ def has_folder(argument: str) -> bool:
     return "/" in argument or os.sep in argument
 
 
-def is_file(value: object) -> bool:
+def is_file_path(value: object) -> bool:
     """Whether a value is a file path rather than the name of a shipped data set."""
     return isinstance(value, str) and bool(re.search(r"(?i)[/\\]|\.[a-z]{1,8}\d?$", value))
 

@@ -18,14 +18,14 @@ T = TypeVar("T")
 PPM = 1_000_000
 
 
-def derive(seed: int, name: str, size: int = 32) -> bytes:
+def derive_bytes(seed: int, name: str, size: int = 32) -> bytes:
     """Derive ``size`` (at most 32) bytes from ``seed`` and ``name``, for keys and salts."""
     if not 0 < size <= 32:
         raise ValueError("size must be from 1 to 32")
     return sha256(b"chainsim/derive/%d/%s" % (seed, name.encode())).digest()[:size]
 
 
-def _source(seed: int, name: str) -> Callable[[int], int]:
+def _random_bit_source(seed: int, name: str) -> Callable[[int], int]:
     material = sha256(b"chainsim/stream/%d/%s" % (seed, name.encode())).digest()
     return random.Random(int.from_bytes(material, "big")).getrandbits
 
@@ -34,11 +34,11 @@ class Stream:
     """A deterministic stream of random integers, identified by seed and name."""
 
     def __init__(self, seed: int, name: str) -> None:
-        self._bits = _source(seed, name)
+        self._bits = _random_bit_source(seed, name)
 
     def reseed(self, seed: int, name: str) -> None:
         """Reset the stream to the initial state of ``Stream(seed, name)``."""
-        self._bits = _source(seed, name)
+        self._bits = _random_bit_source(seed, name)
 
     def bits(self, count: int) -> int:
         return self._bits(count)

@@ -17,7 +17,9 @@ def capped(items: Iterable[str], limit: int, rest: str = "and {:,} more") -> lis
     return [*every[:limit], rest.format(len(every) - limit)]
 
 
-def listed(names: Iterable[object], limit: int = MAX_LISTED, rest: str = " and {:,} more") -> str:
+def join_capped(
+    names: Iterable[object], limit: int = MAX_LISTED, rest: str = " and {:,} more"
+) -> str:
     """Join the first ``limit`` names with commas, and append ``rest`` as ``capped`` does."""
     texts = capped(map(str, names), limit, rest)
     return ", ".join(texts[:limit]) + "".join(texts[limit:])

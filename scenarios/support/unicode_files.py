@@ -16,7 +16,7 @@ _MARKS: Final = (
 """Byte-order marks."""
 
 
-def by_mark(data: bytes) -> str:
+def encoding_from_bom(data: bytes) -> str:
     """The encoding that a byte-order mark names; "" if there is none."""
     return next((name for mark, name in _MARKS if data.startswith(mark)), "")
 
@@ -31,7 +31,7 @@ def by_zeros(data: bytes) -> str:
 
 def unicode_encoding(data: bytes) -> str:
     """UTF-16 or UTF-32 if the first bytes indicate it, and otherwise UTF-8."""
-    return by_mark(data) or by_zeros(data) or "utf-8"
+    return encoding_from_bom(data) or by_zeros(data) or "utf-8"
 
 
 def read_unicode(path: Path) -> str:

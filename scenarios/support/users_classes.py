@@ -37,16 +37,16 @@ def find_subclass(name: str, kind: str, base: type[T]) -> type[T]:
     if all(getattr(cls, hook) is getattr(base, hook) for hook in hooks):
         verb = f"{base.__name__.lower()}s"  # "checks" or "attacks"
         raise ConfigurationError(f"{name} {verb} nothing; define one of {', '.join(hooks)}")
-    if not _takes(cls, 0):
+    if not _accepts_arguments(cls, 0):
         raise ConfigurationError(f"{name}.__init__ must need no argument besides self")
     for hook in hooks:
         parameters = signature(getattr(base, hook)).parameters
-        if not _takes(getattr(cls, hook), len(parameters)):
+        if not _accepts_arguments(getattr(cls, hook), len(parameters)):
             raise ConfigurationError(f"{name}.{hook} must take ({', '.join(parameters)})")
     return cls
 
 
-def _takes(function: Callable[..., object], arguments: int) -> bool:
+def _accepts_arguments(function: Callable[..., object], arguments: int) -> bool:
     try:
         signature(function).bind(*range(arguments))
     except TypeError:

@@ -20,7 +20,7 @@ from typing import Any, Final, TypeVar
 import msgspec
 from msgspec import inspect
 
-from scenarios.errors import ScenarioError, join, kind_of, quoted, typing_hint
+from scenarios.errors import ScenarioError, join, quoted, toml_type_name, typo_hint
 from scenarios.syntax import field_remedies as remedies
 from scenarios.syntax.type_names import CHOICES, bounds, wanted
 from scenarios.values.units import NUMERIC_UNITS, UNITS, UnitError
@@ -43,16 +43,16 @@ _UNQUOTE: Final = "; write it without quotes"
 _SCALARS: Final = frozenset((str, int, bool, float, type(None), datetime.date))
 
 
-def whole(value: Any) -> bool:
+def is_fully_converted(value: Any) -> bool:
     """Whether ``value`` was converted completely, with no ``FAILED`` placeholder inside."""
     if type(value) in _SCALARS:
         return True
     if isinstance(value, msgspec.Struct):
         value = msgspec.structs.astuple(value)
     if isinstance(value, (tuple, list)):
-        return _SCALARS.issuperset(map(type, value)) or all(map(whole, value))
+        return _SCALARS.issuperset(map(type, value)) or all(map(is_fully_converted, value))
     if isinstance(value, dict):
-        return all(map(whole, value.values()))
+        return all(map(is_fully_converted, value.values()))
     return value is not FAILED
 
 
@@ -94,13 +94,13 @@ class Converter:
         """An instance of ``cls`` from a table, or ``FAILED``."""
         family = self._families.get(cls)
         if family is not None:
-            return self._member(family, value, path)
+            return self._convert_tagged(family, value, path)
         if not isinstance(value, dict):
             remedy = remedies.for_table(_fields_by_name(cls), value, path)
-            return self.reject(path, f"expected a table, got {kind_of(value)}{remedy}")
+            return self.reject(path, f"expected a table, got {toml_type_name(value)}{remedy}")
         return self._fields(cls, value, path, skip="")
 
-    def _member(self, family: Mapping[str, type], value: Any, path: str) -> Any:
+    def _convert_tagged(self, family: Mapping[str, type], value: Any, path: str) -> Any:
         """Convert a tagged table to the class of ``family`` that its ``kind`` selects."""
         if not isinstance(value, dict):
             word = next((word for word in str(value).split() if word in family), "KIND")
@@ -109,7 +109,7 @@ class Converter:
         if kind is None:
             return self.reject(join(path, "kind"), f"missing; one of {', '.join(sorted(family))}")
         if not isinstance(kind, str) or kind not in family:
-            hint = remedies.for_kind(str(kind), family) or typing_hint(str(kind), family)
+            hint = remedies.for_kind(str(kind), family) or typo_hint(str(kind), family)
             names = ", ".join(sorted(family))
             known = f" (known: {names})" if hint else f"; known: {names}"
             return self.reject(
@@ -141,28 +141,28 @@ class Converter:
         except (ValueError, TypeError, ArithmeticError) as error:
             if len(self.errors) == errors_before:
                 self.reject(path, str(error))
-            return _lenient(cls)(**values)
+            return _unvalidated_subclass(cls)(**values)
 
     def value(self, type_: inspect.Type, value: Any, path: str) -> Any:
         """Convert ``value`` to ``type_``, or record an error and return ``FAILED``."""
         if isinstance(type_, inspect.Metadata):
             unit = _unit_of(type_)
             if unit is None:
-                return self._described(type_, value, path)
+                return self._convert_annotated(type_, value, path)
             try:
                 return UNITS[unit].parse(self._plain(unit, value, path))
             except UnitError as error:
-                is_number = unit in NUMERIC_UNITS and remedies.unquoted(value) is not None
+                is_number = unit in NUMERIC_UNITS and remedies.number_or_bool_in(value) is not None
                 hint = _UNQUOTE if is_number else ""
                 return self.reject(path, f"{error}, got {quoted(value)}{hint}")
         if isinstance(type_, inspect.UnionType):
-            return self._union(type_, value, path)
+            return self._convert_union(type_, value, path)
         if isinstance(type_, inspect.StructType):
             return self.struct(type_.cls, value, path)
         if isinstance(type_, inspect.VarTupleType | inspect.ListType):
-            return self._array(type_.item_type, value, path)
+            return self._convert_array(type_.item_type, value, path)
         if isinstance(type_, inspect.DictType):
-            return self._mapping(type_.value_type, value, path)
+            return self._convert_mapping(type_.value_type, value, path)
         if isinstance(type_, inspect.DateType) and isinstance(value, str):
             value = date_of(value)
         problem = _scalar_problem(type_, value)
@@ -170,7 +170,7 @@ class Converter:
             return self.reject(path, problem)
         return value
 
-    def _described(self, type_: inspect.Metadata, value: Any, path: str) -> Any:
+    def _convert_annotated(self, type_: inspect.Metadata, value: Any, path: str) -> Any:
         """Convert an annotated value; errors quote the type's description instead of its regex."""
         schema = type_.extra_json_schema or {}
         # "x-file" marks a field whose value may be the name of a data file.
@@ -181,7 +181,7 @@ class Converter:
             )
         if "x-file" in schema and type(value) in (int, bool, Decimal):
             forms = f"{wanted(type_.type)}, or the name of a data file"
-            return self.reject(path, f"expected {forms}, got {kind_of(value)}")
+            return self.reject(path, f"expected {forms}, got {toml_type_name(value)}")
         words = schema.get("description")
         if words is None or not isinstance(value, str):
             return self.value(type_.type, value, path)
@@ -189,24 +189,24 @@ class Converter:
             return self.reject(path, f"expected {words}, got {quoted(value)}")
         return value
 
-    def _array(self, item: inspect.Type, value: Any, path: str) -> Any:
+    def _convert_array(self, item: inspect.Type, value: Any, path: str) -> Any:
         if not isinstance(value, list):
             remedy = remedies.for_array(item, value, path)
-            return self.reject(path, f"expected an array, got {kind_of(value)}{remedy}")
+            return self.reject(path, f"expected an array, got {toml_type_name(value)}{remedy}")
         return tuple(self.value(item, v, f"{path}[{i}]") for i, v in enumerate(value))
 
-    def _mapping(self, item: inspect.Type, value: Any, path: str) -> Any:
+    def _convert_mapping(self, item: inspect.Type, value: Any, path: str) -> Any:
         if not isinstance(value, dict):
-            return self.reject(path, f"expected a table, got {kind_of(value)}")
+            return self.reject(path, f"expected a table, got {toml_type_name(value)}")
         return {key: self.value(item, v, join(path, key)) for key, v in value.items()}
 
-    def _union(self, type_: inspect.UnionType, value: Any, path: str) -> Any:
+    def _convert_union(self, type_: inspect.UnionType, value: Any, path: str) -> Any:
         members = [t for t in type_.types if not isinstance(t, inspect.NoneType)]
         if len(members) == 1:
             return self.value(members[0], value, path)
         tables = [t for t in members if isinstance(t, inspect.StructType)]
         if isinstance(value, dict) and len(tables) > 1:
-            return self._member({str(t.tag): t.cls for t in tables}, value, path)
+            return self._convert_tagged({str(t.tag): t.cls for t in tables}, value, path)
         for member in (t for t in members if _fits(t, value)):
             if isinstance(value, dict | list) and not _unit_of(member):
                 return self.value(member, value, path)  # its errors are those of its parts
@@ -214,7 +214,7 @@ class Converter:
             converted = attempt.value(member, value, path)
             if not attempt.errors:
                 return converted
-        got = quoted(value) if type(value) in (str, int, Decimal) else kind_of(value)
+        got = quoted(value) if type(value) in (str, int, Decimal) else toml_type_name(value)
         remedy = _union_remedy(members, value, path)
         return self.reject(path, f"expected {wanted(type_)}, got {got}{remedy}")
 
@@ -223,7 +223,7 @@ def _union_remedy(members: list[inspect.Type], value: Any, path: str) -> str:
     """Advice for a string that fits no member of a union, based on the one it resembles most."""
     if not isinstance(value, str):
         return ""
-    bare = remedies.unquoted(value)
+    bare = remedies.number_or_bool_in(value)
     for member in members:
         if isinstance(member, inspect.LiteralType):
             if hint := remedies.for_choice(member.values, value):
@@ -259,7 +259,7 @@ def date_of(text: str) -> datetime.date | str:
 
 
 @cache
-def _lenient(cls: type) -> type:
+def _unvalidated_subclass(cls: type) -> type:
     """A subclass that skips ``__post_init__``, so that an invalid struct can be checked further."""
     return msgspec.defstruct(
         cls.__name__,
@@ -312,7 +312,7 @@ def _scalar_problem(type_: inspect.Type, value: Any) -> str:
     if _is_scalar(type_, value):
         return ""
     hint = ""
-    if _is_scalar(type_, remedies.unquoted(value)):
+    if _is_scalar(type_, remedies.number_or_bool_in(value)):
         hint = _UNQUOTE
     elif isinstance(type_, inspect.LiteralType):
         hint = remedies.for_choice(type_.values, value)
@@ -343,7 +343,7 @@ def _is_scalar(type_: inspect.Type, value: Any) -> bool:
 
 def _string_problem(type_: inspect.StrType, value: Any) -> str:
     if not isinstance(value, str):
-        return f"expected a string, got {kind_of(value)}{remedies.for_string(value)}"
+        return f"expected a string, got {toml_type_name(value)}{remedies.for_string(value)}"
     if type_.max_length is not None and len(value) > type_.max_length:
         return f"expected at most {type_.max_length} characters, got {len(value)}"
     if type_.min_length is not None and len(value) < type_.min_length:
@@ -351,6 +351,6 @@ def _string_problem(type_: inspect.StrType, value: Any) -> str:
     # fullmatch on the pattern between its anchors: "$" alone would let a newline through.
     if type_.pattern is not None and not re.fullmatch(type_.pattern.strip("^$"), value):
         choices = CHOICES.fullmatch(type_.pattern)
-        hint = typing_hint(value, choices[1].split("|")) if choices else ""
+        hint = typo_hint(value, choices[1].split("|")) if choices else ""
         return f"expected {wanted(type_)}, got {quoted(value)}{hint}"
     return ""

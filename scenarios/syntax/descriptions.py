@@ -24,22 +24,22 @@ def descriptions(cls: type) -> dict[str, str]:
     if settings := getattr(cls, "SETTINGS", None):
         texts = {written(name, None)[0]: text for name, text in descriptions(settings).items()}
     for base in reversed(cls.__mro__[:-1]):
-        texts |= _in_module(base.__module__).get(base.__name__, {})
+        texts |= _module_field_docs(base.__module__).get(base.__name__, {})
     return texts
 
 
 @cache
-def _in_module(name: str) -> Mapping[str, dict[str, str]]:
+def _module_field_docs(name: str) -> Mapping[str, dict[str, str]]:
     """Class name -> its own fields' docstrings, of all classes of a module."""
     try:
         tree = ast.parse(inspect.getsource(sys.modules[name]))
     except (OSError, TypeError):
         return {}
     classes = (node for node in tree.body if isinstance(node, ast.ClassDef))
-    return {node.name: _in_class(node) for node in classes}
+    return {node.name: _class_field_docs(node) for node in classes}
 
 
-def _in_class(node: ast.ClassDef) -> dict[str, str]:
+def _class_field_docs(node: ast.ClassDef) -> dict[str, str]:
     texts = {}
     for field, below in zip(node.body, node.body[1:], strict=False):
         match field, below:

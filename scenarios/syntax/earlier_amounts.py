@@ -51,7 +51,7 @@ class EarlierReading:
         if not self.loaded:
             return
         for path, value in _values(document, ""):
-            known = _fields().get(path)
+            known = _old_field_patterns().get(path)
             self.loaded &= known is not None and bool(re.fullmatch(known or "(?s).*", str(value)))
             if isinstance(value, str):
                 self.add_text(value)
@@ -101,7 +101,7 @@ class EarlierReading:
 
 
 @cache
-def _fields() -> dict[str, str]:
+def _old_field_patterns() -> dict[str, str]:
     """Map each field of release 0.2.0 to a regex for the values that it accepted ("" for any)."""
     lines = (line.partition(" ") for line in data_text("fields-0.2.0.txt").splitlines())
     return {path: pattern for path, _, pattern in lines}
@@ -114,7 +114,7 @@ def _values(value: Any, path: str) -> Iterator[tuple[str, Any]]:
         for item in value:
             yield from _values(item, path)
     elif isinstance(value, Mapping):
-        is_free = _fields().get(path) == "(?s).*"
+        is_free = _old_field_patterns().get(path) == "(?s).*"
         path += f":{value['kind']}" if "kind" in value and not is_free else ""
         for key, item in value.items():
             yield from _values(item, path if is_free else f"{path}.{key}".removeprefix("."))

@@ -14,7 +14,7 @@ from typing import Any, Final, get_args
 from msgspec import inspect
 
 from nodes.ledger.conventions.terms import Frequency
-from scenarios.errors import join, quoted, typing_hint
+from scenarios.errors import join, quoted, typo_hint
 from scenarios.tables.table import REGULATORS, means_regulator
 
 Homes = Mapping[str, list[str]]
@@ -31,7 +31,7 @@ _SYNONYMS: Final = {
 """Other words for some kinds of faults and workloads."""
 
 
-def homes_of(root: inspect.StructType) -> Homes:
+def tables_by_field(root: inspect.StructType) -> Homes:
     """Map each field name to the tables that have it, the outermost first. Arrays are left out."""
     homes: dict[str, list[str]] = {}
     tables = [("", root)]
@@ -48,7 +48,7 @@ def homes_of(root: inspect.StructType) -> Homes:
 
 def for_unknown_key(key: str, value: Any, known: Collection[str], homes: Homes) -> str:
     """Name the table in which ``key`` belongs, and its right spelling or all ``known`` fields."""
-    hint = typing_hint(key, known) or f"; known: {', '.join(sorted(known))}"
+    hint = typo_hint(key, known) or f"; known: {', '.join(sorted(known))}"
     if "" in homes.get(key, ()):
         return f"; for the top-level {key}, move the line above the first [header]{hint}"
     if key in homes:
@@ -105,10 +105,10 @@ def for_choice(choices: Collection[Any], value: Any) -> str:
         )
     if "licensor" in choices and means_regulator(value):
         return f"; {REGULATORS}"
-    return typing_hint(value, map(str, choices)) if isinstance(value, str) else ""
+    return typo_hint(value, map(str, choices)) if isinstance(value, str) else ""
 
 
-def unquoted(value: Any) -> bool | int | Decimal | None:
+def number_or_bool_in(value: Any) -> bool | int | Decimal | None:
     """The number or boolean that a string would be without its quotes, if any."""
     if not isinstance(value, str):
         return None

@@ -69,7 +69,7 @@ class _Scan:
             self._key = ""
         elif mark in "[{":
             if self._stack and self._stack[-1][1] != -1:
-                self._path = self._item(line)
+                self._path = self._record_array_item(line)
             self._stack.append([self._path, 0 if mark == "[" else -1])
         elif mark in "]}" and self._stack:
             self._stack.pop()
@@ -80,7 +80,7 @@ class _Scan:
                 self._stack[-1][1] = index + 1
             self._key = ""
 
-    def _item(self, line: int) -> str:
+    def _record_array_item(self, line: int) -> str:
         """Note the line of the current item of the innermost array, and return its path."""
         base, index = self._stack[-1]
         path = f"{base}[{index}]"
@@ -91,7 +91,7 @@ class _Scan:
         """Consume a string or bare word, which is part of a key or an array item."""
         self._key += text
         if self._stack and self._stack[-1][1] != -1:
-            self._item(line)
+            self._record_array_item(line)
 
     @property
     def inside(self) -> bool:

@@ -30,14 +30,14 @@ LATER_CODES: Final = frozenset(CURRENCIES) - ALWAYS_DECIMAL
 """The currency codes whose amounts are in minor units under rules version 1."""
 
 
-def has_first_rules(genesis: Any) -> bool:
+def has_rules_version_1(genesis: Any) -> bool:
     """Whether the ``genesis`` table of a document selects version 1 of the rules."""
     return table_at(genesis).get("rules_version") == RULES_V1
 
 
 def minor_codes(genesis: Any) -> frozenset[str]:
     """The codes whose amounts are in minor units, given the ``genesis`` table of a document."""
-    if has_first_rules(genesis):
+    if has_rules_version_1(genesis):
         return LATER_CODES
     return LATER_CODES.intersection(str(table.get("id")) for table in tables(genesis, "series"))
 
@@ -65,12 +65,12 @@ def from_minor(
     def convert(text: str) -> str:
         return show_amount(parse_major(text, series_places) or _unscaled(parse_amount(text)))
 
-    return _rewrite(document, codes, convert, "")
+    return _rewrite_amounts(document, codes, convert, "")
 
 
-def to_minor(document: Any, codes: Collection[str]) -> None:
+def rewrite_to_minor_units(document: Any, codes: Collection[str]) -> None:
     """The inverse of ``from_minor``."""
-    _rewrite(document, codes, _minor_text, "")
+    _rewrite_amounts(document, codes, _minor_text, "")
 
 
 def _minor_text(text: str) -> str:
@@ -87,7 +87,7 @@ def _unscaled(amount: Amount) -> Amount:
     return Amount(minor, amount.asset)
 
 
-def _rewrite(
+def _rewrite_amounts(
     parent: Any, codes: Collection[str], convert: Callable[[str], str], path: str
 ) -> list[ScenarioError]:
     """Apply ``convert`` in place to each amount in ``codes`` below the table or array
@@ -100,7 +100,7 @@ def _rewrite(
         if isinstance(value, dict) and value.get("kind") == "verbs":
             continue  # a workload of this kind always states its amounts in major units
         if not isinstance(value, str):
-            errors += _rewrite(value, codes, convert, place)
+            errors += _rewrite_amounts(value, codes, convert, place)
         elif _asset(value) in codes:
             try:
                 parent[key] = convert(value)

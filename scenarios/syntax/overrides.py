@@ -15,7 +15,7 @@ from decimal import Decimal
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
-from scenarios.errors import ScenarioError, kind_of, quoted
+from scenarios.errors import ScenarioError, quoted, toml_type_name
 from scenarios.support import shell
 
 _STEP: Final = re.compile(r"""(?:^|\.)(?:([A-Za-z0-9_-]+)|"([^"]+)"|'([^']+)')|\[([0-9]{1,9})\]""")
@@ -67,17 +67,17 @@ def parse_value(text: str) -> Any:
     return document["value"] if len(document) == 1 else text
 
 
-def for_shell(override: str) -> str:
+def quote_override(override: str) -> str:
     """Quote an override for a printed command. PowerShell 5 drops the double quotes inside an
     argument, so Windows gets TOML's single quotes wherever they mean the same."""
     if shell.dialect() != "posix":
         respelled = override.replace('"', "'")
-        if _meaning(respelled) == _meaning(override):
+        if _parse_override(respelled) == _parse_override(override):
             override = respelled
     return shell.quote(override)
 
 
-def _meaning(override: str) -> tuple[tuple[Step, ...] | None, Any]:
+def _parse_override(override: str) -> tuple[tuple[Step, ...] | None, Any]:
     setting = parse_setting(override)
     return parse_path(setting.path), parse_value(setting.value)
 
@@ -109,7 +109,7 @@ def apply(document: dict[str, Any], settings: Iterable[Setting]) -> list[Scenari
             message = f'expected PATH=VALUE, like "faults[0].at=3s", got "{setting.text}"'
             errors.append(ScenarioError("--set", message))
             continue
-        problem = _set(document, steps, parse_value(setting.value))
+        problem = _set_at_path(document, steps, parse_value(setting.value))
         if problem:
             errors.append(ScenarioError(setting.path, f"{problem} (--set {setting.text})"))
     return errors
@@ -136,7 +136,7 @@ def _has_surrogate(value: Any) -> bool:
     return isinstance(value, str) and bool(_SURROGATE.search(value))
 
 
-def _set(document: dict[str, Any], steps: tuple[Step, ...], value: Any) -> str:
+def _set_at_path(document: dict[str, Any], steps: tuple[Step, ...], value: Any) -> str:
     """Set the value at a path, creating missing tables; return an error message or ""."""
     container: Any = document
     for step, following in zip(steps, (*steps[1:], None), strict=True):
@@ -156,10 +156,12 @@ def _set(document: dict[str, Any], steps: tuple[Step, ...], value: Any) -> str:
 def _step_problem(here: Any, step: Step) -> str:
     if isinstance(step, int):
         if not isinstance(here, list):
-            return f"the index [{step}] applies to an array, but the value is {kind_of(here)}"
+            return (
+                f"the index [{step}] applies to an array, but the value is {toml_type_name(here)}"
+            )
         if step >= len(here):
             has = f"0 to {len(here) - 1}" if here else "none at all"
             return f"there is no [{step}]: the file has {has}"
     elif not isinstance(here, dict):
-        return f"the key {step} applies to a table, but the value is {kind_of(here)}"
+        return f"the key {step} applies to a table, but the value is {toml_type_name(here)}"
     return ""

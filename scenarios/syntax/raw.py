@@ -40,14 +40,14 @@ def named_tables(value: Any, *path: str) -> list[Raw]:
     return [table for table in tables(value, *path) if isinstance(table.get("id"), str)]
 
 
-def placed_tables(parent: Any, key: str, prefix: str = "") -> Iterator[tuple[str, Raw]]:
+def tables_with_paths(parent: Any, key: str, prefix: str = "") -> Iterator[tuple[str, Raw]]:
     """Yield (field path, table) for the array ``key``. ``prefix`` begins each path."""
     for index, item in enumerate(array_at(parent, key)):
         if isinstance(item, dict):
             yield f"{prefix}{key}[{index}]", item
 
 
-def placed_steps(document: Raw) -> Iterator[tuple[str, Raw]]:
+def steps_with_paths(document: Raw) -> Iterator[tuple[str, Raw]]:
     """Yield (field path, table) for the steps of all workloads."""
-    for path, workload in placed_tables(document, "workload"):
-        yield from placed_tables(workload, "steps", f"{path}.")
+    for path, workload in tables_with_paths(document, "workload"):
+        yield from tables_with_paths(workload, "steps", f"{path}.")

@@ -13,8 +13,8 @@ from typing import Any, Final
 import msgspec
 
 from scenarios.errors import ScenarioError, quoted
-from scenarios.support.paths import is_file
-from scenarios.syntax.field_remedies import unquoted
+from scenarios.support.paths import is_file_path
+from scenarios.syntax.field_remedies import number_or_bool_in
 from scenarios.syntax.raw import array_at, table_at, tables
 
 
@@ -53,7 +53,7 @@ def expand_latency(document: dict[str, Any]) -> None:
     network = table_at(document, "network")
     text = network.get("latency")
     # "20ms" is a duration. A built-in latency matrix has no digit in its name, but a file may.
-    if isinstance(text, str) and re.search(r"\d", text) and not is_file(text):
+    if isinstance(text, str) and re.search(r"\d", text) and not is_file_path(text):
         network["latency"] = {"kind": "constant", "value": text}
 
 
@@ -123,5 +123,5 @@ class CityPlacement:
         wanted = f"expected [[validators]] tables, or a count from 1 to {MAX_VALIDATORS}"
         if self._given is None:
             return ScenarioError(error.path, f"missing; {wanted}")
-        hint = " in quotes; remove them" if type(unquoted(self._given)) is int else ""
+        hint = " in quotes; remove them" if type(number_or_bool_in(self._given)) is int else ""
         return ScenarioError(error.path, f"{wanted}, got {quoted(self._given)}{hint}")

@@ -57,7 +57,7 @@ _BY_VALUE: Final = {
 """Remedies by a pattern of the unquoted value at which the parser stopped."""
 
 
-def explained(text: str, error: ValueError) -> tuple[str, int]:
+def explain_toml_error(text: str, error: ValueError) -> tuple[str, int]:
     """The message, with its remedy, and the line number for an error of ``tomllib`` in ``text``."""
     lines, message = text.replace("\r\n", "\n").split("\n"), str(error)
     position = _POSITION.search(message)

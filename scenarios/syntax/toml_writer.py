@@ -43,11 +43,11 @@ def to_document(value: Any, *, brief: bool = False, money: _Rewrite | None = Non
         if brief and given == (factory() if callable(factory) else field.default):
             continue
         if given is not None:
-            table[field.encode_name] = _plain(field.type, given, brief, money)
+            table[field.encode_name] = _to_plain_data(field.type, given, brief, money)
     return table
 
 
-def _plain(type_: inspect.Type, value: Any, brief: bool, money: _Rewrite | None) -> Any:
+def _to_plain_data(type_: inspect.Type, value: Any, brief: bool, money: _Rewrite | None) -> Any:
     if money and isinstance(value, str) and _unit(type_, value) == "money":
         return money(value)
     if value is None or isinstance(value, (str, datetime.date)):
@@ -57,10 +57,10 @@ def _plain(type_: inspect.Type, value: Any, brief: bool, money: _Rewrite | None)
         return UNITS[unit].show(value)
     if isinstance(value, tuple | list):
         item = _item_type(type_)
-        return [_plain(item, v, brief, money) for v in value]
+        return [_to_plain_data(item, v, brief, money) for v in value]
     if isinstance(value, dict):
         item = inspect.AnyType()
-        return {k: _plain(item, v, brief, money) for k, v in value.items() if v is not None}
+        return {k: _to_plain_data(item, v, brief, money) for k, v in value.items() if v is not None}
     return to_document(value, brief=brief, money=money)
 
 
@@ -86,26 +86,26 @@ def _item_type(type_: inspect.Type) -> inspect.Type:
 def to_toml(document: dict[str, Any]) -> str:
     """Serialise plain data as TOML. Raises ``TypeError`` for unsupported values."""
     lines: list[str] = []
-    _table(document, "", lines)
+    _write_table(document, "", lines)
     return "\n".join(lines).strip() + "\n"
 
 
-def _table(table: dict[str, Any], path: str, lines: list[str]) -> None:
+def _write_table(table: dict[str, Any], path: str, lines: list[str]) -> None:
     below = []
     for key, value in table.items():
         if type(value) is str:
-            lines.append(f"{_key(key)} = {_string(value)}")
+            lines.append(f"{_key(key)} = {_format_string(value)}")
         elif type(value) is Rows:
-            lines += [f"{_key(key)} = [", *(f"  {inline(item)}," for item in value), "]"]
+            lines += [f"{_key(key)} = [", *(f"  {to_inline_toml(item)}," for item in value), "]"]
         elif isinstance(value, dict) or _is_tables(value):
             below.append((key, value))
         else:
-            lines.append(f"{_key(key)} = {inline(value)}")
+            lines.append(f"{_key(key)} = {to_inline_toml(value)}")
     for key, value in below:
         name = f"{path}.{_key(key)}" if path else _key(key)
         for item in value if isinstance(value, list) else [value]:
             lines += ["", f"[[{name}]]" if isinstance(value, list) else f"[{name}]"]
-            _table(item, name, lines)
+            _write_table(item, name, lines)
 
 
 def _is_tables(value: Any) -> bool:
@@ -114,7 +114,7 @@ def _is_tables(value: Any) -> bool:
 
 @lru_cache(maxsize=1024)
 def _key(key: str) -> str:
-    return key if BARE_KEY.fullmatch(key) else _string(key)
+    return key if BARE_KEY.fullmatch(key) else _format_string(key)
 
 
 _ESCAPES = {"\b": "\\b", "\t": "\\t", "\n": "\\n", "\f": "\\f", "\r": "\\r"} | {
@@ -123,13 +123,13 @@ _ESCAPES = {"\b": "\\b", "\t": "\\t", "\n": "\\n", "\f": "\\f", "\r": "\\r"} | {
 }
 
 
-def _string(text: str) -> str:
+def _format_string(text: str) -> str:
     if text.isprintable() and '"' not in text and "\\" not in text:
         return f'"{text}"'
-    return '"' + "".join(_character(c) for c in text) + '"'
+    return '"' + "".join(_escape_character(c) for c in text) + '"'
 
 
-def _character(c: str) -> str:
+def _escape_character(c: str) -> str:
     if c in _ESCAPES:
         return _ESCAPES[c]
     if c.isprintable():
@@ -137,7 +137,7 @@ def _character(c: str) -> str:
     return f"\\u{ord(c):04x}" if ord(c) <= 0xFFFF else f"\\U{ord(c):08x}"
 
 
-def inline(value: Any) -> str:
+def to_inline_toml(value: Any) -> str:
     """Serialise one value as TOML, on one line."""
     if isinstance(value, bool):
         return "true" if value else "false"
@@ -147,11 +147,11 @@ def inline(value: Any) -> str:
         text = format(value, "f")
         return text if "." in text else text + ".0"
     if isinstance(value, str):
-        return _string(value)
+        return _format_string(value)
     if isinstance(value, datetime.datetime | datetime.date | datetime.time):
         return value.isoformat()
     if isinstance(value, list | tuple):
-        return "[" + ", ".join(inline(v) for v in value) + "]"
+        return "[" + ", ".join(to_inline_toml(v) for v in value) + "]"
     if isinstance(value, dict):
-        return "{ " + ", ".join(f"{_key(k)} = {inline(v)}" for k, v in value.items()) + " }"
+        return "{ " + ", ".join(f"{_key(k)} = {to_inline_toml(v)}" for k, v in value.items()) + " }"
     raise TypeError(f"TOML can't represent a value of type {type(value).__name__}")

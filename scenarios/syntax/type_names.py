@@ -41,7 +41,7 @@ def wanted(type_: inspect.Type) -> str:
             if isinstance(member, inspect.StructType) and member.tag
         ]
         words = [
-            _form(member)
+            _describe_member(member)
             for member in members
             if not isinstance(member, inspect.StructType) or not member.tag
         ]
@@ -57,7 +57,7 @@ def wanted(type_: inspect.Type) -> str:
     if isinstance(type_, inspect.VarTupleType | inspect.ListType):
         return "an array"
     if isinstance(type_, inspect.IntType):
-        return _wanted_integer(*bounds(type_))
+        return _describe_integer_range(*bounds(type_))
     if isinstance(type_, inspect.StrType):
         choices = CHOICES.fullmatch(type_.pattern or "")
         if choices:
@@ -66,7 +66,7 @@ def wanted(type_: inspect.Type) -> str:
     return _SIMPLE[type(type_)]
 
 
-def _form(member: inspect.Type) -> str:
+def _describe_member(member: inspect.Type) -> str:
     """Describe one member of a union. A single word is quoted, or "or none" would read as prose."""
     if isinstance(member, inspect.LiteralType) and len(member.values) == 1:
         return quoted(member.values[0])
@@ -80,7 +80,7 @@ def bounds(type_: inspect.IntType) -> tuple[int | None, int | None]:
     return low, high
 
 
-def _wanted_integer(low: int | None, high: int | None) -> str:
+def _describe_integer_range(low: int | None, high: int | None) -> str:
     if low is not None and high is not None:
         return f"a whole number from {low} to {high}"
     if low is not None:

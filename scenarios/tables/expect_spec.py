@@ -188,13 +188,13 @@ class Expect(Table, frozen=True, kw_only=True):
     def with_advisory(self) -> Expect:
         """This table with its advisory expectations merged back in. Lists are joined; for any other
         key, the binding value wins."""
-        values = stated(self.advisory) if self.advisory else {}
-        for key, value in stated(self).items():
+        values = stated_expectations(self.advisory) if self.advisory else {}
+        for key, value in stated_expectations(self).items():
             values[key] = values.get(key, ()) + value if key in LISTS else value
         return replace(self, advisory=None, **values)
 
 
-def stated(table: Expect | ExpectAdvisory) -> dict[str, Any]:
+def stated_expectations(table: Expect | ExpectAdvisory) -> dict[str, Any]:
     """The values of a table that can be advisory, and are not the defaults."""
     defaults = asdict(ExpectAdvisory())
     return {key: getattr(table, key) for key in defaults if getattr(table, key) != defaults[key]}

@@ -388,7 +388,7 @@ class FxSpec(Table, frozen=True, kw_only=True):
     """Units of each currency for a US dollar, like ``{ EUR = 0.92 }``."""
 
 
-def foreign(currency: str, home: str) -> str | msgspec.UnsetType:
+def currency_unless_home(currency: str, home: str) -> str | msgspec.UnsetType:
     """Return ``currency``, or ``UNSET`` for the home currency, which ledger records omit."""
     return msgspec.UNSET if currency == home else currency
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import re
 
-from scenarios.errors import did_you_mean, quoted, typing_hint
+from scenarios.errors import did_you_mean, quoted, typo_hint
 from scenarios.tables.metrics import LOAD_PERCENTILES, METRICS
 from scenarios.values.units import UNITS, UnitError, parse_percentage, show_duration, show_rate
 
@@ -20,10 +20,10 @@ def figure_named(text: str) -> str:
     for name, metric in METRICS.items():
         if words.replace(" ", "_") == name or words == metric.label:
             return name
-    raise ValueError(unknown_figure(text))
+    raise ValueError(unknown_figure_message(text))
 
 
-def unknown_figure(text: str) -> str:
+def unknown_figure_message(text: str) -> str:
     """The error message for a text that is no figure's name or label."""
     # Other tools call the time to finality "latency", and put the percentile first.
     words = re.split("[ _]+", text.lower().replace("latency", "finality").replace("median", "p50"))
@@ -31,13 +31,13 @@ def unknown_figure(text: str) -> str:
     if label := next(meant, None):
         return f"unknown figure {quoted(text)}; its name here is {quoted(label)}"
     labels = [metric.label for metric in METRICS.values()]
-    hint = typing_hint(text, [*METRICS, *labels])
+    hint = typo_hint(text, [*METRICS, *labels])
     if not hint:
         hint = f"{did_you_mean(text, labels)}; docs/reference/figures.md lists all"
     return f"unknown figure {quoted(text)}{hint}"
 
 
-def comparable(name: str, value: int | str) -> int | None:
+def parse_limit_value(name: str, value: int | str) -> int | None:
     """Converts a limit on the figure ``name`` to the integer in which that figure is measured, such
     as "3s" to microseconds. Returns None if it is malformed. Amounts of money aren't handled
     here."""
@@ -53,7 +53,7 @@ def comparable(name: str, value: int | str) -> int | None:
         return None
 
 
-def shown(name: str, value: int) -> str:
+def show_figure_value(name: str, value: int) -> str:
     """Format a measured value exactly, as a scenario would write it."""
     show = {"duration": show_duration, "rate": show_rate}.get(METRICS[name].unit, str)
     return show(value)

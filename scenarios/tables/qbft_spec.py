@@ -87,22 +87,23 @@ def _equals_seconds(value: Any, seconds: int) -> bool:
         return False
 
 
-def usual_spelling(protocol: str) -> str:
+def canonical_protocol_name(protocol: str) -> str:
     """The name in lower case if it is a built-in protocol or the preset; otherwise unchanged."""
     return protocol.lower() if protocol.lower() in (*PROTOCOLS, PRESET) else protocol
 
 
-def expand_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
+def expand_besu_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
     """Replace ``protocol = "besu"`` in a parsed TOML document by QBFT with Besu's settings.
 
     Changes ``document`` in place, and yields an error for each conflicting setting. Values of the
-    wrong type are left for the later validation to report. Also applies ``usual_spelling``.
+    wrong type are left for the later validation to report. Also applies
+    ``canonical_protocol_name``.
     """
     consensus = document.get("consensus")
     if not isinstance(consensus, dict):
         return
     if isinstance(consensus.get("protocol"), str):
-        consensus["protocol"] = usual_spelling(consensus["protocol"])
+        consensus["protocol"] = canonical_protocol_name(consensus["protocol"])
     if consensus.get("protocol") != PRESET and PRESET not in consensus:
         return
     if consensus.get("protocol", PRESET) != PRESET:

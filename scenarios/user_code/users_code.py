@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable
 from typing import TypeAlias
 
 from consensus.declaring.lookup import PROTOCOLS
-from nodes.byzantine import is_users
+from nodes.byzantine import is_user_attack
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario
 
@@ -23,12 +23,12 @@ def users_code(scenario: Scenario, drawn: Iterable[str] = ()) -> UsersCode:
         code[scenario.consensus.protocol] = "protocol"
     planned = [fault.behaviour for fault in scenario.faults if isinstance(fault, ByzantineFault)]
     for behaviour in (*planned, *drawn):
-        if is_users(behaviour):
+        if is_user_attack(behaviour):
             code[behaviour] = "behaviour"
     return code | dict.fromkeys(scenario.expect.checks or (), "check")
 
 
-def code_in(scenarios: Iterable[Scenario], drawn: Collection[str] = ()) -> UsersCode:
+def users_code_of_all(scenarios: Iterable[Scenario], drawn: Collection[str] = ()) -> UsersCode:
     """The ``users_code`` of several scenarios together."""
     code: UsersCode = {}
     for scenario in scenarios:

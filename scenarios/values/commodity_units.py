@@ -56,7 +56,7 @@ def split_unit(text: str) -> tuple[str, str]:
     return text, ""
 
 
-def as_ounces(text: str) -> tuple[str, set[str]]:
+def replace_units_with_oz(text: str) -> tuple[str, set[str]]:
     """Replace each unit in ``text`` by "oz", so that the parser for weights accepts it. Return the
     new text, and the plurals of the replaced units."""
     return _ANY_UNIT.sub("oz", text), set(map(_plural, _ANY_UNIT.findall(text)))

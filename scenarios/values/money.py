@@ -20,7 +20,7 @@ from nodes.ledger.conventions.currencies import COMMODITY_UNITS, MAX_DECIMALS, O
 from nodes.ledger.conventions.currencies import CURRENCIES as CURRENCIES  # noqa: PLC0414
 from nodes.ledger.conventions.currencies import NO_DECIMALS as NO_DECIMALS  # noqa: PLC0414
 from nodes.ledger.conventions.currencies import Decimals as Decimals  # noqa: PLC0414
-from nodes.ledger.conventions.currencies import places_of as places_of  # noqa: PLC0414
+from nodes.ledger.conventions.currencies import decimal_places_of as decimal_places_of  # noqa: PLC0414
 from scenarios.values.exact import NUMBER, UnitError, number_and_unit, scaled_integer
 
 FACE_PLACES: Final = 2
@@ -55,15 +55,16 @@ _USUAL_MONEY: Final = re.compile(r"([0-9]{1,15})\.([0-9]+) ([A-Z]{3})")
 
 
 def _asset_places(asset: str, decimals: Decimals) -> int:
-    """The decimal places of a currency or token; 0 for any other name. ``places_of`` won't do here:
-    it also knows commodities' units, and would mistake a series called "barrels" for one."""
+    """The decimal places of a currency or token; 0 for any other name. ``decimal_places_of`` won't
+    do here: it also knows commodities' units, and would mistake a series called "barrels" for
+    one."""
     return CURRENCIES.get(asset, decimals.get(asset, 0))
 
 
 def parse_amount(value: Any, decimals: Decimals = NO_DECIMALS) -> Amount:
     """Parse a non-negative amount such as ``"1000000.00 PKR"``. Raises ``UnitError``."""
     usual = _USUAL_MONEY.fullmatch(value) if isinstance(value, str) else None
-    if usual and len(usual[2]) == places_of(usual[3], decimals):
+    if usual and len(usual[2]) == decimal_places_of(usual[3], decimals):
         return Amount(int(usual[1] + usual[2]), usual[3])
     number, asset = number_and_unit(_MONEY, value, MONEY_WANTED)
     if number < 0:
@@ -103,7 +104,7 @@ def parse_major(text: str, series_places: Decimals) -> Amount | None:
     Raises ``UnitError``."""
     if (series := asset_if_decimal(text)) not in series_places:
         return None
-    return whole_amount(
+    return amount_from_major(
         number_and_unit(_MONEY, text, MONEY_WANTED)[0], series, series_places[series]
     )
 
@@ -125,7 +126,7 @@ def resolve_amount(text: str, decimals: Decimals, units: Mapping[str, str]) -> A
         return parse_amount(text, decimals)
     if asset in CURRENCIES and not asset_if_decimal(text):
         raise UnitError(f"expected a decimal point, because {asset} is a series here")
-    places = {asset: places_of(units[asset], decimals)}
+    places = {asset: decimal_places_of(units[asset], decimals)}
     return parse_major(text, places) or parse_amount(text)
 
 
@@ -140,13 +141,13 @@ def show_amount(amount: Amount, decimals: Decimals = NO_DECIMALS) -> str:
     return f"{sign}{units}.{minor:0{places}d} {amount.asset}"
 
 
-def as_loaded(text: str, decimals: Decimals) -> str:
+def tokens_in_minor_units(text: str, decimals: Decimals) -> str:
     """Rewrite a token amount in major units, "1.63 USDC", in minor units: "163 USDC". Any other
     text is returned unchanged. Raises ``UnitError``."""
     return show_amount(parse_amount(text, decimals)) if _is_token(text, decimals) else text
 
 
-def as_written(text: str, decimals: Decimals) -> str:
+def tokens_in_major_units(text: str, decimals: Decimals) -> str:
     """Rewrite a token amount in minor units, "163 USDC", in major units: "1.63 USDC"."""
     return show_amount(parse_amount(text), decimals) if _is_token(text, decimals) else text
 
@@ -155,7 +156,7 @@ def _is_token(text: str, decimals: Decimals) -> bool:
     return bool(decimals and (match := _MONEY.fullmatch(text.strip())) and match[2] in decimals)
 
 
-def whole_amount(number: Decimal, asset: str, places: int) -> Amount:
+def amount_from_major(number: Decimal, asset: str, places: int) -> Amount:
     """Convert major units of ``asset``, which has ``places`` decimals. Raises ``UnitError``."""
     if number < 0:
         raise UnitError("an amount can't be negative")

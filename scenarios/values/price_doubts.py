@@ -10,7 +10,7 @@ PRICE_FIELDS: Final = {"BID": ("price",), "OFFER_OPEN": ("price",), "COLLATERAL_
 """The fields of transactions that take a price per 100 of face value."""
 
 
-def price_doubt(value: object) -> str:
+def price_basis_warning(value: object) -> str:
     """A warning if a price per 100 looks like a price per unit or per 1,000; otherwise ""."""
     if not re.fullmatch(r"[0-9]{1,20}(\.[0-9]+)?", str(value)):
         return ""

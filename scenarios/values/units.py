@@ -220,7 +220,7 @@ def _canonical_hours(value: Any) -> str:
 _LONGEST_LATENCY_MS: Final = 60_000
 
 
-def microseconds(milliseconds: Decimal) -> int:
+def latency_ms_to_us(milliseconds: Decimal) -> int:
     """Round a latency in milliseconds to microseconds. Raises ``UnitError`` outside 0 to 60 s."""
     if not 0 <= milliseconds <= _LONGEST_LATENCY_MS:
         raise UnitError(f"expected from 0 to {_LONGEST_LATENCY_MS} ms, got {milliseconds}")
@@ -413,12 +413,12 @@ NUMERIC_UNITS: Final = ("probability", "factor", "percent", "price")
 """The units that can be written as a plain number."""
 
 
-def _text(unit: str, pattern: re.Pattern[str], example: str) -> msgspec.Meta:
+def _text_annotation(unit: str, pattern: re.Pattern[str], example: str) -> msgspec.Meta:
     schema = {"x-unit": "string", "pattern": f"^{pattern.pattern}$", "examples": [example]}
     return msgspec.Meta(extra={"unit": unit}, extra_json_schema=schema)
 
 
-def _number_or_percentage(unit: str, **bounds: int) -> msgspec.Meta:
+def _percentage_annotation(unit: str, **bounds: int) -> msgspec.Meta:
     schema = {"x-unit": ["number", "string"], **bounds, "pattern": f"^{_PERCENT.pattern}$"}
     return msgspec.Meta(extra={"unit": unit}, extra_json_schema=schema)
 
@@ -429,12 +429,12 @@ def takes_file(use: str) -> msgspec.Meta:
 
 
 # "x-unit" is the type written in a file; the JSON Schema uses it in place of "type".
-Duration = Annotated[int, _text("duration", _DURATION, "2s")]
+Duration = Annotated[int, _text_annotation("duration", _DURATION, "2s")]
 """A number with its unit: ``"60us"``, ``"100ms"``, ``"120s"``, ``"2m"``, ``"1h"``, ``"90d"``,
 ``"2w"``, ``"1y"`` (365 days), ``"82h15m"`` or ``"2 hours"``."""
-SignedDuration = Annotated[int, _text("signed-duration", _DURATION, "-2s")]
+SignedDuration = Annotated[int, _text_annotation("signed-duration", _DURATION, "-2s")]
 """A duration that may have a leading minus: ``"-2s"``."""
-Time = Annotated[int, _text("time", _TIME, "2s")]
+Time = Annotated[int, _text_annotation("time", _TIME, "2s")]
 """A duration from the start of the run, or a local date and time: ``2027-03-29T10:15:00``,
 ``"10:30"`` or ``"2:30 PM"``."""
 HoldDays = Annotated[
@@ -450,15 +450,15 @@ HoldDays = Annotated[
     ),
 ]
 """A whole number of calendar days: ``30``, ``"30d"`` or ``"4w"``."""
-Hours = Annotated[str, _text("hours", _HOURS, "09:00-15:00")]
+Hours = Annotated[str, _text_annotation("hours", _HOURS, "09:00-15:00")]
 """The clock times of the opening and the close: ``"09:00-15:00"``."""
-Rate = Annotated[int, _text("rate", _RATE, "50/s")]
+Rate = Annotated[int, _text_annotation("rate", _RATE, "50/s")]
 """Events per second, minute or hour: ``"50/s"``, ``"10/m"`` or ``"3/h"``."""
-Bandwidth = Annotated[int, _text("bandwidth", _BANDWIDTH, "100Mbit")]
+Bandwidth = Annotated[int, _text_annotation("bandwidth", _BANDWIDTH, "100Mbit")]
 """Bits per second: ``"64kbit/s"``, ``"100Mbit"``, ``"100Mbps"`` or ``"1Gbit"``."""
-Probability = Annotated[int, _number_or_percentage("probability", minimum=0, maximum=1)]
+Probability = Annotated[int, _percentage_annotation("probability", minimum=0, maximum=1)]
 """A number from 0 to 1, or a percentage: ``0.05`` or ``"5%"``."""
-Percent = Annotated[Decimal, _number_or_percentage("percent")]
+Percent = Annotated[Decimal, _percentage_annotation("percent")]
 """A coupon, yield, spread or tax rate in percent: ``8.5`` or ``"8.5%"``, not ``0.085``."""
 ShareLimit = Annotated[
     str,
@@ -471,7 +471,7 @@ ShareLimit = Annotated[
     ),
 ]
 """A share in percent, or no limit: ``20``, ``"20%"`` or ``"none"``."""
-Price = Annotated[Decimal, _number_or_percentage("price")]
+Price = Annotated[Decimal, _percentage_annotation("price")]
 """For debt, the price per 100 of face value: ``98.5`` or ``"98.5%"``."""
 Factor = Annotated[
     int,
@@ -483,7 +483,7 @@ Quantity = Annotated[
     msgspec.Meta(extra={"unit": "quantity"}, extra_json_schema={"x-unit": ["integer", "string"]}),
 ]
 """A commodity's quantity with its unit, like ``"400 oz"``, or an integer of thousandths."""
-Money = Annotated[str, _text("money", re.compile(r".*\d.*"), "1000000.00 PKR")]
+Money = Annotated[str, _text_annotation("money", re.compile(r".*\d.*"), "1000000.00 PKR")]
 """An amount of cash: ``"1,000,000.00 PKR"``, ``"2bn USD"`` or ``"Rs 5 crore"``. A bond counts by
 its face value: ``"5000.00 PKR PIB-3Y"``; without the currency, a decimal number is in major units
 (for a commodity, in its unit). A precious metal counts in troy ounces, ``"5 oz GOLD"``, so other

@@ -171,7 +171,7 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
                 raise VerbError(key, problem)
 
 
-def giver(planning: Planning, verb: Verb) -> str:
+def source_account_owner(planning: Planning, verb: Verb) -> str:
     """Return the party that owns the account in ``from``. Used as a ``VerbKind.owner``."""
     return planning.names.owner(str(verb.from_), "from")
 

@@ -20,7 +20,7 @@ from operator import attrgetter
 from typing import Final, Literal
 
 from nodes.ledger import transactions as tx
-from nodes.ledger.compliance.parties import AUTHORITIES, is_admitted_jointly
+from nodes.ledger.compliance.parties import AUTHORITIES, needs_two_authorities
 from nodes.ledger.values.codes import E_DEADLINE, OK
 from nodes.ledger.values.records import Role
 from scenarios.errors import did_you_mean, quoted
@@ -134,7 +134,7 @@ class Governance:
         cosigners: tuple[str, ...] = ()
         genesis = surroundings.genesis
         # Under this rule, one authority can't register such a party alone.
-        if genesis.rules.joint_admission and is_admitted_jointly(genesis, role):
+        if genesis.rules.joint_admission and needs_two_authorities(genesis, role):
             others = set(AUTHORITIES) - {names.roles[sender]}
             cosigners = (
                 next(party for party, its_role in names.roles.items() if its_role in others),

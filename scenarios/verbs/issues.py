@@ -27,7 +27,7 @@ from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.pricing import PER_100_E4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.instruments.schedule import ex_coupons
-from nodes.ledger.request_checks.access import row_for
+from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.values.records import Account, Series
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.units import UnitError, show_duration, ten_thousandths
@@ -104,11 +104,11 @@ class Issues:
             raise VerbError("", 'an issue needs a business day; add the workload { kind = "days" }')
         at_us = max(at_us, self._surroundings.first_issue_us)
         if series.metal:
-            first, *rest = self._mint(verb, money, account, at_us)
+            first, *rest = self._mint_parts(verb, money, account, at_us)
         elif self._is_auctioned(verb, series, account):
-            first, *rest = self._auction(verb, id_, money, account, at_us)
+            first, *rest = self._auction_parts(verb, id_, money, account, at_us)
         else:
-            first, *rest = self._offer(verb, id_, money, account, at_us)
+            first, *rest = self._offer_parts(verb, id_, money, account, at_us)
         has_price = verb.price is not None or series.id in self._surroundings.prices
         if series.instrument == "bill" and verb.rate is None and not has_price:
             note = "sells the bill at face value; give a `price` below 100 for a discount"
@@ -124,7 +124,7 @@ class Issues:
 
     # Commodities
 
-    def _mint(self, verb: Verb, goods: tx.Money, account: Account, at_us: int) -> list[Part]:
+    def _mint_parts(self, verb: Verb, goods: tx.Money, account: Account, at_us: int) -> list[Part]:
         """The mint of a commodity, after the proof of reserves and the fixing that it needs."""
         series = self._names.series[goods.asset]
         if verb.rate is not None:
@@ -132,23 +132,23 @@ class Issues:
         body = tx.CommodityMint(series=series.id, account=account.id, amount=goods.amount)
         mint = Part(self._sender(verb, series), body, (self._names.with_role("sbp"),))
         if report := self.reports.latest(series.id, at_us):
-            parts = [*self._fixing(verb, series, at_us), mint]
+            parts = [*self._fixing_parts(verb, series, at_us), mint]
             if self._surroundings.today(report.at_us) < self._surroundings.today(at_us):
                 # The ledger mints only against a recent statement of the vault.
                 parts.insert(0, Part(report.vault, tx.VaultReport(series=series.id)))
             return parts
         # If a workload attests this series itself, a second attestation would overwrite that one.
         if series.id in self._surroundings.attested:
-            return [*self._fixing(verb, series, at_us), mint]
+            return [*self._fixing_parts(verb, series, at_us), mint]
         vault = self._names.with_role("vault")
-        fixing = self._fixing(verb, series, at_us)
+        fixing = self._fixing_parts(verb, series, at_us)
         self._deposits[series.id].append((at_us, goods.amount))
         # Attest all deposits so far. Redemptions are not deducted, because they might fail.
         weight = sum(units for since_us, units in self._deposits[series.id] if since_us <= at_us)
         attestation = tx.VaultAttest(series=series.id, bars=(tx.Bar(series.id, weight),))
         return [Part(vault, attestation), *fixing, mint]
 
-    def _fixing(self, verb: Verb, series: Series, at_us: int) -> list[Part]:
+    def _fixing_parts(self, verb: Verb, series: Series, at_us: int) -> list[Part]:
         """The transaction that fixes the day's price of a commodity, if the verb must send one. The
         ledger needs that price to check a mint against the cap on the value of all issues."""
         day = self._surroundings.today(at_us)
@@ -190,7 +190,7 @@ class Issues:
         needs_rate = auction_rules(series).sets_coupon and not series.coupon_e4
         return not rules.direct_offers or verb.rate is not None or needs_rate
 
-    def _auction(
+    def _auction_parts(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
     ) -> list[Part]:
         """An auction with the buyer as its only bidder: open, bid, close, allot and settle."""
@@ -245,7 +245,7 @@ class Issues:
         cash = self._surroundings.cost(series, bid.amount, price_e4, day)
         return Need(bid.cash_account, cash.asset, cash.amount)
 
-    def _offer(
+    def _offer_parts(
         self, verb: Verb, id_: str, face: tx.Money, account: Account, at_us: int
     ) -> list[Part]:
         """An offer with the buyer's one order: open, subscribe, close and settle."""
@@ -257,7 +257,7 @@ class Issues:
         if not account.custodian and role not in subscribers:
             problem = "debt is issued only to banks and to accounts with a custodian"
             remedy = f"give {account.id} a custodian, or issue to a bank that sells it on"
-            if row_for("SUBSCRIBE", role) is None:  # A custodian would not help.
+            if access_row_for("SUBSCRIBE", role) is None:  # A custodian would not help.
                 problem = f"{account.owner}, with the role {plain_role(role)}, may not order debt"
                 remedy = "name a bank, an exchange or an investor"
             raise VerbError("to", f"{problem}; {remedy}")

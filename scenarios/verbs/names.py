@@ -16,12 +16,12 @@ from typing import Final, TypeVar
 
 from nodes.ledger.conventions.currencies import CURRENCIES, commodity_unit
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.request_checks.access import row_for
+from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.transactions import TYPES, Money
 from nodes.ledger.values.bodies import OneLeg
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Role, Series
 from scenarios.errors import did_you_mean, quoted
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.party_names import name_key
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.derived_ids import account_id, opening_ids
@@ -218,7 +218,7 @@ class Names:
         if home := self.home(name, self.at_us):
             return self._accounts[home]
         owned = self._owned[name]
-        if not owned and sends and row_for(sends, self.roles[name]) is None:
+        if not owned and sends and access_row_for(sends, self.roles[name]) is None:
             # An account would not help, because the ledger would then refuse the role.
             problem = f"the role {plain_role(self.roles[name])} may not send {sends}"
             raise VerbError(field, f'"{name}" has no account, and {problem}; name another party')
@@ -266,7 +266,7 @@ class Names:
             problem = f"{quoted(id_)} is opened only by a later move"
         else:
             problem = f"{quoted(id_)} belongs to {self._accounts[id_].owner}"
-        known = listed(dict.fromkeys(owned))
+        known = join_capped(dict.fromkeys(owned))
         raise VerbError(field, f"{problem}; name one of the accounts of {owner}: {known}")
 
     def usual_cash_account(self, name: str, currency: str, field: str) -> Account:

@@ -115,7 +115,7 @@ def judge(
         if index in skipped:
             continue
         position = index
-        if (code := _code(receipt, purchase)) != OK:
+        if (code := _effective_code(receipt, purchase)) != OK:
             break
     last = receipts[-1]
     if last and last.code == E_DUP and (first := first_result(last.detail)):
@@ -136,7 +136,7 @@ def judge(
     decisive = receipts[position]
     outcome = VerbOutcome(code, position, decisive, remainder, is_paused)
     if code == E_AMOUNT and purchase and decisive and decisive.code == OK:
-        return replace(outcome, delivered=_delivered(decisive, purchase))
+        return replace(outcome, delivered=_delivered_amount(decisive, purchase))
     return outcome
 
 
@@ -154,7 +154,7 @@ def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcom
     return replace(outcome, seat=seat)
 
 
-def with_changes(
+def with_partial_changes(
     outcome: VerbOutcome,
     verb: Verb,
     receipts: Sequence[Receipt | None],
@@ -174,7 +174,7 @@ def with_changes(
     return replace(outcome, changes=tuple(changes))
 
 
-def is_harmless(type_: str, code: str) -> bool:
+def is_harmless_refusal(type_: str, code: str) -> bool:
     """Whether a verb goes on despite this refusal. That is so if it tried to fix a commodity's
     price for a day that has one already or is over; the verb then uses the latest price."""
     return type_ == "PRICE_FIX" and code in (E_DUP, E_LATE)
@@ -191,14 +191,14 @@ def shows_trade_ended(type_: str, code: str) -> bool:
     return step.kind == "trade" and step.effect != "opens" and code in (E_DEADLINE, E_STATE)
 
 
-def _code(receipt: Receipt | None, purchase: Purchase | None) -> str:
+def _effective_code(receipt: Receipt | None, purchase: Purchase | None) -> str:
     """A receipt's code as it counts for the verb; empty if there is no result yet. A successful
     settlement counts as a failure if it didn't deliver the whole ``purchase``."""
     if receipt is None:
         return ""
     if receipt.code != OK or receipt.type not in MAY_LAPSE or purchase is None:
-        return OK if is_harmless(receipt.type, receipt.code) else receipt.code
-    if _delivered(receipt, purchase) == purchase.amount:
+        return OK if is_harmless_refusal(receipt.type, receipt.code) else receipt.code
+    if _delivered_amount(receipt, purchase) == purchase.amount:
         return OK
     lapses = lapse_codes(receipt.data)
     # Look up both accounts, because the securities account may have paid in the other's place.
@@ -210,7 +210,7 @@ def _code(receipt: Receipt | None, purchase: Purchase | None) -> str:
     return next((code for name, code in receipt.data if name.startswith("bid.")), "")
 
 
-def _delivered(settlement: Receipt, purchase: Purchase) -> int:
+def _delivered_amount(settlement: Receipt, purchase: Purchase) -> int:
     holding = purchase.securities_account, purchase.series
     postings = settlement.postings
     return sum(posting.delta for posting in postings if (posting.account, posting.asset) == holding)

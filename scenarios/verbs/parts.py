@@ -84,15 +84,15 @@ def authority(names: Names, verb: Verb, role: str = "sbp") -> str:
     return names.with_role(role) if verb.by is None else names.owner(verb.by, "by")
 
 
-def first_account(owner: str, opener: str) -> tx.AccountOpen:
+def first_account_opening(owner: str, opener: str) -> tx.AccountOpen:
     """The opening of a new party's ``ID/cash``. Raises ``VerbError`` if no id is possible."""
     id_ = next(opening_ids(owner, opener, "cash"), "")
     if not id_:
-        raise no_account_id("", owner, opener)
+        raise account_id_error("", owner, opener)
     return tx.AccountOpen(id=id_, owner=owner)
 
 
-def no_account_id(field: str, owner: str, opener: str) -> VerbError:
+def account_id_error(field: str, owner: str, opener: str) -> VerbError:
     """The error for parties whose ids are too long for the id of a new account."""
     parties = owner if owner == opener else f"{owner} or {opener}"
     problem = f"the id of a new account has at most {MAX_ID_LENGTH} characters, and must begin with"

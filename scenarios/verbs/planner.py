@@ -103,7 +103,7 @@ class Planner:
                 self._foreseen.insert(0, verb)
         self._foreseen.sort(key=lambda verb: -(verb.at or 0))
 
-    def _pass_foreseen(self, until_us: int) -> None:
+    def _apply_announced_verbs(self, until_us: int) -> None:
         """Apply the announced governance verbs that begin before ``until_us`` to the predicted
         state. For example, a validator that they admit must co-sign later membership changes."""
         while self._foreseen and (at_us := self._foreseen[-1].at or 0) < until_us:
@@ -128,7 +128,7 @@ class Planner:
         # From here on, "Bank A" and "bank-a" must count as the same party.
         verb = self._with_ids(verb)
         at_us = default_us if verb.at is None else verb.at
-        self._pass_foreseen(at_us)
+        self._apply_announced_verbs(at_us)
         # Which account an investor's name means depends on the time, since the investor may change
         # its custodian.
         self.names.at_us = at_us
@@ -182,9 +182,9 @@ class Planner:
             # A verb without a time is strict, since only its position says when it should happen.
             wait=True if verb.at is None and verb.wait is None else verb.wait,
             length=len(untimed),
-            binding=_binding(untimed),
+            binding=_parts_until_binding(untimed),
             parties=self._parties(verb),
-            commodity=self._commodity(untimed),
+            commodity=self._minted_commodity(untimed),
             series=self._series(verb),
             purchase=self._purchase(verb, untimed),
             lanes=tuple(dict.fromkeys(part.lane for part in untimed if part.lane)),
@@ -237,7 +237,7 @@ class Planner:
         """Plan a verb whose reference an earlier verb, ``first``, has used. With the same terms it
         shares that verb's outcome; with other terms it is a conflict, and fails with E_DUP. Its one
         part only marks its time, and is never sent."""
-        is_conflict = self._terms(planned.spec) != self._terms(first.verb.spec)
+        is_conflict = self._terms_key(planned.spec) != self._terms_key(first.verb.spec)
         if planned.spec.via not in (None, first.verb.spec.via):
             problem = "this reference is taken, so the verb sends nothing through an entry node"
             raise VerbError("via", f"{problem}; remove `via`, or use a new reference")
@@ -247,7 +247,7 @@ class Planner:
         planned = replace(planned, wait=False, first=first.verb, is_conflict=is_conflict)
         return Expansion(planned, [Part(first.parts[0].sender, tx.Noop(), at_us=at_us)])
 
-    def _terms(self, verb: Verb) -> tuple[object, ...]:
+    def _terms_key(self, verb: Verb) -> tuple[object, ...]:
         """A value that is equal for two verbs if they ask for the same business, however their
         amounts and accounts are spelt."""
         names, kind = self.names, VERBS[verb.kind]
@@ -302,7 +302,7 @@ class Planner:
                 raise VerbError("", f"the run has no private key for {party}; {remedy}")
         return tuple(needed)
 
-    def _commodity(self, expanded: list[Part]) -> str:
+    def _minted_commodity(self, expanded: list[Part]) -> str:
         """The commodity that a verb mints, such as gold; empty if it mints none."""
         body = expanded[-1].body
         return self.names.series[body.series].metal if isinstance(body, tx.CommodityMint) else ""
@@ -337,13 +337,13 @@ class Planner:
         if planned.spec.move:
             # In a change of custodian, all customers begin together. The dispatcher keeps the
             # order of each customer's transactions.
-            at_us = self._take_instant(at_us) if is_ordered else at_us
+            at_us = self._reserve_instant_us(at_us) if is_ordered else at_us
             return [replace(part, at_us=at_us) for part in untimed]
         timed = []
         for part in untimed:
             at_us = max(at_us, part.at_us)
             if is_ordered:
-                at_us = self._take_instant(at_us)
+                at_us = self._reserve_instant_us(at_us)
             timed.append(replace(part, at_us=at_us))
             at_us += 1  # The times state the order, so the next part needs a later one.
             # An order for new debt is delivered only by the verb's last part, which may be on the
@@ -365,7 +365,7 @@ class Planner:
             self.notes.append((verb, note))
         return max(at_us, due_us)
 
-    def _take_instant(self, from_us: int) -> int:
+    def _reserve_instant_us(self, from_us: int) -> int:
         """Reserve and return the first free microsecond from ``from_us`` on."""
         # Ordered transactions with the same time would race, so each gets a time of its own.
         at_us = from_us
@@ -383,7 +383,7 @@ def _is_preparation(body: tx.Body) -> bool:
     return isinstance(body, tx.VaultAttest | tx.PriceFixing | tx.RulesUpgrade)
 
 
-def _binding(expanded: list[Part]) -> int:
+def _parts_until_binding(expanded: list[Part]) -> int:
     """The number of successful transactions after which a verb is binding.
 
     Until then, the dispatcher gives the verb up when its deadline passes. An issue of debt is

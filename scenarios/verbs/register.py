@@ -51,7 +51,7 @@ class PlannedChange(NamedTuple):
     """The index of that fault, if it is one."""
 
 
-def licensing(firm: str) -> list[tuple[str, tx.AnyBody]]:
+def licensing_steps(firm: str) -> list[tuple[str, tx.AnyBody]]:
     """The sender's ledger role and the transaction of each stage from no licence to a full one."""
     return [
         ("pvara", tx.LicenceSet(party=firm, state="NOC_GRANTED")),
@@ -62,7 +62,7 @@ def licensing(firm: str) -> list[tuple[str, tx.AnyBody]]:
     ]
 
 
-def withdrawal(firm: str) -> tuple[tx.LicenceSet, tx.LicenceSet]:
+def suspension_and_revocation(firm: str) -> tuple[tx.LicenceSet, tx.LicenceSet]:
     """The suspension of a full licence, and the revocation that can only follow one."""
     return tx.LicenceSet(party=firm, state="SUSPENDED"), tx.LicenceSet(party=firm, state="REVOKED")
 

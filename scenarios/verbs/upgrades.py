@@ -11,7 +11,7 @@ from typing import Final
 
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.versions import RULES_V9
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _CHANGED_RESULTS: Final = (
     (RuleSet.travel_rule_by_value, "the travel rule", {"TRANSFER", "PAYMENT_QUEUE"}),
@@ -41,5 +41,5 @@ def upgrade_warning(old: int, new: int, planned_types: Collection[str]) -> str:
             subjects.append(subject)
     if not subjects:
         return f"{upgrade}, so the rules of the versions in between apply too"
-    changed = listed(subjects, len(subjects))
+    changed = join_capped(subjects, len(subjects))
     return f"{upgrade}, which also changes rules that later steps rely on: {changed}"

@@ -5,7 +5,7 @@ The central bank (role ``sbp``) takes the bids on the ledger from the highest pr
 target is reached. The price of the last bid taken is the cut-off. A bid that quotes a rate is
 ranked by the negated rate, so that higher is always better. Names that end in ``_e4`` are in
 ten-thousandths. The ``_problems`` methods validate the workload while the scenario is loaded;
-there, ``whole(x)`` tells whether ``x`` was parsed without errors.
+there, ``is_fully_converted(x)`` tells whether ``x`` was parsed without errors.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.bodies import MIN_YIELD_E4
 from scenarios.errors import ScenarioError, unknown
 from scenarios.support.data_files import data_names, data_text
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.genesis_spec import AccountId, PartyId
 from scenarios.values.derived_ids import MAX_ID_LENGTH, account_id
 from scenarios.values.money import Decimals, parse_amount
@@ -42,13 +42,13 @@ from scenarios.values.units import (
     takes_file,
     ten_thousandths,
 )
-from scenarios.workload.auction_book import Book, within_limits
+from scenarios.workload.auction_book import Book, cutoff_and_amount_sold
 from scenarios.workload.base import (
     Context,
     Ordering,
     Submission,
     Workload,
-    missing_role,
+    missing_role_message,
     size_problems,
 )
 from scenarios.workload.days import Days
@@ -201,7 +201,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         if all bids arrive."""
         target, (ceiling, limit_e4) = parse_amount(self.target).minor, self._limits()
         limit_e4 = -limit_e4 if limit_e4 and self._by_rate() else limit_e4
-        return within_limits(self._competitive(), target, ceiling, limit_e4)
+        return cutoff_and_amount_sold(self._competitive_bids(), target, ceiling, limit_e4)
 
     def _limits(self) -> tuple[int | None, int | None]:
         """Return ``accept`` in minor units and ``cut_off`` in 10^-4; each is None if left out."""
@@ -221,7 +221,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         book.close = self._closing(book)
         return book
 
-    def _competitive(self) -> list[LoggedBid]:
+    def _competitive_bids(self) -> list[LoggedBid]:
         return [bid for bid in log_of(self.bids) if not bid.account]
 
     def _by_rate(self) -> bool:
@@ -263,7 +263,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         remedy = "about 1,700 bids can win: merge bids, or hold several auctions"
         errors = list(self._field_problems(context))
         yield from errors
-        if not errors and whole(self):
+        if not errors and is_fully_converted(self):
             yield from size_problems("bids", self._planned_book(context).allotment(), remedy)
 
     def _field_problems(self, context: Context) -> Iterator[ScenarioError]:
@@ -279,7 +279,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         yield from self._dealer_problems(context)
         amount_problems = list(self._amount_problems(currency))
         yield from amount_problems
-        are_bids_valid = whole(self.bids) and not bid_problems
+        are_bids_valid = is_fully_converted(self.bids) and not bid_problems
         yield from self._time_problems(context, len(log_of(self.bids)) if are_bids_valid else 1)
         if are_bids_valid and not amount_problems:
             yield from self._decision_problems(currency, dict(context.genesis.decimals))
@@ -313,7 +313,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
     def _decision_problems(self, currency: str, decimals: Decimals) -> Iterator[ScenarioError]:
         """Report an accepted amount that cannot fill the bids above the cut-off price."""
         cut_off_e4, accepted = self.decision()
-        above = sum(bid.amount for bid in self._competitive() if bid.price_e4 > cut_off_e4)
+        above = sum(bid.amount for bid in self._competitive_bids() if bid.price_e4 > cut_off_e4)
         if 0 < accepted < above:
             total = amount(above, currency, decimals=decimals)
             side, change = ("below", "lower") if self._by_rate() else ("above", "raise")
@@ -335,7 +335,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         seen: dict[int, int] = {}
         by_rate = self._by_rate()
         for index, bid in enumerate(self.bids):
-            if not whole(bid):
+            if not is_fully_converted(bid):
                 continue  # reported already
             place = f"bids[{index}]"
             number = index + 1 if bid.number is None else bid.number
@@ -356,7 +356,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         """Report prices for a series that is always bid in yields, or the reverse, and negative
         rates that the series or the chain can't take."""
         series = context.series(self.series)
-        if series is None or series.metal or not whole(self.bids):
+        if series is None or series.metal or not is_fully_converted(self.bids):
             return
         rules = auction_rules(series)
         if rules.by_yield and not self._by_rate():
@@ -378,7 +378,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         for path, bid in entries("bids", self.bids, BidSpec):
             yield from unknown(f"{path}.dealer", "party", bid.dealer, known)
         if not self._dealers(context):
-            yield ScenarioError("dealers", missing_role("dealer"))
+            yield ScenarioError("dealers", missing_role_message("dealer"))
         bidders = self._own_bidders(self._dealers(context))
         for index, dealer in enumerate(self._dealers(context)):
             path = f"dealers[{index}]" if self.dealers else "bids"
@@ -386,7 +386,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
                 yield from unknown(path, "party", dealer, known)
             elif known[dealer] != "dealer":
                 role = context.role_word(dealer, known[dealer])
-                yield ScenarioError(path, no_bidder(dealer, role))
+                yield ScenarioError(path, bidder_role_message(dealer, role))
             elif self.dealers or dealer in bidders:
                 yield from context.account_problems(
                     path, dealer, cash=self.cash, securities=self.securities
@@ -398,7 +398,11 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         if isinstance(self.bids, str) and self.bids in bid_logs():
             bids = bid_log(self.bids)
         turns = zip(bids, cycle(dealers))
-        return {bid.dealer or in_turn for bid, in_turn in turns if whole(bid) and not bid.account}
+        return {
+            bid.dealer or in_turn
+            for bid, in_turn in turns
+            if is_fully_converted(bid) and not bid.account
+        }
 
     def _amount_problems(self, currency: str) -> Iterator[ScenarioError]:
         for field, money in (("target", self.target), ("accept", self.accept)):
@@ -432,7 +436,7 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
             yield ScenarioError("settles", "this time is after the end of the run; raise duration")
         # With T+n settlement, ``settles`` must come after the opening of the n-th business day.
         days = next((load for load in context.workloads if isinstance(load, Days)), None)
-        if self.settlement_days and days and whole(days) and context.day_us:
+        if self.settlement_days and days and is_fully_converted(days) and context.day_us:
             timetable = context.timetable(days.start)
             number = timetable.count_before(self.opens + 1) - 1 + self.settlement_days
             if self.settles <= (begins_us := timetable.span_us(number)[0]):
@@ -461,7 +465,7 @@ def _quote_problems(bid: BidSpec, place: str, *, by_rate: bool) -> Iterator[Scen
         yield ScenarioError(f"{place}.{field}", f"{error}, got {quote}")
 
 
-def no_bidder(party: str, role: str) -> str:
+def bidder_role_message(party: str, role: str) -> str:
     """The message for a party that bids, although its role does not allow that."""
     return (
         f'"{party}" has the role {role}, and only the role "bank" (or "dealer") may bid; let a '

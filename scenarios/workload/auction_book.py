@@ -21,7 +21,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import RankedBid, allot, clearing, fine_step, pro_rata_step
 from nodes.ledger.issuance.auction_book import BidTerms, is_competitive
-from nodes.ledger.issuance.series import from_body
+from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import Series
 
@@ -35,7 +35,7 @@ _READ: Final = frozenset(
 """The transaction types that ``Books`` needs to decode."""
 
 
-def within_limits(
+def cutoff_and_amount_sold(
     bids: Sequence[RankedBid], target: int, ceiling: int | None, limit_e4: int | None
 ) -> tuple[int, int]:
     """Returns (cut-off, face value sold). It accepts the best bids down to the price ``limit_e4``,
@@ -45,7 +45,7 @@ def within_limits(
     return cut_off_e4, amount if ceiling is None else min(amount, ceiling)
 
 
-def is_same(one: Decision, other: Decision) -> bool:
+def is_same_decision(one: Decision, other: Decision) -> bool:
     """Whether two decisions differ at most in the order of their allotments."""
     if isinstance(one, tx.AuctionAllot) and isinstance(other, tx.AuctionAllot):
         return Counter(one.allotments) == Counter(other.allotments)
@@ -68,9 +68,9 @@ class Book(msgspec.Struct):
     def closing(self, ceiling: int | None, limit_e4: int | None) -> tx.AuctionClose:
         """Returns the close that sells as much as possible. It sells at most ``ceiling``, and
         rejects bids that are worse than ``limit_e4``, which is a price or a rate."""
-        bids = self._offers()
+        bids = self._ranked_bids()
         limit_e4 = None if limit_e4 is None else self._ranked(limit_e4)
-        cut_off_e4, amount = within_limits(bids, self.opening.target, ceiling, limit_e4)
+        cut_off_e4, amount = cutoff_and_amount_sold(bids, self.opening.target, ceiling, limit_e4)
         better = sum(bid.amount for bid in bids if bid.price_e4 > cut_off_e4)
         pays_cutoff = auction_rules(self.series).uniform_price and self.rules.cutoff_is_accepted_bid
         # Tighten the cut-off if the better bids alone exceed the amount. Do so too if they fill it
@@ -104,11 +104,11 @@ class Book(msgspec.Struct):
         """Each competitive bid's allotted face value, by its position in ``bids``."""
         steps = pro_rata_step(self.genesis, self.series), fine_step(self.series, self.rules)
         try:
-            return allot(self._offers(), self._ranked(close.cutoff_e4), close.amount, *steps)
+            return allot(self._ranked_bids(), self._ranked(close.cutoff_e4), close.amount, *steps)
         except ValueError:  # the ledger refuses such a close
             return {}
 
-    def _offers(self) -> list[RankedBid]:
+    def _ranked_bids(self) -> list[RankedBid]:
         return [
             RankedBid(number, bid.reference, bid.amount, bid.price_e4 or -(bid.rate_e4 or 0))
             for number, bid in enumerate(self.bids.values())
@@ -145,7 +145,7 @@ class Books:
         body = tx.decode_body(operation) if type_ in _READ else None
         match body:
             case tx.SeriesDefine():
-                self._series[body.id] = from_body(body)
+                self._series[body.id] = series_from_body(body)
             case tx.AccountOpen():
                 self._owners[body.id] = body.owner
             case tx.RulesUpgrade():

@@ -129,7 +129,7 @@ class Context(msgspec.Struct, frozen=True):
         define with valid terms. As on the ledger, the first definition of an id counts."""
         by_id = {series.id: Definition(series) for series in self.genesis.series}
         for definition in self._defined():
-            if not self._refusal(definition.series):
+            if not self._definition_problem(definition.series):
                 by_id.setdefault(definition.series.id, definition)
         return by_id
 
@@ -148,7 +148,7 @@ class Context(msgspec.Struct, frozen=True):
                 message = f"{id_} is defined at {self.show_time(at_us)}"
                 yield ScenarioError(path, f"{message}; begin this workload later")
         elif refused := [defined.series for defined in self._defined() if defined.series.id == id_]:
-            why = self._refusal(refused[0])
+            why = self._definition_problem(refused[0])
             yield ScenarioError(path, f"the ledger would refuse to define {id_}: {why}")
         else:
             yield from unknown(path, "series", id_, known)
@@ -157,7 +157,7 @@ class Context(msgspec.Struct, frozen=True):
         defined = (new for workload in self.workloads for new in workload.definitions(self.keys))
         return sorted(defined, key=lambda definition: definition.at_us)
 
-    def _refusal(self, series: Series) -> str:
+    def _definition_problem(self, series: Series) -> str:
         """The reason why the ledger would refuse to define a series; empty if it is valid."""
         if series.currency not in self.genesis.currencies:
             return f"currency: {series.currency} is not in genesis.currencies"
@@ -202,10 +202,10 @@ class Context(msgspec.Struct, frozen=True):
         """Report each of ``roles`` that no genesis party has."""
         for role in roles:
             if not self.sender(role):
-                yield ScenarioError("", missing_role(role))
+                yield ScenarioError("", missing_role_message(role))
 
 
-def missing_role(role: str) -> str:
+def missing_role_message(role: str) -> str:
     """The message for a workload that needs a party with a ledger role."""
     name = plain_role(role)
     return f'this workload needs a party with role = "{name}"; add one to genesis.parties'

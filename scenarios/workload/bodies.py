@@ -33,7 +33,7 @@ from nodes.ledger.transactions import (
 )
 from nodes.ledger.values import codes
 from nodes.ledger.values.records import LIMITS, MAX_AMOUNT, SHARE_LIMITS
-from scenarios.errors import did_you_mean, join, kind_of, quoted
+from scenarios.errors import did_you_mean, join, quoted, toml_type_name
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import date_of, struct_type
 from scenarios.syntax.field_remedies import for_choice
@@ -78,7 +78,7 @@ def read_body(
         error_paths.append(path)
         report(path, message)
 
-    plain = _struct(BODIES[type_name], fields, "body", collect)
+    plain = _read_struct(BODIES[type_name], fields, "body", collect)
     owner = plain.get(KEY_OWNERS.get(type_name, ""))
     if isinstance(owner, str) and "public_key" not in plain:
         plain["public_key"] = keys.party(owner).public_key
@@ -113,7 +113,7 @@ def stated_units(type_name: str, fields: dict[str, Any], rules_version: int) -> 
 
 def _units(type_: inspect.Type, name: str, value: Any) -> Iterator[str]:
     """Yield the units of the amounts in a field's value, except in ``Money``, which has its own."""
-    core = _core(type_)
+    core = _bare_type(type_)
     if isinstance(core, inspect.StructType) and isinstance(value, dict) and core.cls is not Money:
         known, short = _fields_of(core.cls)
         for key, item in value.items():
@@ -140,7 +140,7 @@ def convert_fields(
     """
 
     def converted(key: str, name: str, type_: inspect.Type, value: Any) -> Any:
-        core = _core(type_)
+        core = _bare_type(type_)
         if isinstance(core, inspect.StructType) and isinstance(value, dict):
             return convert_fields(core.cls, value, convert, path and key)
         if isinstance(core, inspect.VarTupleType) and isinstance(value, list):
@@ -151,7 +151,7 @@ def convert_fields(
     result = dict(fields)
     for key, value in fields.items():
         name = key if key in known else short.get(key)
-        if name and _lifts(cls, name, value):
+        if name and _lifts_limit(cls, name, value):
             result[key] = LIFTED
         elif value is None:
             del result[key]
@@ -160,7 +160,7 @@ def convert_fields(
     return result
 
 
-def _lifts(cls: type, name: str, value: Any) -> bool:
+def _lifts_limit(cls: type, name: str, value: Any) -> bool:
     """Whether a value removes a limit on holders. TOML has no null, so "none" stands for it."""
     return cls is SeriesRestrict and name in LIMITS and value in (None, LIFTED)
 
@@ -171,7 +171,8 @@ def convert_amounts(
     convert: Callable[[str, Decimals], str],
     decimals: Decimals,
 ) -> dict[str, Any]:
-    """Apply ``as_loaded`` or ``as_written`` to the amounts of a body. Raises ``UnitError``."""
+    """Apply ``tokens_in_minor_units`` or ``as_written`` to the amounts of a body. Raises
+    ``UnitError``."""
 
     def converted(key: str, name: str, type_: inspect.Type, value: Any) -> Any:
         if not isinstance(value, str) or unit_of(type_, name) != "money":
@@ -199,7 +200,7 @@ def _is_amount(type_: inspect.IntType, name: str) -> bool:
 
 def write_body(body: Body) -> dict[str, Any]:
     """The fields of a body in scenario notation; the inverse of ``read_body``."""
-    fields: dict[str, Any] = _written(
+    fields: dict[str, Any] = _write_value(
         "", msgspec.to_builtins(body, builtin_types=(bytes, datetime.date))
     )
     del fields["type"]
@@ -208,13 +209,13 @@ def write_body(body: Body) -> dict[str, Any]:
     return fields
 
 
-def _written(name: str, value: Any) -> Any:
+def _write_value(name: str, value: Any) -> Any:
     if isinstance(value, dict):
         if value.keys() == {"asset", "amount"} and (text := _as_money(**value)):
             return text
-        return {key: _written(key, item) for key, item in value.items() if item is not None}
+        return {key: _write_value(key, item) for key, item in value.items() if item is not None}
     if isinstance(value, list | tuple):
-        return [_written(name, item) for item in value]
+        return [_write_value(name, item) for item in value]
     if isinstance(value, bytes):
         return value.hex()
     if isinstance(value, int) and name.endswith(_E4):
@@ -231,7 +232,7 @@ def _as_money(asset: str, amount: int) -> str:
         return ""
 
 
-def out_of_range(operation: bytes) -> Transaction:
+def decode_out_of_range(operation: bytes) -> Transaction:
     """Decode an operation that is well-formed except for values outside their fields' limits."""
     fields = msgspec.msgpack.decode(operation)
     body = _unchecked(BODIES[fields["body"].pop("type")], fields["body"])
@@ -247,8 +248,8 @@ def _unchecked(cls: type[msgspec.Struct], fields: dict[str, Any]) -> Any:
     for field in msgspec.structs.fields(cls):
         if field.name not in fields and not field.required:
             continue
-        value, core = fields.get(field.name), _core(inspect.type_info(field.type))
-        item = _core(core.item_type) if isinstance(core, inspect.VarTupleType) else None
+        value, core = fields.get(field.name), _bare_type(inspect.type_info(field.type))
+        item = _bare_type(core.item_type) if isinstance(core, inspect.VarTupleType) else None
         if isinstance(core, inspect.StructType) and isinstance(value, dict):
             values[field.name] = _unchecked(core.cls, value)
         elif isinstance(item, inspect.StructType) and isinstance(value, list):
@@ -263,10 +264,10 @@ def _unchecked(cls: type[msgspec.Struct], fields: dict[str, Any]) -> Any:
         raise msgspec.ValidationError(str(error)) from error
 
 
-def _struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]:
+def _read_struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]:
     """Convert a table to the fields of the struct ``cls``; report unknown and missing fields."""
     if not isinstance(fields, dict):
-        report(path, f"expected a table, got {kind_of(fields)}")
+        report(path, f"expected a table, got {toml_type_name(fields)}")
         return {}
     known, short = _fields_of(cls)
     plain: dict[str, Any] = {}
@@ -275,11 +276,11 @@ def _struct(cls: type, fields: Any, path: str, report: Report) -> dict[str, Any]
         if name is None:
             report(join(path, key), f"unknown field{did_you_mean(key, short)}")
             continue
-        if _lifts(cls, name, value):
+        if _lifts_limit(cls, name, value):
             plain[name] = None
             continue
         try:
-            plain[name] = _value(known[name].type, name, value, join(path, key), report)
+            plain[name] = _read_value(known[name].type, name, value, join(path, key), report)
         except UnitError as error:
             report(join(path, key), f"{error}, got {quoted(value)}")
     given = {short.get(key, key) for key in fields}
@@ -296,9 +297,9 @@ def _fields_of(cls: type) -> tuple[dict[str, inspect.Field], dict[str, str]]:
     return known, {name.removesuffix(_E4).removesuffix(_US): name for name in known}
 
 
-def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report) -> Any:
+def _read_value(type_: inspect.Type, name: str, value: Any, path: str, report: Report) -> Any:
     """Convert a field from scenario notation to the form that ``msgspec.convert`` accepts."""
-    core = _core(type_)
+    core = _bare_type(type_)
     if isinstance(core, inspect.StructType):
         if core.cls is Money and isinstance(value, str):
             amount = parse_amount(value)
@@ -308,20 +309,20 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
         inner = value.get("amount") if core.cls is Money and isinstance(value, dict) else None
         if isinstance(inner, str) and parse_amount(inner).asset != value.get("asset"):
             raise UnitError("the amount's unit differs from the field asset")
-        return _struct(core.cls, value, path, report)
+        return _read_struct(core.cls, value, path, report)
     if isinstance(core, inspect.VarTupleType) and isinstance(value, list):
         items = enumerate(value)
-        return [_value(core.item_type, name, v, f"{path}[{i}]", report) for i, v in items]
+        return [_read_value(core.item_type, name, v, f"{path}[{i}]", report) for i, v in items]
     if isinstance(core, inspect.BytesType):
-        return _bytes(value)
+        return _read_hex(value)
     if isinstance(core, inspect.IntType):
-        return _integer(core, name, value)
+        return _read_integer(core, name, value)
     if isinstance(core, inspect.StrType) and not isinstance(value, str):
         raise UnitError("expected a string")
     if isinstance(core, inspect.BoolType) and not isinstance(value, bool):
         raise UnitError("expected true or false")
     if isinstance(core, inspect.LiteralType) and name == "role":
-        return _role(value, path, report)
+        return _read_role(value, path, report)
     if isinstance(core, inspect.LiteralType) and name == "frequency" and value not in core.values:
         report(
             path, f"expected {wanted(core)}, got {quoted(value)}{for_choice(core.values, value)}"
@@ -331,7 +332,7 @@ def _value(type_: inspect.Type, name: str, value: Any, path: str, report: Report
     return value
 
 
-def _role(value: Any, path: str, report: Report) -> str:
+def _read_role(value: Any, path: str, report: Report) -> str:
     """Translate a role from the name that scenarios use, such as "exchange", to the ledger's."""
     if not isinstance(value, str):
         raise UnitError("expected a string")
@@ -348,7 +349,7 @@ def _as_rupees(value: Any) -> str:
     return f"1000.00 {PKR}"
 
 
-def _core(type_: inspect.Type) -> inspect.Type:
+def _bare_type(type_: inspect.Type) -> inspect.Type:
     """A type without its annotations, and without ``None`` if it is optional."""
     while isinstance(type_, inspect.Metadata | inspect.UnionType):
         if isinstance(type_, inspect.Metadata):
@@ -358,7 +359,7 @@ def _core(type_: inspect.Type) -> inspect.Type:
     return type_
 
 
-def _integer(type_: inspect.IntType, name: str, value: Any) -> Any:
+def _read_integer(type_: inspect.IntType, name: str, value: Any) -> Any:
     """Convert a decimal, a duration or an amount to the integer that the ledger's field holds."""
     if name in SHARE_LIMITS:
         value = without_percent_sign(value)
@@ -394,17 +395,17 @@ def _store_cell(type_: inspect.StructType, table: dict[str, Any], key: str, cell
     """Store a cell in the field, at any depth, that ``key`` names; False if there is none."""
     known, short = _fields_of(type_.cls)
     if name := key if key in known else short.get(key):
-        table[key] = _from_cell(_core(known[name].type), cell)
+        table[key] = _from_cell(_bare_type(known[name].type), cell)
         return True
     # Otherwise the key may be a path: ``delivery_source``, or ``legs_0_source`` for a list's item.
     for name, field in known.items():
-        core, rest = _core(field.type), key.removeprefix(f"{name}_")
+        core, rest = _bare_type(field.type), key.removeprefix(f"{name}_")
         if rest == key:
             continue
         inner = table.get(name, {})
         if isinstance(core, inspect.VarTupleType) and isinstance(table.get(name, []), list):
             number, _, rest = rest.partition("_")
-            core = _core(core.item_type)
+            core = _bare_type(core.item_type)
             if not (isinstance(core, inspect.StructType) and re.fullmatch("[0-9]{1,3}", number)):
                 continue
             items = table.setdefault(name, [])
@@ -436,7 +437,7 @@ def _from_cell(type_: inspect.Type, cell: Any) -> Any:
         return str(cell)
     if isinstance(type_, inspect.VarTupleType):
         items = re.findall(r"[^\s,;|]+", str(cell))
-        return [_from_cell(_core(type_.item_type), item) for item in items]
+        return [_from_cell(_bare_type(type_.item_type), item) for item in items]
     if isinstance(type_, inspect.LiteralType):
         return next((value for value in type_.values if str(value) == str(cell)), cell)
     if isinstance(type_, inspect.IntType):
@@ -452,7 +453,7 @@ def _from_cell(type_: inspect.Type, cell: Any) -> Any:
     return cell
 
 
-def _bytes(value: Any) -> bytes:
+def _read_hex(value: Any) -> bytes:
     try:
         return bytes.fromhex(value)
     except (TypeError, ValueError) as error:

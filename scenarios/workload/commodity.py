@@ -16,7 +16,7 @@ import msgspec
 from consensus.limits import MAX_OPERATION_BYTES
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import AccountId
 from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
@@ -71,7 +71,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         yield self.series
 
     def fixes_price(self, context: Context, commodity: str, day: int) -> bool:
-        series = context.series(self.series) if whole(self.series) else None
+        series = context.series(self.series) if is_fully_converted(self.series) else None
         has_ended = isinstance(self.count, int) and day >= self.count
         return series is not None and series.metal == commodity and not has_ended
 

@@ -17,8 +17,8 @@ from nodes.ledger.transactions import DayOpen, FxFixing
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import MAX_RATE_E4
 from scenarios.errors import ScenarioError, unknown
-from scenarios.syntax.conversion import entries, whole
-from scenarios.tables.genesis_spec import foreign, rates_per_usd
+from scenarios.syntax.conversion import entries, is_fully_converted
+from scenarios.tables.genesis_spec import currency_unless_home, rates_per_usd
 from scenarios.tables.table import Table
 from scenarios.values.units import Duration, Time, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
@@ -68,7 +68,7 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
         for at_us, date in islice(context.days(self.start), self.count):
             yield Submission.of(at_us, sbp, DayOpen(date=date))
             for code, rate_e4 in next(daily):
-                currency = foreign(code, context.genesis.currency)
+                currency = currency_unless_home(code, context.genesis.currency)
                 fix = FxFixing(date=date, rate_e4=rate_e4, currency=currency)
                 yield Submission.of(at_us + self.fx_after, sbp, fix)
 
@@ -127,7 +127,9 @@ class Days(Workload, frozen=True, kw_only=True, tag="days"):
         yield from self._rate_problems(context)
 
     def _rate_problems(self, context: Context) -> Iterator[ScenarioError]:
-        changes = list(filter(whole, entries("rate_changes", self.rate_changes, RateChange)))
+        changes = list(
+            filter(is_fully_converted, entries("rate_changes", self.rate_changes, RateChange))
+        )
         for (_, earlier), (path, later) in pairwise(changes):
             if later.date <= earlier.date:
                 yield ScenarioError(f"{path}.date", f"expected a date after {earlier.date}")

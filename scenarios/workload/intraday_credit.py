@@ -30,7 +30,7 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.credit import MAX_RELEASES
 from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.errors import ScenarioError, unknown
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.units import Percent, Price, UnitError, ten_thousandths
 from scenarios.workload.base import Context, Submission, Workload
@@ -104,8 +104,8 @@ def _banks(context: Context) -> list[str]:
 def _opens_days(workload: Workload) -> bool:
     """Whether a workload opens business days."""
     if isinstance(workload, Script):
-        # A script with errors (not ``whole``) gets the benefit of the doubt.
-        return not whole(workload) or any(workload.openings())
+        # A script with errors gets the benefit of the doubt.
+        return not is_fully_converted(workload) or any(workload.openings())
     return isinstance(workload, Days)
 
 
@@ -148,7 +148,7 @@ class _Planner:
 
     def submissions(self) -> Iterator[Submission]:
         """Yield the steps of all days, in time order."""
-        eligible = list(self._eligible())
+        eligible = list(self._eligible_collateral())
         announced: set[str] = set()
         # A debt can outlast its day, so a bank that has drawn once repays on every later day.
         pledged: dict[tuple[str, str], set[Holding]] = defaultdict(set)
@@ -161,7 +161,7 @@ class _Planner:
             ]
             for series in sorted({held.series.id for held in today} - announced):
                 announced.add(series)
-                yield self._terms(start_us, series)
+                yield self._collateral_announcement(start_us, series)
             for held in today:
                 pledged[held.bank, held.series.currency].add((held.account, held.series.id))
                 yield self._draw(start_us, day, held)
@@ -179,7 +179,7 @@ class _Planner:
             if min(end_us, start_us + MIN_LAST_DAY_US) <= context.duration_us:
                 yield day, start_us, min(end_us, context.duration_us)
 
-    def _eligible(self) -> Iterator[_Collateral]:
+    def _eligible_collateral(self) -> Iterator[_Collateral]:
         """Yield the banks' holdings that can be pledged: no metal, and nothing priced at 0."""
         for (account, asset), acquired in sorted(self._outlook.held_after.items()):
             if account in self._owners and asset in self._definitions:
@@ -209,7 +209,7 @@ class _Planner:
                 chosen.setdefault((self._owners[account], currency), account)
         return chosen
 
-    def _terms(self, at_us: int, series: str) -> Submission:
+    def _collateral_announcement(self, at_us: int, series: str) -> Submission:
         """The central bank's announcement of a series' value and haircut as collateral."""
         body = tx.CollateralSet(
             series=series,
@@ -224,7 +224,7 @@ class _Planner:
             cash_account=self._cash_accounts[held.bank, held.series.currency],
             securities_account=held.account,
             series=held.series.id,
-            keep=self._to_deliver(day, held.account, held.series.id),
+            keep=self._face_due_for_delivery(day, held.account, held.series.id),
         )
         return replace(Submission.of(at_us, held.bank, body), ordering="day-start")
 
@@ -247,7 +247,7 @@ class _Planner:
         first = [
             tx.Release(account, tx.Money(series, face))
             for account, series in sorted(pledged)
-            if (face := self._to_deliver(next_day, account, series))
+            if (face := self._face_due_for_delivery(next_day, account, series))
         ]
         return tx.CreditRepay(
             cash_account=self._cash_accounts[bank, currency],
@@ -255,7 +255,7 @@ class _Planner:
             first=tuple(first[:MAX_RELEASES]),
         )
 
-    def _to_deliver(self, day: datetime.date, account: str, series: str) -> int:
+    def _face_due_for_delivery(self, day: datetime.date, account: str, series: str) -> int:
         """The face value that an account must keep unpledged, to deliver it by ``day``. Securities
         that it expects to receive are not deducted, since they may come late or never."""
         return min(self._outlook.deliveries[day][account, series], MAX_AMOUNT)

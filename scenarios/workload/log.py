@@ -2,7 +2,7 @@
 
 A workload plans *submissions*: transactions, each with a sender and a virtual time. This one makes
 them from a user's records, such as an export from an RTGS system. ``problems`` validates the rows
-while the scenario is loaded. ``whole(x)`` tells whether ``x`` was read without errors.
+while the scenario is loaded. ``is_fully_converted(x)`` tells whether ``x`` was read without errors.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError
-from scenarios.support.short_lists import listed
-from scenarios.syntax.conversion import entries, whole
+from scenarios.support.short_lists import join_capped
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.syntax.party_names import matches_note
 from scenarios.tables.table import Table
 from scenarios.values.units import CLOCK_DAY_US, Duration, Money, Price, show_duration, takes_file
@@ -155,7 +155,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
         return "overlapping"
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
-        if not whole(self.rows):
+        if not is_fully_converted(self.rows):
             return
         if self.queue and not context.genesis.rules.queues:
             yield ScenarioError("queue", "queued payments need genesis.rules_version = 2")
@@ -177,7 +177,7 @@ class Log(Workload, frozen=True, kw_only=True, tag="log"):
         if len(unknown) > _FEW_NAMES:
             groups = [by_cause.pop(cause) for cause in causes]
             index, first = groups[0][0]
-            shown = listed(unknown, MAX_PROBLEMS, ", …")
+            shown = join_capped(unknown, MAX_PROBLEMS, ", …")
             text = f"{len(unknown):,} names are not known parties or accounts: {shown}; add "
             text += f"them to genesis or a register, or translate them with names; {ADD_PARTIES}"
             yield first.at(index, text)
@@ -218,7 +218,11 @@ class _Planner:
         self._context: Final = context
         self._clock: Final = Clock(context)
         self._directory: Final = LogDirectory(context, log.cash, log.securities)
-        logs = (load for load in context.workloads if isinstance(load, Log) and whole(load.rows))
+        logs = (
+            load
+            for load in context.workloads
+            if isinstance(load, Log) and is_fully_converted(load.rows)
+        )
         self._uses: Final = Counter(row.reference for load in logs for row in load.rows)
         """The number of rows with each reference, in all logs of the scenario."""
 

@@ -25,7 +25,7 @@ from scenarios.errors import (
     did_you_mean,
     option_advice,
     quoted,
-    typing_hint,
+    typo_hint,
 )
 from scenarios.syntax.party_names import NameIndex
 from scenarios.values.derived_ids import account_id
@@ -176,7 +176,7 @@ class LogDirectory:
             except ValueError as error:
                 raise BadRow(field, str(error)) from None
         amount = bonds.cash_value(series, face.amount, price_e4)
-        return _checked(Money(series.currency, amount), field)
+        return _require_valid_amount(Money(series.currency, amount), field)
 
     def account(self, name: str, asset: str, field: str, *, is_other_leg: bool = False) -> Account:
         """The account that ``name``, a party or an account, uses for an asset. Raises ``BadRow``.
@@ -217,7 +217,7 @@ class LogDirectory:
                 text = f"{quoted(name)} may be {' or '.join(ids)}; {remedy}"
             else:
                 # Only the first 20 unknown names get a "did you mean".
-                hint = typing_hint(name, self._owned) if len(self._unknown) < 20 else ""
+                hint = typo_hint(name, self._owned) if len(self._unknown) < 20 else ""
                 text = f"{quoted(name)} is not a known party or account{hint}"
                 text += f"{' A' if hint else '; a'}dd it to genesis, or {remedy}; {ADD_PARTIES}"
             self._unknown[name] = text
@@ -253,10 +253,10 @@ class LogDirectory:
 
 def _money(text: str, field: str) -> Money:
     amount = parse_amount(text)
-    return _checked(Money(amount.asset, amount.minor), field)
+    return _require_valid_amount(Money(amount.asset, amount.minor), field)
 
 
-def _checked(money: Money, field: str) -> Money:
+def _require_valid_amount(money: Money, field: str) -> Money:
     if not 0 < money.amount <= MAX_AMOUNT:
         raise BadRow(field, "expected an amount above zero, of at most 10^17 minor units")
     return money

@@ -21,7 +21,7 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Series
 from scenarios.calendar.opening_hours import placed, total_us
 from scenarios.errors import ScenarioError, unknown
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.money import parse_amount
 from scenarios.values.units import Duration, Money, Price, Time, UnitError, ten_thousandths
@@ -101,8 +101,8 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             price_e4=ten_thousandths(self.price),
             settlement_date=settlement[1],
             buyback=self.buyback,
-            minimum=_stated(series, self.minimum),
-            increment=_stated(series, self.increment),
+            minimum=_optional_money(series, self.minimum),
+            increment=_optional_money(series, self.increment),
         )
         owners = (
             account.owner
@@ -141,7 +141,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             yield Submission.of(at_us, custodian or account.owner, order)
         yield Submission.of(self.close, sbp, tx.OfferClose(offer=opening.id))
         paying = tx.OfferSettle(offer=opening.id, limit=self.page)
-        for at_us in self._pages(settlement[0], len(accounts)):
+        for at_us in self._page_times_us(settlement[0], len(accounts)):
             # If orders were refused, the last pages are needless; the ledger rejects them (E_DUP).
             yield Submission.of(at_us, sbp, paying, task=f"OFFER_SETTLE {opening.id}")
 
@@ -153,7 +153,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             yield Submission.of(settlement[0] + self.settle_after, context.sender("sbp"), paying)
 
     def buyers(self, context: Context, series: str) -> Iterator[str]:
-        if self.series == series and not self.buyback and whole(self.accounts):
+        if self.series == series and not self.buyback and is_fully_converted(self.accounts):
             yield from (account.id for account in self._accounts(context))
 
     def _accounts(self, context: Context) -> list[Account]:
@@ -182,7 +182,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
                 return (at_us, day) if days.count is None or index < days.count else None
         return None
 
-    def _pages(self, day_us: int, orders: int) -> list[int]:
+    def _page_times_us(self, day_us: int, orders: int) -> list[int]:
         """The send time of each OFFER_SETTLE, which settles up to ``page`` orders."""
         count = -(-orders // self.page)  # rounded up
         return [day_us + self.settle_after + page * self.page_interval for page in range(count)]
@@ -256,7 +256,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         elif series and not series.issue_date <= settlement[1] < series.maturity_date:
             life = f"from {series.issue_date} until before {series.maturity_date}"
             yield ScenarioError("close", f"the offer would settle on {settlement[1]}, not {life}")
-        elif max(self._pages(settlement[0], orders), default=0) >= context.duration_us:
+        elif max(self._page_times_us(settlement[0], orders), default=0) >= context.duration_us:
             yield ScenarioError("page", "the last page would come after the end of the run")
 
 
@@ -265,7 +265,7 @@ def _minor(amount: str | None) -> int:
     return parse_amount(amount).minor if amount else 0
 
 
-def _stated(series: Series, amount: str | None) -> tx.Money | msgspec.UnsetType:
+def _optional_money(series: Series, amount: str | None) -> tx.Money | msgspec.UnsetType:
     """Convert an optional amount of a series to a transaction's field."""
     return tx.Money(series.id, _minor(amount)) if amount else msgspec.UNSET
 

@@ -14,11 +14,11 @@ import msgspec
 
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.derived_ids import MAX_ID_LENGTH, fitted_id
 from scenarios.values.units import Duration, Time
-from scenarios.verbs.register import PlannedChange, licensing
+from scenarios.verbs.register import PlannedChange, licensing_steps
 from scenarios.workload.base import Context, Submission, Workload
 
 ROLES = ("mof", "pvara", "secp")
@@ -68,8 +68,8 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
 
     def register_changes(self, context: Context) -> Iterator[PlannedChange]:
         """Yield the changes that this workload will make to licences, parties and accounts."""
-        # This runs before validation. ``whole`` is false if the loader couldn't read some field.
-        if not whole(self) or any(self.problems(context)):
+        # This runs before validation, so some field may have failed to parse.
+        if not is_fully_converted(self) or any(self.problems(context)):
             return
         for step in self.submissions(context):
             if transaction := tx.decode(step.operation):
@@ -79,8 +79,9 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
         """Yield the (sender, body) pairs of each stage after regulations have commenced."""
         licences = {party.id: party.licence for party in context.genesis.parties}
         names = self.applicants(context)
-        # `licensing` lists one exchange's steps as (role, body); the zip regroups them by stage.
-        for number, stage in enumerate(zip(*map(licensing, names), strict=True)):
+        # `licensing_steps` lists one exchange's steps as (role, body); the zip regroups them by
+        # stage.
+        for number, stage in enumerate(zip(*map(licensing_steps, names), strict=True)):
             # Only the first stage, the no-objection certificate, may be done already.
             yield [
                 (context.sender(role), body)

@@ -76,7 +76,7 @@ class Outlook:
                     day = max(day, payment_day(trade.settlement_date, self._closed))
                 self._move(day, trade.legs())
             case tx.Tender():
-                self._deliver(self._today, body.securities_account, body.amount)
+                self._record_delivery(self._today, body.securities_account, body.amount)
             case tx.Subscribe():
                 self._receive(body.securities_account, body.amount.asset)
             case tx.ForcedTransfer():
@@ -88,10 +88,10 @@ class Outlook:
 
     def _move(self, day: datetime.date, legs: tuple[tx.Leg, ...]) -> None:
         for leg in legs:
-            self._deliver(day, leg.source, leg.amount)
+            self._record_delivery(day, leg.source, leg.amount)
             self._receive(leg.target, leg.amount.asset)
 
-    def _deliver(self, day: datetime.date, account: str, money: tx.Money) -> None:
+    def _record_delivery(self, day: datetime.date, account: str, money: tx.Money) -> None:
         self.deliveries[day][account, money.asset] += money.amount
 
     def _receive(self, account: str, asset: str) -> None:

@@ -2,8 +2,9 @@
 
 Besides planning its steps, a ``Script`` tells other workloads what it will do, such as which series
 (securities) it defines. Many of those methods run before validation, when a value that the loader
-could not read is still a placeholder. They guard against that with two helpers: ``whole(value)`` is
-true if a value has no such placeholder, and ``entries`` yields the readable items of an array.
+could not read is still a placeholder. They guard against that with two helpers:
+``is_fully_converted(value)`` is true if a value has no such placeholder, and ``entries`` yields the
+readable items of an array.
 """
 
 from __future__ import annotations
@@ -14,12 +15,12 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
-from nodes.ledger.issuance.series import SeriesDefine, from_body
+from nodes.ledger.issuance.series import SeriesDefine, series_from_body
 from nodes.ledger.transactions import Body, Reference, Transaction, decode
 from nodes.ledger.values.codes import E_SCHEMA, OK
 from scenarios.errors import ScenarioError, unknown
 from scenarios.support.keys import Keys
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.tables.table import Name, Table
 from scenarios.values.units import Time, takes_file
@@ -37,7 +38,7 @@ from scenarios.workload.bodies import (
     CODES,
     KEY_OWNERS,
     Report,
-    out_of_range,
+    decode_out_of_range,
     read_body,
     stated_units,
     write_body,
@@ -151,7 +152,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         """Yield the series (bonds, bills or commodities) that the steps define."""
         for step in self._accepted("SERIES_DEFINE"):
             if isinstance(body := _body_of(step, keys, lambda *_: None), SeriesDefine):
-                yield Definition(from_body(body), step.at)
+                yield Definition(series_from_body(body), step.at)
 
     def register_changes(self, context: Context) -> Iterator[PlannedChange]:
         return self.changes(context.keys)
@@ -177,7 +178,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         Steps that expect a refusal are included. May be called before validation.
         """
         for _, step in entries("steps", self.steps, Step):
-            if not whole(step) or (step.wait is not False) != are_ordered:
+            if not is_fully_converted(step) or (step.wait is not False) != are_ordered:
                 continue
             if (body := _body_of(step, keys, lambda *_: None)) is not None:
                 yield PlannedChange(step.at, step.from_, body)
@@ -222,7 +223,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
     def _accepted(self, *types: str) -> Iterator[Step]:
         """The well-formed steps of some transaction types, except those that expect a refusal."""
         for _, step in entries("steps", self.steps, Step):
-            if step.tx in types and whole(step) and step.expect_code in (None, OK):
+            if step.tx in types and is_fully_converted(step) and step.expect_code in (None, OK):
                 yield step
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
@@ -243,14 +244,14 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 named += entries(f"{base}.approvals.by", step.approvals.by, str)
             for path, party in named:
                 yield from unknown(path, "party", party, known)
-                if whole(step) and party in newcomers and party not in parties:
+                if is_fully_converted(step) and party in newcomers and party not in parties:
                     yield from _newcomer_problems(path, party, step, newcomers[party])
-            if whole(step.at) and step.at > context.end_us:
+            if is_fully_converted(step.at) and step.at > context.end_us:
                 yield ScenarioError(
                     f"{base}.at", "this time is after the end of the run; raise duration"
                 )
             yield from unknown(f"{base}.expect_code", "code", step.expect_code, CODES)
-            if whole(step.tx):
+            if is_fully_converted(step.tx):
                 yield from _body_problems(step, base, context)
 
 
@@ -258,7 +259,7 @@ def _newcomer_problems(
     path: str, party: str, step: Step, registrations: list[Step]
 ) -> Iterator[ScenarioError]:
     """Report a step that a party can't sign, although a script registers that party."""
-    if not all(map(whole, registrations)):
+    if not all(map(is_fully_converted, registrations)):
         return
     earlier = [entry for entry in registrations if entry.at <= step.at]
     if not earlier:
@@ -309,7 +310,7 @@ def _with_country(step: Step, context: Context) -> Step:
 def _body_of(step: Step, keys: Keys, report: Report) -> Body | None:
     """Converts a step's fields to a transaction body, and passes each error to ``report``."""
     fields = step.body
-    if step.tx == "KEY_ROTATE" and whole(fields) and whole(step.from_):
+    if step.tx == "KEY_ROTATE" and is_fully_converted(fields) and is_fully_converted(step.from_):
         fields = {"new_public_key": keys.successor(step.from_).public_key.hex(), **fields}
     return read_body(step.tx, fields, keys, report, in_range=step.expect_code != E_SCHEMA)
 
@@ -320,7 +321,7 @@ def step_of(submission: Submission, keys: Keys | None = None) -> Step:
     under another seed."""
     transaction = decode(submission.operation)
     code = None if transaction else E_SCHEMA
-    transaction = transaction or out_of_range(submission.operation)
+    transaction = transaction or decode_out_of_range(submission.operation)
     converted = step(submission.at_us, submission.party, transaction, submission.cosigners)
     body = converted.body
     if keys is not None:

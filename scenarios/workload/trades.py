@@ -27,7 +27,7 @@ from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.support.rng import Stream
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Duration, ten_thousandths
 from scenarios.verbs.names import Names
@@ -126,7 +126,11 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
         yield from self.period_problems(context)
-        loads = [load for load in context.workloads if isinstance(load, Trades) and whole(load)]
+        loads = [
+            load
+            for load in context.workloads
+            if isinstance(load, Trades) and is_fully_converted(load)
+        ]
         if any(earlier.stop > later.start for earlier, later in pairwise(loads)):
             problem = "two `trades` workloads would sell the same holdings"
             yield ScenarioError("", f"{problem}; start each after the `stop` of the one above")
@@ -206,9 +210,9 @@ class _Market:
             self._credit(*heappop(self._credits)[1:])
         day = self._days.date_at(settles_us)
         held = [self._names.series[id_] for id_ in self._prices_e4 if self._holders[id_]]
-        choices = [series for series in held if self._is_alive(series, day)]
+        choices = [series for series in held if self._is_tradable(series, day)]
         for _ in range(DRAWS if choices else 0):
-            deal = self._draw_once(self._stream.pick(choices), day)
+            deal = self._try_draw_trade(self._stream.pick(choices), day)
             parties = (self.owner(leg.source) for leg in deal or ())
             if deal and not any(self._is_moving(party, at_us, settles_us) for party in parties):
                 # The payer's side is debited at once, and the receiver credited only at settlement.
@@ -227,13 +231,13 @@ class _Market:
         known = [move for move in moves if move.at_us <= at_us or not move.is_typed]
         return names.home(party, at_us - MOVE_US) != names.custody(party, known).home
 
-    def _is_alive(self, series: Series, day: datetime.date) -> bool:
+    def _is_tradable(self, series: Series, day: datetime.date) -> bool:
         """Whether a series can still be traded on ``day``; a commodity never matures."""
         if series.metal:
             return True
         return day < min(series.maturity_date, redemption_day(series, self._days.closed))
 
-    def _draw_once(self, series: Series, day: datetime.date) -> tuple[tx.Leg, tx.Leg] | None:
+    def _try_draw_trade(self, series: Series, day: datetime.date) -> tuple[tx.Leg, tx.Leg] | None:
         """Draws one random trade, as (delivery, payment); None if it is not possible."""
         stream, names = self._stream, self._names
         source, buyer = stream.pick(self._holders[series.id]), stream.pick(self._traders)
@@ -300,7 +304,7 @@ def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:
     only from the time of that verb's last transaction.
     """
     for index, workload in enumerate(context.workloads):
-        if not isinstance(workload, Verbs | Script) or not whole(workload):
+        if not isinstance(workload, Verbs | Script) or not is_fully_converted(workload):
             continue
         steps = list(workload.submissions(replace(context, index=index)))
         ends_us = {step.verb: step.at_us for step in steps}
@@ -315,12 +319,12 @@ def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:
             # `need` is a debit that the transaction's body doesn't state.
             if step.need:
                 yield step.at_us, (step.need.account, step.need.asset), -step.need.amount
-            for holding, change in _changes(transaction.body, series_of):
+            for holding, change in _holding_changes(transaction.body, series_of):
                 if change < 0 or is_certain:
                     yield ends_us[step.verb], holding, change
 
 
-def _changes(body: tx.Body, series_of: dict[str, str]) -> Iterator[tuple[Holding, int]]:
+def _holding_changes(body: tx.Body, series_of: dict[str, str]) -> Iterator[tuple[Holding, int]]:
     """The changes of holdings that a body states. ``series_of`` collects each auction's series."""
     match body:
         case tx.ForcedTransfer() | tx.CommodityRedeem() | tx.SecuritiesCancel():

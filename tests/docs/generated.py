@@ -13,7 +13,7 @@ from chainsim.benchmark import runner
 from chainsim.benchmark.measure import BenchRow
 from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.checks.liveness.diagnosis import Failure
-from chainsim.cli.write_and_run.list import _grouped
+from chainsim.cli.write_and_run.list import _descriptions_by_heading
 from chainsim.studies.attack.values import Answer
 from chainsim.support.exit_codes import ExitCode
 from chainsim.users_protocols.external import wire
@@ -103,7 +103,7 @@ def shipped_scenarios() -> str:
     """Lists the names of the shipped scenarios under the headings of ``chainsim list``."""
     scenarios = sorted(data_files.headings())
     lines = []
-    for heading, group in _grouped(scenarios).items():
+    for heading, group in _descriptions_by_heading(scenarios).items():
         names = ", ".join(f"`{name}`" for name in group)
         lines.append(f"- **{heading}.** {names}\n")
     return "".join(lines)
@@ -198,7 +198,7 @@ def disk_files() -> str:
 def disk_example() -> str:
     """Formats the example vote log as an annotated hex dump."""
     data = example_log()
-    header, record = wal.ends(data)
+    header, record = wal.frame_end_offsets(data)
     parts = [(0, len(wal.MAGIC), "magic")]
     for start, end, what in (
         (len(wal.MAGIC), header, "header: generation 1, began with no record"),

@@ -51,7 +51,9 @@ def due_steps() -> str:
 
 def submit_exit_codes() -> str:
     named = re.findall(r"ExitCode\.(\w+)", inspect.getsource(submit))
-    return term_table("exit code", submit._report.__doc__, (str(ExitCode[it]) for it in named))
+    return term_table(
+        "exit code", submit._report_results.__doc__, (str(ExitCode[it]) for it in named)
+    )
 
 
 GENERATED = {

@@ -56,9 +56,9 @@ def test_independent_reader_decodes_real_logs_and_stops_at_damage() -> None:
         payloads = [encode(record) for record in log]
         data = wal.new_file(wal.FileId("r1", "log", 7), payloads)
         read = list(frames(data, "r1", "log"))
-        assert read[0] == [7, len(log), len(data) - wal.ends(data)[0]]
+        assert read[0] == [7, len(log), len(data) - wal.frame_end_offsets(data)[0]]
         assert read[1:] == [msgspec.msgpack.decode(payload) for payload in payloads]
         assert list(frames(data, "r2", "log")) == []
         flipped = bytearray(data)
-        flipped[wal.ends(data)[1]] ^= 1
+        flipped[wal.frame_end_offsets(data)[1]] ^= 1
         assert list(frames(bytes(flipped), "r1", "log")) == read[:2]

@@ -17,7 +17,7 @@ from nodes.ledger.transactions import BODIES, Money
 from nodes.ledger.values.records import OPEN_ENDED
 from scenarios.syntax.descriptions import as_text, descriptions
 from scenarios.tables.genesis_spec import plain_role
-from scenarios.workload.bodies import KEY_OWNERS, _core, _fields_of, _is_amount
+from scenarios.workload.bodies import KEY_OWNERS, _bare_type, _fields_of, _is_amount
 
 E4_UNITS = {
     "coupon": "percent a year",
@@ -92,8 +92,8 @@ def _rows(transaction: str, cls: type, prefix: str) -> Iterator[tuple[str, ...]]
     remarks = descriptions(cls)
     for name, ledger_name in short.items():
         field = known[ledger_name]
-        core = _core(field.type)
-        item = _core(core.item_type) if isinstance(core, inspect.VarTupleType) else core
+        core = _bare_type(field.type)
+        item = _bare_type(core.item_type) if isinstance(core, inspect.VarTupleType) else core
         kind = _kind(item, transaction, name, ledger_name)
         kind = kind if item is core else f"list, each: {kind}"
         remark = _remark(remarks.get(ledger_name) or remarks.get(name, ""))

@@ -43,22 +43,22 @@ _ROWS: tuple[Row, ...] = (
     (
         "lifting the freeze of an account is not recorded",
         "no-wrongful-refusal",
-        ((restraint, "_lift", "ctx.put(", "("),),
+        ((restraint, "_lift_blanket_freeze", "ctx.put(", "("),),
     ),
     (
         "the limit on holdings abroad also refuses buyers at home",
         "no-wrongful-refusal",
-        ((limits, "check_limits", "buyer.country != tally.home", "True"),),
+        ((limits, "check_holder_limits", "buyer.country != tally.home", "True"),),
     ),
     (
         "an investor's share omits what it holds already",
         "eligibility",
-        ((limits, "check_limits", "rules.max_share_e4, held,", "rules.max_share_e4, 0,"),),
+        ((limits, "check_holder_limits", "rules.max_share_e4, held,", "rules.max_share_e4, 0,"),),
     ),
     (
         "a full series admits one more investor",
         "eligibility",
-        ((limits, "_is_full", "tally.investors >= limit", "tally.investors > limit"),),
+        ((limits, "_is_at_investor_limit", "tally.investors >= limit", "tally.investors > limit"),),
     ),
     (
         "a move between an investor's own accounts begins a holding period",
@@ -78,7 +78,7 @@ _ROWS: tuple[Row, ...] = (
     (
         "a trade that was accepted before a halt settles during it",
         "restraints",
-        ((conditions, "check_rules", "check_not_halted(ctx, asset)", _ONLY_NEW_DEALS),),
+        ((conditions, "check_transfer_rules", "check_not_halted(ctx, asset)", _ONLY_NEW_DEALS),),
     ),
 )
 

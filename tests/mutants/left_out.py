@@ -160,7 +160,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a lost licence may leave three validators",
         "agreement",
-        ((validators, "remove_queued", "<= FEWEST", "< FEWEST"),),
+        ((validators, "schedule_queued_removal", "<= FEWEST", "< FEWEST"),),
     ),
     (
         "a lost licence is forgotten if another change is in progress",

@@ -78,7 +78,7 @@ def seals_of_all_rounds() -> Patch:
 
     original = Agreement._check_decided
     return swapped(
-        (Agreement, "_check_decided", check_decided), (certificates, "_decides", decides)
+        (Agreement, "_check_decided", check_decided), (certificates, "_matches_decision", decides)
     )
 
 

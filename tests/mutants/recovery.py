@@ -49,8 +49,8 @@ def commits_of_another_height() -> AbstractContextManager[None]:
     def decides(vote: Any, certificate: Any) -> bool:
         return original(replace(vote, sequence=certificate.sequence), certificate)
 
-    original = certificates._decides
-    return swapped((certificates, "_decides", decides))
+    original = certificates._matches_decision
+    return swapped((certificates, "_matches_decision", decides))
 
 
 def _edit(name: str, breaks: str, owner: Any, function: str, right: str, wrong: str) -> Row:
@@ -130,7 +130,7 @@ QBFT: tuple[Row, ...] = (
         "ROUND-CHANGEs of another height justify",
         "agreement",
         justification,
-        "_supports",
+        "_supports_proposal",
         "(proposal.view, proposal.sequence)",
         "(proposal.view, change.sequence)",
     ),
@@ -138,7 +138,7 @@ QBFT: tuple[Row, ...] = (
         "ROUND-CHANGEs of another round justify",
         "agreement",
         justification,
-        "_supports",
+        "_supports_proposal",
         "(proposal.view, proposal.sequence)",
         "(change.view, proposal.sequence)",
     ),

@@ -45,7 +45,12 @@ _ROWS: Final[tuple[Row, ...]] = (
                 "certificate.epoch != committee.epoch or ",
                 "",
             ),
-            (certificates, "_decides", "vote.epoch == certificate.epoch\n        and ", ""),
+            (
+                certificates,
+                "_matches_decision",
+                "vote.epoch == certificate.epoch\n        and ",
+                "",
+            ),
         ),
     ),
     (
@@ -81,7 +86,7 @@ _ROWS: Final[tuple[Row, ...]] = (
     (
         "a prepared certificate may hold votes of another view",
         "agreement",
-        ((certificates, "_prepares", "vote.view == certificate.view\n        and ", ""),),
+        ((certificates, "_matches_prepared", "vote.view == certificate.view\n        and ", ""),),
     ),
     (
         "anybody may propose",

@@ -23,4 +23,4 @@ def replies_left_behind() -> Patch:
 
 def pieces_believed() -> Patch:
     """Any well-formed state piece is accepted without checking its hash."""
-    return swapped((tree_pieces, "is_right", lambda found, wanted: True))
+    return swapped((tree_pieces, "is_expected_hash", lambda found, wanted: True))

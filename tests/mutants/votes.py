@@ -135,8 +135,8 @@ def digest_not_compared() -> Patch:
 
     return swapped(
         (Ballot, "matching", matching),
-        (certificates, "_prepares", _same_slot),
-        (certificates, "_decides", _same_slot),
+        (certificates, "_matches_prepared", _same_slot),
+        (certificates, "_matches_decision", _same_slot),
     )
 
 

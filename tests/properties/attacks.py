@@ -16,7 +16,7 @@ from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.trace.recorder import Recorder
 from consensus.declaring.lookup import declaration_of
 from consensus.types import max_faulty
-from nodes.byzantine import BEHAVIOURS, traits_of
+from nodes.byzantine import BEHAVIOURS, behaviour_traits
 from scenarios.support.rng import Stream
 from tests.own_attacks import SECOND_VOTE
 from tests.properties.settlement_markets import Table
@@ -76,7 +76,7 @@ def _members(draw: Stream, ids: list[str], count: int) -> list[str]:
 def _attack(draw: Stream, market: Table, ids: list[str], behaviour: str) -> Table:
     """One behaviour on a single validator, on f of them, or on one too many."""
     tolerated = max_faulty(len(ids))
-    fewest = 2 if traits_of(behaviour).NEEDS_PARTNER else 1
+    fewest = 2 if behaviour_traits(behaviour).NEEDS_PARTNER else 1
     count = max(draw.pick((1, tolerated, tolerated + 1)), fewest)
     attack: Table = {"behaviour": behaviour, "nodes": _members(draw, ids, count)}
     match behaviour:

@@ -26,7 +26,7 @@ from typing import NamedTuple
 
 import chainsim
 from chainsim.cli import entry
-from chainsim.support.text.quantities import per_second, ppm_percent, seconds
+from chainsim.support.text.quantities import format_ppm_percent, format_rate, seconds
 from tests.properties.recount import (
     DOWN,
     RANKS,
@@ -414,8 +414,8 @@ def _shown(name, value):
     if name.startswith("transactions_"):
         return f"{value:,}"
     if name.endswith("_ppm"):
-        return ppm_percent(value)
-    return per_second(value) if name.endswith("_rate") else seconds(value)
+        return format_ppm_percent(value)
+    return format_rate(value) if name.endswith("_rate") else seconds(value)
 
 
 def _text(subject, text, name, expected):

@@ -14,7 +14,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.validator_logs import Investigation
 from chainsim.results.values.fork import Fork
 from chainsim.runs.build import build
-from chainsim.runs.folder_writing.recorded import play
+from chainsim.runs.folder_writing.recorded import run_timed
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged
 from scenarios.schema import Scenario
@@ -151,5 +151,5 @@ def investigate_scenario(scenario: Scenario) -> Investigation:
     """Run ``scenario``, and analyse the logs of its honest validators as ``forensics`` does."""
     simulation = build(scenario, Recorder(), baseline="unread")
     archive = simulation.measurement.forks.logs.keep()
-    play(simulation, None)
+    run_timed(simulation, None)
     return archive.investigate()

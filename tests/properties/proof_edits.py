@@ -11,7 +11,7 @@ from chainsim.api.chains import block_source
 from chainsim.api.proofs import prove
 from chainsim.chain.rows import all_receipts
 from chainsim.chain.walk import Walk
-from nodes.ledger.store.kinds import entry_of
+from nodes.ledger.store.kinds import decode_entry
 from nodes.ledger.store.state import key_bytes
 from scenarios.support.rng import Stream
 
@@ -40,7 +40,7 @@ class ExecutedChain:
         self.proofs = [as_json(each.proof) for each in made]
 
     def state(self, height):
-        return dict(entry_of(*leaf) for leaf in self.trees[height].items())
+        return dict(decode_entry(*leaf) for leaf in self.trees[height].items())
 
     def entry(self, height, key):
         """A valid path to any key, which shows its value or its absence."""

@@ -13,7 +13,7 @@ from chainsim.api.chains import block_source
 from chainsim.api.proofs import prove
 from chainsim.api.results import Run
 from chainsim.chain.proofs.checking import check_proof
-from chainsim.chain.proofs.file import Proof, encoded
+from chainsim.chain.proofs.file import Proof, encode_proof
 from chainsim.chain.proofs.wording import sentence
 from chainsim.support.exit_codes import Refused
 from nodes.ledger.outcomes.deals import ENDED
@@ -46,7 +46,7 @@ def proof_cases(run: Run) -> Iterator[str]:
     kinds = {(e.type, e.outcome): e.id for e in entries if e.height and e.height <= covered}
     for shown in run.chain.transactions(kinds.values()):
         made, _ = prove(run.folder, shown)
-        signed = check_proof(msgspec.json.decode(encoded(made.proof), type=Proof), genesis)
+        signed = check_proof(msgspec.json.decode(encode_proof(made.proof), type=Proof), genesis)
         proven, text = signed.fact.transaction, sentence(signed)
         yield "" if (proven.height, proven.line) == (shown.height, shown.line) else text
         yield "" if outsiders_facts(made.proof, genesis) else f"only chainsim accepts: {text}"

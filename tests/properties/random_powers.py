@@ -21,7 +21,7 @@ from nodes.ledger.conventions.terms import Terms
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis, OpeningBalance, Policies, Seat
 from nodes.ledger.queues import queue_rules
-from nodes.ledger.request_checks.access import ROWS, row_for
+from nodes.ledger.request_checks.access import ROWS, access_row_for
 from nodes.ledger.store import kinds
 from nodes.ledger.transactions import BODIES, Transaction, body_of
 from nodes.ledger.values.records import OPEN_ENDED, Account, FxFix, Party, Series
@@ -257,7 +257,9 @@ class Walk:
 
     def burst(self, draw: Stream, kind: str) -> bool:
         """Send transactions of one type until some succeed, since few random bodies are valid."""
-        likely = [it for it in self.held if row_for(kind, self.ledger.get(kinds.PARTY, it).role)]
+        likely = [
+            it for it in self.held if access_row_for(kind, self.ledger.get(kinds.PARTY, it).role)
+        ]
         wanted, successes = draw.pick((1, 1, 3, 100)), 0
         for _ in range(100 if likely else 5):
             sender = draw.pick(likely if likely and draw.below(8) else self.held)

@@ -24,7 +24,7 @@ from chainsim.report.pages.outages import days_with_outages
 from chainsim.report.replay.observed import observe
 from chainsim.report.wording.outcome.recovery import interruptions, recovery_of
 from chainsim.results.figures.formulas import measure
-from chainsim.results.figures.money.loss_attribution import portions
+from chainsim.results.figures.money.loss_attribution import split_by_origin
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.tables.settlements.movement import Movement
@@ -381,7 +381,7 @@ def harm_has_a_cause(trial: Trial) -> Iterator[str]:
         if row.outcome not in BREACHES and not row.is_delayed:
             continue
         for account in row.amounts:
-            for part in portions(row, account, table):
+            for part in split_by_origin(row, account, table):
                 if part.origin == "faults":
                     is_known = part.cause and part.cause.kind != "unknown"
                     problem = f"the {row.kind} planned at {row.plan.at_us} is {part.result}: why?"

@@ -6,7 +6,7 @@ import pytest
 
 from chainsim.studies.attack.powers import Powers
 from chainsim.studies.attack.sequences import WAYS
-from chainsim.studies.attack.treasury_sequences import fix_high_coupon, overpay
+from chainsim.studies.attack.treasury_sequences import fix_high_coupon, overpay_colluder
 from chainsim.studies.attack.values import Power
 from nodes.ledger.issuance import offers
 from tests.cases import sized
@@ -48,7 +48,7 @@ EXTREME_WAYS = {
         "central-bank",
         "RATE_FIX " * 4 + "DAY_OPEN " * 3 + "COUPON_DECLARE " * 4 + "COUPON_PAY " * 4,
     ),
-    overpay: ("ministry bank", "DVP_PROPOSE " * 6 + "DVP_ACCEPT DVP_SETTLE " * 2),
+    overpay_colluder: ("ministry bank", "DVP_PROPOSE " * 6 + "DVP_ACCEPT DVP_SETTLE " * 2),
 }
 """The same for the ways to drain the treasury by an extreme rate or price."""
 

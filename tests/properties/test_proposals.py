@@ -10,10 +10,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from scenarios.files.advice import merged
+from scenarios.files.advice import merge_options
 from scenarios.files.options import answered
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from tests.cases import sized
 from tests.unit.scenarios.imported_tables import CITIES, LOG, WORD, meaning
 from tests.unit.scenarios.registers import AUCTION, BOND, MARKET, proposal
@@ -49,7 +49,7 @@ LOOKALIKES = ["Betrag", "Dest", "Orig", "Amt", "Kurs", "Inhaber", "Shares", "Dat
 
 def read(kind: str, options: dict[str, Any]) -> object:
     field, source, _ = CLEAN[kind]
-    return meaning(load_text(source, overrides=[f"{field}={inline(options)}"]))
+    return meaning(load_text(source, overrides=[f"{field}={to_inline_toml(options)}"]))
 
 
 @cache
@@ -88,7 +88,7 @@ def filled_in(proposed: dict[str, Any], truth: dict[str, Any]) -> dict[str, Any]
             answers[name] = {key: it for key, it in truth.get(name, {}).items() if key in asked}
         elif name in truth:
             answers[name] = truth[name]
-    return merged(answered(proposed), answers)
+    return merge_options(answered(proposed), answers)
 
 
 @settings(max_examples=sized(10, 60), deadline=None)
@@ -113,7 +113,7 @@ def test_renamed_file_is_refused_until_its_questions_are_answered_and_is_then_ri
         if mapping is None:
             # A script takes any header for a transaction's field, so it can't ask about these.
             assert kind == "steps"
-            options = merged(options, {"meanings": truth["meanings"]})
+            options = merge_options(options, {"meanings": truth["meanings"]})
             continue
         proposed = tomllib.loads(f"it = {mapping}")["it"] | {"text": options["text"]}
         with pytest.raises(ScenarioErrors):
@@ -132,4 +132,4 @@ def test_file_with_only_unknown_headers_is_right_after_one_round_of_answers(kind
     assert mapping["meanings"] == dict.fromkeys(fields, "?")
     answers = {"meanings": {name: FIELDS.get(it, it) for name, it in fields.items()}}
     answers |= {"units": {"amount": "ones"}} if "units" in mapping else {}
-    assert read(kind, merged(answered(mapping), answers)) == read(kind, renamed(text, {}))
+    assert read(kind, merge_options(answered(mapping), answers)) == read(kind, renamed(text, {}))

@@ -34,7 +34,7 @@ def test_ledger_matches_the_model_on_trades_pending_at_redemption() -> None:
 
 
 def no_claims() -> Patch:
-    return swapped((days, "close_day", lambda act, day: None))
+    return swapped((days, "create_market_claims", lambda act, day: None))
 
 
 def frozen_now() -> Patch:

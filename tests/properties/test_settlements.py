@@ -84,7 +84,7 @@ def test_all_outputs_give_the_totals_of_the_exported_table(seed, tmp_path):
 
     (varied,) = chainsim.vary(run.scenario, {"seed": [seed]}).table.rows()
     compared = {it.name: it.values[0] for it in compare([run.folder] * 2).rows}
-    suite = junit.of_run("run", run.summary, run.scenario.expect).output
+    suite = junit.suite_of_run("run", run.summary, run.scenario.expect).output
     app = in_view(App(live(run.scenario), None), "consensus")
     finish(app.run)
     dashboard = screen(app, 240, 200)

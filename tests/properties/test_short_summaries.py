@@ -169,7 +169,7 @@ def test_short_summary_fits_and_shows_or_counts_all_that_went_wrong(seed):
     check_expectations(summary, words)
     check_amounts(summary, words)
     check_claims(run, words)
-    if not (summary.fork or summary.outcome.violated or wording.defaulted(summary.money)):
+    if not (summary.fork or summary.outcome.violated or wording.defaulted_phrase(summary.money)):
         assert fits_one_screen(summary, run.scenario), text
         opening = text.split("\n", 1)[1].strip().split("\n  ")[0]
         assert len(re.findall(r"\.(?:\s|$)", opening)) <= 2

@@ -4,7 +4,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.dashboard.model.market import reader
-from chainsim.dashboard.model.market.standing import standing_of
+from chainsim.dashboard.model.market.standing import value_by_state
 from tests.cases import sized
 from tests.properties.site_relations import (
     Trial,
@@ -47,11 +47,11 @@ def test_a_waiting_amount_that_is_wrong_by_a_cent_breaks_the_relation(
     short_of_cash, monkeypatch, error
 ):
     def falsified(*arguments, **options):
-        standing = standing_of(*arguments, **options)
+        standing = value_by_state(*arguments, **options)
         waiting = standing["held"]["EUR"]
         return standing | {"held": {"EUR": replace(waiting, value=waiting.value + error)}}
 
-    monkeypatch.setattr(reader, "standing_of", falsified)
+    monkeypatch.setattr(reader, "value_by_state", falsified)
     assert any(dashboard_agrees(short_of_cash))
 
 

@@ -42,7 +42,7 @@ def test_random_walks_cover_frozen_transfers_and_trades_cancelled_by_orders() ->
 def _first_approval(
     act: TxContext, party: str, series: str, amount: int, buyer: str, *, named: bool = True
 ) -> Claim | None:
-    for claim in claims._claims(act, ("claim", party, "approval", series)):
+    for claim in claims._stored_claims(act, ("claim", party, "approval", series)):
         fits = not named or not claim.buyer or claim.buyer == buyer
         if claim.amount >= amount and fits and not claims._lapsed(act, claim):
             return claim
@@ -51,7 +51,7 @@ def _first_approval(
 
 def _all_equal_ones(act: TxContext, party: str, series: str, claim: Claim) -> None:
     key = ("claim", party, "approval", series)
-    left = tuple(other for other in claims._claims(act, key) if other != claim)
+    left = tuple(other for other in claims._stored_claims(act, key) if other != claim)
     act.put(key, Claims(left) if left else None)
 
 

@@ -52,5 +52,5 @@ def test_the_oracle_notices_a_verb_that_does_not_clean_up(monkeypatch):
     from chainsim.simulation.dispatch.verb_run import VerbRun
 
     monkeypatch.setattr(VerbRun, "fail", lambda run, code: setattr(run, "failure", code))
-    monkeypatch.setattr("chainsim.results.judging.expectations.verbs.remarks", lambda *_: ())
+    monkeypatch.setattr("chainsim.results.judging.expectations.verbs.verb_remarks", lambda *_: ())
     assert any(observe(draw_market(seed).scenario).problems for seed in range(1, 13))

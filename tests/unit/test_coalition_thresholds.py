@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.results.figures.validators.coalitions import Goal, Prospect, thresholds
+from chainsim.results.figures.validators.coalitions import Goal, Prospect, attack_thresholds
 
 SIZES = (4, 5, 6, 7, 10)
 NEVER = (None,) * len(SIZES)
@@ -33,7 +33,7 @@ def network(n, **fields):
 
 @pytest.mark.parametrize("goal", Goal)
 def test_each_goal_has_its_thresholds(goal):
-    needed = [thresholds(network(n), n)[goal] for n in SIZES]
+    needed = [attack_thresholds(network(n), n)[goal] for n in SIZES]
     possible, certain = POSSIBLE_AND_CERTAIN[goal]
     assert tuple(threshold.possible for threshold in needed) == possible
     assert tuple(threshold.certain for threshold in needed) == certain
@@ -56,7 +56,7 @@ def test_each_goal_has_its_thresholds(goal):
 def test_prospects_of_zero_to_six_members_of_six_follow_the_settings(goal, fields, expected):
     signs = {Prospect.IMPOSSIBLE: "-", Prospect.POSSIBLE: "?", Prospect.CERTAIN: "+"}
     scenario = network(6, **fields)
-    threshold = thresholds(scenario, 6)[goal]
+    threshold = attack_thresholds(scenario, 6)[goal]
     assert "".join(signs[threshold.prospect(size)] for size in range(7)) == expected
 
 

@@ -13,7 +13,7 @@ import pytest
 
 from chainsim.results.figures.downtime import exact
 from chainsim.results.figures.downtime.leaders import leader_failures
-from chainsim.results.figures.downtime.model import Unit, units_of
+from chainsim.results.figures.downtime.model import Unit, failure_units_of
 from chainsim.results.figures.downtime.yearly import NoQuorum, no_quorum
 from scenarios.schema import Validator
 from scenarios.tables.reliability_spec import FailureTimes, Reliability
@@ -56,7 +56,7 @@ def units(members: list[Validator], times: Times) -> tuple[Unit, ...]:
         }
 
     spec = Reliability(validators=table("validator"), cities=table("city"), owners=table("owner"))
-    return units_of(members, spec)
+    return failure_units_of(members, spec)
 
 
 def computed(members: list[Validator], times: Times, seed: int = 1) -> NoQuorum:

@@ -6,7 +6,7 @@ from math import expm1, prod
 import pytest
 
 import chainsim
-from chainsim.results.figures.downtime.leaderless import fully_led_hours, leaderless_hours
+from chainsim.results.figures.downtime.leaderless import all_leaders_up_hours, leaderless_hours
 from chainsim.results.figures.downtime.model import Unit
 from chainsim.results.figures.validators.coalitions import Coalition, smallest
 from scenarios.support.rng import Stream
@@ -105,4 +105,4 @@ def test_only_a_failed_validator_that_may_lead_degrades_the_service(leaders):
     units = [Unit("validator", id_, 99 * HOUR, HOUR, (id_,)) for id_ in ids]
     # Four are a quorum: either all are up, or one that may not lead is down.
     expected = 0.99**5 + (5 - len(leaders)) * 0.01 * 0.99**4
-    assert fully_led_hours(ids, leaders, units, 2, {}) == pytest.approx(YEAR * expected)
+    assert all_leaders_up_hours(ids, leaders, units, 2, {}) == pytest.approx(YEAR * expected)

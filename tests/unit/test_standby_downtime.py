@@ -5,7 +5,7 @@ from math import exp
 
 import pytest
 
-from chainsim.results.figures.downtime.model import YEAR_HOURS, units_of
+from chainsim.results.figures.downtime.model import YEAR_HOURS, failure_units_of
 from chainsim.results.figures.downtime.yearly import entry_downtime, no_quorum, standbys_of
 from scenarios.schema import Validator
 from scenarios.tables.reliability_spec import FailureTimes, Reliability
@@ -23,7 +23,7 @@ def node(id_, city, spare="", hours=1):
 
 
 def lost_quorum(nodes, reliability):
-    units = units_of(nodes, reliability)
+    units = failure_units_of(nodes, reliability)
     return no_quorum([it.id for it in nodes], units, standbys=standbys_of(nodes))
 
 

@@ -1,6 +1,6 @@
 """What a transaction type means is declared beside its handler, and not in lists elsewhere.
 
-To select types by a property, use a trait with ``types_with``, a deal with ``types_of``, or
+To select types by a property, use a trait with ``types_with_trait``, a deal with ``types_of``, or
 ``RESTRAINTS``. A new type then joins the selection by its own declaration.
 """
 

@@ -7,7 +7,7 @@ import sys
 import psutil
 import pytest
 
-from chainsim.support.system.children import start_tied
+from chainsim.support.system.children import start_tied_child
 from chainsim.support.system.terminal import is_terminal
 from tests.unit.cli.conftest import SMALL, environment
 
@@ -50,7 +50,7 @@ def test_the_null_device_is_no_terminal():
 
 
 def test_ending_a_program_also_ends_its_child():
-    process, end = start_tied([sys.executable, "-c", WITH_A_CHILD])
+    process, end = start_tied_child([sys.executable, "-c", WITH_A_CHILD])
     grandchild = psutil.Process(int(process.stdout.readline()))
     end()
     assert psutil.wait_procs([grandchild], timeout=30)[1] == []

@@ -35,7 +35,7 @@ from chainsim.testing.random_scenarios.generator import (
 )
 from chainsim.users_protocols.external import commands
 from consensus.declaring.external import command_of
-from scenarios.derived_facts import followers, light_observers
+from scenarios.derived_facts import full_observers, light_observers
 from scenarios.faults.membership import LASTING
 from scenarios.loader import resolved_toml
 from scenarios.workload.market import Market
@@ -56,7 +56,7 @@ TRAITS = {
     "ending without a quorum": ends_without_quorum,
 }
 ADDITIONS = {
-    "with a full observer": lambda it: bool(followers(it)),
+    "with a full observer": lambda it: bool(full_observers(it)),
     "with a light observer": lambda it: bool(light_observers(it)),
     "with reconfiguration": lambda it: any(fault.kind in LASTING for fault in it.faults),
     "with a fault or attack of a client": lambda it: "fault-on:client" in node_kinds_hit(it),

@@ -24,8 +24,8 @@ from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.screening.market import Market
 from chainsim.studies.stress.screening.probe import Probe
-from chainsim.studies.stress.screening.refusals import light_pace
-from chainsim.studies.stress.screening.rows import routes
+from chainsim.studies.stress.screening.refusals import pace_under_light_load
+from chainsim.studies.stress.screening.rows import fresh_markets
 from chainsim.support.stopping import checkpoint
 from scenarios.support.rng import Stream
 from tools.acceptance.command import Scale, Verdict
@@ -188,9 +188,9 @@ def both_paths(seed: int, *, has_credit: bool) -> tuple[str, list[tuple[Money, M
     scenario = chainsim.load(busy_market(seed, has_credit=has_credit))
     setup = build(undisturbed(scenario))
     probe = Probe(setup)
-    pace = light_pace(setup, probe.health())
+    pace = pace_under_light_load(setup, probe.health())
     baseline = Undisturbed(setup, pace)
-    path = next(routes(setup, pace, baseline))
+    path = next(fresh_markets(setup, pace, baseline))
     market = Market(setup, pace)
     chosen: list[Money] = []
     ordinary: list[Money] = []

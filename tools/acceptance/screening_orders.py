@@ -16,7 +16,7 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.studies.planning.variation import measure
 from chainsim.studies.stress.screening.refusals import NeedsFullRuns
-from chainsim.studies.stress.screening.rows import screened
+from chainsim.studies.stress.screening.rows import screen_tasks
 from scenarios.support.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.acceptance.screening import (
@@ -117,7 +117,7 @@ def compare_at_orders(seed: int) -> dict[str, Any]:
     if network == "besu":  # its empty blocks make a full run several times as slow
         tasks = {number: tasks[number] for number in range(0, len(tasks), 3)}
     try:
-        rows = screened(tasks)
+        rows = screen_tasks(tasks)
     except NeedsFullRuns:
         rows = {}
     harmed, different, hold_ups = 0, {}, []

@@ -21,10 +21,10 @@ from chainsim.api.stress import Options, StressJob
 from chainsim.explore.sweep.executors import LOCAL
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.analysis import Analysis
-from chainsim.studies.stress.outages.ranges import starts_us
+from chainsim.studies.stress.outages.ranges import expand_starts_us
 from chainsim.studies.stress.ranking import HELD_UP
-from chainsim.studies.stress.screening.rows import screened
-from chainsim.studies.stress.selection import by_target
+from chainsim.studies.stress.screening.rows import screen_tasks
+from chainsim.studies.stress.selection import group_by_target
 from scenarios.support.rng import Stream
 from tools.acceptance.command import Scale, Verdict
 from tools.journal import Journal, Step
@@ -178,10 +178,10 @@ def every_minute(seed: int) -> dict[str, Any]:
         fault = {"kind": "crash", "node": target, "at": "0s", "for": "1h"}
         scenario = loading.load(document | {"faults": [fault]}, ())
         tasks = {}
-        for start_us in starts_us("every:1m", scenario):
+        for start_us in expand_starts_us("every:1m", scenario):
             moved = replace(scenario.faults[0], at=start_us)
             tasks[start_us] = replace(scenario, faults=(moved,)), (str(start_us),)
-        largest[target] = _largest(list(screened(tasks).values()))
+        largest[target] = _largest(list(screen_tasks(tasks).values()))
     return largest
 
 
@@ -189,7 +189,7 @@ def search(seed: int) -> dict[str, Any]:
     """Each target's largest figures in a default test, in the order of that test."""
     ranking = searched(market(seed)).ranking
     found = {}
-    for rows in by_target(ranking, ranking.orders["PKR"]):
+    for rows in group_by_target(ranking, ranking.orders["PKR"]):
         (target,) = ranking.outage(rows[0]).target
         found[target] = _largest(rows) | {"is_beyond_budget": ranking.is_beyond_budget(rows[0])}
     return found

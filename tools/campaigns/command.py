@@ -8,13 +8,13 @@ from typing import Final
 
 import msgspec
 
-from chainsim.api.sweep_plan import known_names
+from chainsim.api.sweep_plan import parse_known_names
 from chainsim.checks import CHECKS, ON_REQUEST
 from chainsim.cli.common import output
 from chainsim.cli.common.progress import interruptible
 from chainsim.cli.common.scenario_argument import load
 from chainsim.cli.common.sweep_progress import watching_sweep
-from chainsim.cli.find_failures.explore import seed_range
+from chainsim.cli.find_failures.explore import parse_seed_range
 from chainsim.cli.selftest.mutants import BEST
 from chainsim.explore import mutants as planting
 from chainsim.explore.generate.model import model_of
@@ -77,7 +77,7 @@ def run(
     for base in bases.values():
         require_internal(base.consensus.protocol, "mutants")
     default_seeds, default_sweeps = FULL if full else QUICK
-    first, last = (0, default_seeds) if seeds is None else seed_range(seeds)
+    first, last = (0, default_seeds) if seeds is None else parse_seed_range(seeds)
     plan = Plan(
         bases={name: Base(base, model_of(base)) for name, base in bases.items()},
         module=module,
@@ -122,7 +122,7 @@ def _checks(text: str | None) -> frozenset[str]:
     if text is None:
         return frozenset()
 
-    return frozenset(known_names("--without", text, (*CHECKS, *ON_REQUEST, BROKEN)))
+    return frozenset(parse_known_names("--without", text, (*CHECKS, *ON_REQUEST, BROKEN)))
 
 
 def _search(plan: Plan, chosen: list[Mutant], journal: Journal) -> bool:

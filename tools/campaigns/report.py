@@ -9,7 +9,7 @@ from rich.console import RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.report.terminal.layout import grid
+from chainsim.report.terminal.layout import borderless_table
 from tools.campaigns.table import BugTable, Cell, Row, Share, best_strategy, shares
 
 
@@ -93,7 +93,7 @@ def render(table: BugTable) -> RenderableType:
 def _bugs(found: BugTable) -> Table:
     strategies = [name for name in found.strategies if _tried(found, name)]
     seeds = (f">{name}" for name in strategies)
-    table = grid(">#", "bug", "breaks", "found by", *seeds, ">size", "")
+    table = borderless_table(">#", "bug", "breaks", "found by", *seeds, ">size", "")
     for row in found.mutants:
         cells = {cell.strategy: seeds_of(cell) for cell in row.cells}
         style = "green" if row.found else "bold red" if row.applicable else "dim"
@@ -114,7 +114,7 @@ def _tried(found: BugTable, strategy: str) -> bool:
 
 
 def _shares(found: Sequence[Share], of: int) -> Table:
-    table = grid("property", f"alone finds, of {of}", "no other finds at that seed")
+    table = borderless_table("property", f"alone finds, of {of}", "no other finds at that seed")
     for share in found:
         table.add_row(share.check, numbers(share.alone), numbers(share.lost))
     return table

@@ -54,7 +54,7 @@ def run(rows: tuple[str, ...], save: Path | None, *, listing: bool, as_json: boo
         if save is not None:
             write_or_refuse(save, _encoded(found))
     if as_json:
-        output.write_file(_encoded(found).decode())
+        output.write_utf8_to_stdout(_encoded(found).decode())
     is_met = len(found) == len(wanted) and not any(map(misses_goal, found))
     return ExitCode.OK if is_met else ExitCode.EXPECTATION
 

@@ -20,7 +20,7 @@ from multiprocessing import get_context
 from typing import Any, Final, NamedTuple
 
 from chainsim.api.sweep_plan import Plan, job_for
-from chainsim.explore.generate.budget import explorable
+from chainsim.explore.generate.budget import scenario_for_search
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import Found
@@ -72,7 +72,7 @@ class Turn(NamedTuple):
 def job_of(sweep: str) -> Job:
     """The default sweep of one of ``SWEEPS``."""
     plan = Plan(first=0, last=1, strategy="swarm", out=ROOT)
-    return job_for(explorable(load(*SWEEPS[sweep])), plan, fixed_size=False)
+    return job_for(scenario_for_search(load(*SWEEPS[sweep])), plan, fixed_size=False)
 
 
 def _cpu_s() -> float:

@@ -63,7 +63,7 @@ class BlockReader:
             if first <= height <= last:
                 facts = row.time_us, row.epoch, row.view, row.transactions
                 lines.append(BlockLine(height, row.hash, *facts))
-                if self._follows_change(row):
+                if self._follows_leader_change(row):
                     changes.append(
                         LeaderChange(height, row.view, self._leader(row), self._cause(row))
                     )
@@ -100,7 +100,7 @@ class BlockReader:
         if protocol is None or not ids:
             return None
         if protocol.opaque:
-            return self._elected.get(header.view)
+            return self._leaders_by_term.get(header.view)
         previous = ""
         if protocol.rounds and header.height > 1:  # the turn depends on the last proposer
             if not (batch := self._batch(header.height - 1)):
@@ -110,17 +110,17 @@ class BlockReader:
         return protocol.leader_of(committee, header.view, previous)
 
     @cached_property
-    def _elected(self) -> dict[int, str]:
+    def _leaders_by_term(self) -> dict[int, str]:
         """The winner of each term's election, which only the trace has."""
         records = traced.records(self._source.trace, f'"event":"{LEADER_ELECTED}"'.encode())
         return {record.view: record.node for record in records if isinstance(record, Reached)}
 
     def is_late_entry(self, event: Event) -> bool:
         """Whether an event merely says that a validator entered a view after the first one did."""
-        return event.kind == _ENTERED and event.at_us not in self._view_beginnings
+        return event.kind == _ENTERED and event.at_us not in self._view_start_times_us
 
     @cached_property
-    def _view_beginnings(self) -> set[int]:
+    def _view_start_times_us(self) -> set[int]:
         """The times at which a view was first entered."""
         has_rounds = self._source.protocol and self._source.protocol.rounds
         epoch_ends = [
@@ -137,7 +137,7 @@ class BlockReader:
                 first_us[view] = min(record.at_us, first_us.get(view, record.at_us))
         return set(first_us.values())
 
-    def _follows_change(self, header: HeaderRow) -> bool:
+    def _follows_leader_change(self, header: HeaderRow) -> bool:
         """Whether the leader changed between a block's parent and the block."""
         protocol, parent = self._source.protocol, self._source.headers.get(header.height - 1)
         if protocol is None:  # a user's protocol may begin a view with every block
@@ -166,7 +166,7 @@ class BlockReader:
             return ""
         # ``is_collected`` means that the chain comes from real validators, not from a simulation.
         end_us = max(end_us, 0 if source.is_collected else self.proposed_us(height) or 0)
-        replaced = self._replaced(header)
+        replaced = self._replaced_leaders(header)
         # On slow links, validators may give up on a leader before its last block is executed. So an
         # outage that blames a leader counts from that block's proposal on, but only if the leader
         # is one of those that were replaced here.
@@ -181,7 +181,7 @@ class BlockReader:
                 return period.cause
         return ""
 
-    def _replaced(self, header: HeaderRow) -> set[str]:
+    def _replaced_leaders(self, header: HeaderRow) -> set[str]:
         """The leaders that were replaced between a block's parent and the block, where known."""
         protocol, parent = self._source.protocol, self._source.headers.get(header.height - 1)
         first = 0  # Rounds are numbered from 0 for each block, and views for each epoch.

@@ -18,14 +18,14 @@ from chainsim.chain.browse.outcomes import deal_of
 from chainsim.chain.browse.statement_values import Amount, DealLine
 from chainsim.chain.lookup import ReceiptRow
 from chainsim.chain.rows import all_receipts, block_rows
-from chainsim.support.text.deals import deal_line, major, price_of
+from chainsim.support.text.deals import deal_line, price_of, to_major_units
 from chainsim.support.text.subjects import Subjects
 from nodes.block import Block
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.issuance.series import from_body
+from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.outcomes.custody import is_move
-from nodes.ledger.outcomes.deals import orderer, step_of
+from nodes.ledger.outcomes.deals import ordering_account, step_of
 from nodes.ledger.outcomes.settled_deals import SettledDeal, settled_deals
 from nodes.ledger.store import kinds
 from nodes.ledger.succession import first_state
@@ -89,7 +89,7 @@ class DealBook:
             return []
         key, data = deal_of(receipt), receipt.data
         stated = logged or (receipt.transaction and receipt.transaction.reference) or ""
-        self._learn(receipt, stated)
+        self._remember_receipt(receipt, stated)
         if postings:
             self._turn += 1
         series = self.series.get(self.subjects.asset_of(receipt.body))
@@ -110,7 +110,7 @@ class DealBook:
                 self._booked[account].append(booked[-1])
         return booked
 
-    def _learn(self, receipt: ReceiptRow, reference: str) -> None:
+    def _remember_receipt(self, receipt: ReceiptRow, reference: str) -> None:
         """Remembers what later deals need from a receipt: the date, a series or a reference."""
         self.subjects.learn(receipt.body)
         key, kind = deal_of(receipt), step_of(receipt.type).kind
@@ -118,9 +118,9 @@ class DealBook:
             case tx.DayOpen():
                 self.date = body.date
             case tx.SeriesDefine():
-                self.series[body.id] = from_body(body)
+                self.series[body.id] = series_from_body(body)
             case _ if kind == "order":
-                self._references[*key, orderer(body)] = reference
+                self._references[*key, ordering_account(body)] = reference
             case _ if kind == "bid" and "number" in receipt.data:
                 self._references[*key, f"bid.{receipt.data['number']}"] = reference
             case _ if reference and kind in ("payment", "trade", "auction", "offer"):
@@ -175,4 +175,4 @@ class DealBook:
         )
 
     def _amount(self, minor: int, asset: str) -> Amount:
-        return Amount(minor, major(minor, asset, self.subjects.units), asset)
+        return Amount(minor, to_major_units(minor, asset, self.subjects.units), asset)

@@ -27,7 +27,7 @@ from nodes.ledger.values.codes import ENVELOPE, OK
 
 FAILED: Final = ("refused", "expired", "cancelled", "lapsed")
 UNSETTLED: Final = (*FAILED, "waiting", "unfilled", "unordered", "unknown")
-QUEUEING: Final = tx.types_with("queues")
+QUEUEING: Final = tx.types_with_trait("queues")
 """The types of payment that wait in the ledger's queue if the payer lacks the cash."""
 _PAYMENTS: Final = (*types_of("transfer"), *types_of("payment", effect="opens"))
 TYPE_LISTS: Final[dict[str, tuple[str, ...]]] = {
@@ -110,7 +110,7 @@ class Entries:
             line=self.line(receipt) if has_line else "",
             outcome=end.outcome,
             code=receipt.code,
-            reason=self._reason(receipt, stages),
+            reason=self._outcome_reason(receipt, stages),
             hash=receipt.digest,
             height=receipt.height,
             position=receipt.position,
@@ -137,7 +137,7 @@ class Entries:
             return None
         return request
 
-    def _reason(self, receipt: ReceiptRow, stages: list[Stage]) -> str:
+    def _outcome_reason(self, receipt: ReceiptRow, stages: list[Stage]) -> str:
         """Explains a transaction's outcome; "" if there is nothing to explain."""
         subjects, end = self.source.subjects, stages[-1]
         if receipt.code != OK:
@@ -200,7 +200,7 @@ class Entries:
     def _ordered(self) -> dict[tuple[int | None, int | None], ReceiptRow]:
         """The receipts of all transactions, by (height, position)."""
         # Every hash begins with the empty prefix.
-        receipts = lookup.with_hash(self.source.database, "")
+        receipts = lookup.receipts_by_hash(self.source.database, "")
         return {(receipt.height, receipt.position): receipt for receipt in receipts}
 
     @cached_property

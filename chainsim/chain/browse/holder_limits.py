@@ -31,7 +31,7 @@ ToAmount = Callable[[int, str], Amount]
 """Makes an ``Amount`` from a number of minor units and an asset's id."""
 
 
-def limits_in(
+def holder_limits_in(
     state: LedgerState, series: Series, amount: ToAmount, history: History | None
 ) -> tuple[HolderLimit[Amount], ...]:
     """The limits of a series, each with how much of it is used. Without a ``history``, an exceeded

@@ -21,7 +21,7 @@ from msgspec.structs import asdict, replace
 
 from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
-from chainsim.chain.browse.holder_limits import limits_in, sellable_of, stored_history
+from chainsim.chain.browse.holder_limits import holder_limits_in, sellable_of, stored_history
 from chainsim.chain.browse.programme import custody_in
 from chainsim.chain.browse.reserves import (
     overdrawn_quantity,
@@ -44,7 +44,7 @@ from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.outcomes.custody import Custody, custodian_of
 from nodes.ledger.store import kinds
 from nodes.ledger.succession import opening_balances
-from nodes.ledger.values.records import Series, by_partition
+from nodes.ledger.values.records import Series, amounts_by_partition
 
 _MISMATCH: Final = "The stored balances don't follow from the blocks; chainsim verify checks them."
 
@@ -83,7 +83,7 @@ class Holdings:
             owner, sent = name, self._entries.sent_by(name)
         statements: list[Statement] = []
         for account in accounts:
-            stored = self._holdings(lookup.balances(source.database, account=account))
+            stored = self._group_into_holdings(lookup.balances(source.database, account=account))
             statements += self._statements.of(account, self._opening[account], stored)
         notes = source.state_notes
         for statement in statements:
@@ -95,7 +95,7 @@ class Holdings:
             notes += (
                 f'The "account {name}" belongs to {owners[name]}, not to the "party {name}".',
             )
-        custody = self._custody(name) if is_party else None
+        custody = self._custody_totals(name) if is_party else None
         # The investor's holdings that have a holding period, with the day on which each may be
         # sold.
         sellable = sellable_of(source.state, owner, source.amount) if source.state and owner else ()
@@ -106,14 +106,14 @@ class Holdings:
             name=source.parties.get(owner or "", ""),
             statements=tuple(statements),
             transactions=tuple(sent),
-            licence=self._licence(owner or name),
+            licence=self._licence_state(owner or name),
             custody=custody,
             customer_holdings=tuple(self._customer_holdings(name)) if custody else (),
             sellable=tuple(sellable),
             country=source.countries.get(owner or ""),
         )
 
-    def _custody(self, id_: str) -> Custody[Amount] | None:
+    def _custody_totals(self, id_: str) -> Custody[Amount] | None:
         """The totals that a bank or an exchange keeps for investors; None for other parties."""
         state = self._source.state
         party = state.get(kinds.PARTY, id_) if state else None
@@ -131,12 +131,12 @@ class Holdings:
         for (_, id_, asset), balance in state.entries(kinds.BALANCE).items():
             if custodian_of(accounts[kinds.ACCOUNT, id_], parties) == firm:
                 in_custody.append((id_, asset, balance))
-        for holding in self._holdings(by_partition(in_custody)):
+        for holding in self._group_into_holdings(amounts_by_partition(in_custody)):
             freeze = state.get(kinds.FROZEN, "account", holding.account)
             freeze = freeze or state.get(kinds.FROZEN, "party", holding.owner or "")
             yield CustomerHolding(**asdict(holding), is_frozen=freeze is not None)
 
-    def _licence(self, id_: str) -> str | None:
+    def _licence_state(self, id_: str) -> str | None:
         """The state of an exchange's licence; None for other parties, or if it is unknown."""
         party = self._source.state.get(kinds.PARTY, id_) if self._source.state else None
         # A VASP (virtual asset service provider) is an exchange.
@@ -169,17 +169,17 @@ class Holdings:
             asset = replace(asset, is_halted=True)
         if state and (in_force := state.get(kinds.SERIES, name)):
             history = partial(stored_history, source.database)
-            asset = replace(asset, limits=limits_in(state, in_force, source.amount, history))
+            asset = replace(asset, limits=holder_limits_in(state, in_force, source.amount, history))
         notes = tuple(dict.fromkeys((*source.state_notes, *asset.notes)))
         return replace(asset, notes=notes, terms=self._terms(series))
 
     def holders(self, name: str) -> Asset:
         """The supply and the holders of an asset. Unlike ``asset``, this doesn't read the state."""
         source = self._source
-        holders = self._holdings(lookup.balances(source.database, asset=name))
+        holders = self._group_into_holdings(lookup.balances(source.database, asset=name))
         holders.sort(key=lambda holding: -holding.balance.minor)
         opening = sum(assets[name] for assets in self._opening.values())
-        supply = opening + lookup.minted(source.database, name)
+        supply = opening + lookup.net_minted(source.database, name)
         notes = source.notes
         if supply != sum(holding.balance.minor for holding in holders):
             notes += (_MISMATCH,)
@@ -204,14 +204,14 @@ class Holdings:
 
     def balances(self) -> Balances:
         """All balances after the last block."""
-        holdings = self._holdings(lookup.balances(self._source.database))
+        holdings = self._group_into_holdings(lookup.balances(self._source.database))
         return Balances(self._source.notes, height=self._source.height, holdings=tuple(holdings))
 
     def at_genesis(self) -> Balances:
-        holdings = self._holdings(opening_balances(self._source.genesis))
+        holdings = self._group_into_holdings(opening_balances(self._source.genesis))
         return Balances(self._source.notes, height=0, holdings=tuple(holdings))
 
-    def _holdings(self, balances: Mapping[tuple[str, str, str], int]) -> list[Holding]:
+    def _group_into_holdings(self, balances: Mapping[tuple[str, str, str], int]) -> list[Holding]:
         """Groups balances by (account, asset, partition) into a holding per account and asset."""
         grouped: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
         for (account, asset, partition), minor in sorted(balances.items()):

@@ -29,7 +29,7 @@ from chainsim.chain.browse.outcomes import Stage
 from chainsim.chain.browse.values import Event, Posting, ShownEntry, Transaction
 from chainsim.chain.lookup import ReceiptRow, RequestRow
 from chainsim.results.values.service.periods import OUTAGE_STATES
-from chainsim.support.text.names import names, shown_node
+from chainsim.support.text.names import names, node_display_name
 from chainsim.support.text.quantities import seconds
 from chainsim.trace.records import Reached, Record, Signed
 from consensus.declaration import LEADER_ELECTED
@@ -69,15 +69,15 @@ class Lives:
     def transactions(self, entries: Sequence[ShownEntry]) -> list[Transaction]:
         """Adds the details to each entry. The trace is read for all of them together."""
         rows = list(map(self._rows, entries))
-        spans = [self._span(request) for _, request in rows if request]
+        spans = [self._wait_span_us(request) for _, request in rows if request]
         records = list(traced.records(self._source.trace, _TRACED, spans)) if spans else []
         records.sort(key=_TIME)
         held_ends_us = [
-            self._span(request)[1] for _, request in rows if request and request.was_held
+            self._wait_span_us(request)[1] for _, request in rows if request and request.was_held
         ]
         held = holds(self._source, max(held_ends_us)) if held_ends_us else {}
         pairs = zip(entries, rows, strict=True)
-        return [self._transaction(entry, *row, records, held) for entry, row in pairs]
+        return [self._build_transaction(entry, *row, records, held) for entry, row in pairs]
 
     def _rows(self, entry: ShownEntry) -> tuple[ReceiptRow | None, RequestRow | None]:
         """An entry's receipt and its client's record; either may be missing."""
@@ -87,14 +87,14 @@ class Lives:
         [receipt] = lookup.receipts(database, height=entry.height, position=entry.position)
         return receipt, self._entries.request(receipt)
 
-    def _span(self, request: RequestRow) -> tuple[int, int]:
+    def _wait_span_us(self, request: RequestRow) -> tuple[int, int]:
         """The start and the end of the time during which a request's client waited."""
         start_us = request.due_us if request.due_us is not None else request.sent_us or 0
         if request.wait_us is None and self._source.summary:
             return start_us, self._source.summary.virtual_time_us
         return start_us, (request.start_us or start_us) + (request.wait_us or 0)
 
-    def _transaction(
+    def _build_transaction(
         self,
         entry: ShownEntry,
         receipt: ReceiptRow | None,
@@ -108,17 +108,17 @@ class Lives:
         notes = source.notes
         events: list[Event] = []
         if request:
-            start_us, end_us = self._span(request)
+            start_us, end_us = self._wait_span_us(request)
             first = bisect_left(records, start_us, key=_TIME)
             records = records[first : bisect_right(records, end_us, key=_TIME)]
             # A fault can also delay the cash for which a queued payment waits.
-            events += self._faults(start_us, end_us + (entry.queued_us or 0))
+            events += self._fault_events(start_us, end_us + (entry.queued_us or 0))
             waits = {part: getattr(request, f"{part}_us") for part in WAITS}
             fields["waits_us"] = {part: wait_us for part, wait_us in waits.items() if wait_us}
             if request.was_held:
                 fields["held"] = held.get(request, "")
-            events += self._at_client(request, records)
-            events += self._view_changes(records)
+            events += self._client_events(request, records)
+            events += self._view_change_events(records)
             # ``present`` is set while the run is still going on.
             if source.present:
                 notes += ("Faults, retries and view changes are shown only after the run.",)
@@ -130,7 +130,7 @@ class Lives:
             notes += tuple(self._id_clash_notes(receipt))
             if request:
                 events += self._proposals(receipt.height, request, records)
-            events += self._on_chain(receipt)
+            events += self._chain_events(receipt)
             rows = lookup.postings(source.database, height=entry.height, position=entry.position)
             fields["postings"] = tuple(
                 Posting(row.account, row.partition, source.amount(row.delta, row.asset))
@@ -147,14 +147,14 @@ class Lives:
         events.sort(key=lambda event: (event.at_us is None, event.at_us))
         return Transaction(notes, **fields, life=tuple(events))
 
-    def _at_client(self, request: RequestRow, records: list[Record]) -> Iterator[Event]:
+    def _client_events(self, request: RequestRow, records: list[Record]) -> Iterator[Event]:
         """Yields the client's events: due, sent, sent again and final."""
         is_held_up = request.was_held or request.client_down_us or request.window_us
         if request.sent_us is None or is_held_up:
             yield Event(request.due_us, "due", "due")
         if request.sent_us is None:
             return
-        yield Event(request.sent_us, "sent", f"sent by {shown_node(request.client)}")
+        yield Event(request.sent_us, "sent", f"sent by {node_display_name(request.client)}")
         this_request = "request", request.client, request.number
         sendings = {
             record.at_us
@@ -173,7 +173,7 @@ class Lives:
         if request.final_us is not None:
             yield Event(request.final_us, "final", f"final: its client has the code {request.code}")
 
-    def _view_changes(self, records: list[Record]) -> Iterator[Event]:
+    def _view_change_events(self, records: list[Record]) -> Iterator[Event]:
         """Yields the view changes in ``records``, each once and not for every validator."""
         has_rounds = bool(self._source.protocol and self._source.protocol.rounds)
         # (event, view, height if each block has its own rounds) -> node -> its first time
@@ -193,7 +193,7 @@ class Lives:
                 text = f"by now, {names(sorted(nodes.keys() - first))} had also asked for {name}"
                 yield Event(last_us, "view-change-joined", text)
 
-    def _faults(self, start_us: int, end_us: int) -> Iterator[Event]:
+    def _fault_events(self, start_us: int, end_us: int) -> Iterator[Event]:
         """Yields the faults and the periods of impaired service that overlap a span of time."""
         if not (summary := self._source.summary):
             return
@@ -245,7 +245,7 @@ class Lives:
                 f"reference {name} is the request {id_of(payment)}."
             )
 
-    def _on_chain(self, receipt: ReceiptRow) -> Iterator[Event]:
+    def _chain_events(self, receipt: ReceiptRow) -> Iterator[Event]:
         """Yields the events on the chain: the earlier transaction, if any, that began this payment
         or trade; this transaction's block; and each later receipt that concerns it."""
         source, outcomes, height = self._source, self._entries.outcomes, receipt.height

@@ -33,7 +33,7 @@ from nodes.ledger.request_checks.references import REPEAT
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Posting
 
-_OVERRULING: Final = tx.types_with("cancels trades")
+_OVERRULING: Final = tx.types_with_trait("cancels trades")
 """The types of transaction that can cancel others' trades: rulings and redemptions."""
 
 
@@ -81,7 +81,7 @@ class Outcomes:
         return {receipt.data["payment"]: receipt for receipt in receipts}
 
     @cached_property
-    def _overruling(self) -> list[ReceiptRow]:
+    def _cancelling_receipts(self) -> list[ReceiptRow]:
         """The redemptions and rulings that cancelled a trade or an order."""
         receipts = lookup.accepted(self._source.database, _OVERRULING)
         return [receipt for receipt in receipts if {"dvp", "offer"} & receipt.data.keys()]
@@ -106,11 +106,11 @@ class Outcomes:
             return [Stage(receipt, "repeated" if receipt.code == REPEAT else "refused")]
         kind, effect, _ = step_of(receipt.type)
         if kind == "bid":
-            later = list(self._bid(receipt))
+            later = list(self._bid_stages(receipt))
         elif kind == "order":
-            later = list(self._order(receipt))
+            later = list(self._order_stages(receipt))
         elif kind in ("payment", "trade") and effect not in ENDINGS:
-            later = list(self._payment_or_trade(receipt))
+            later = list(self._payment_or_trade_stages(receipt))
         elif kind in ("transfer", "seizure", "netting", "payment", "trade") and effect != "cancels":
             return [Stage(receipt, ENDINGS[effect])]
         else:
@@ -132,14 +132,14 @@ class Outcomes:
             rows = lookup.postings(self._source.database, height=end.height, position=end.position)
             sales = settled_deals(end.type, end.data, [Posting(*row[2:]) for row in rows])
             self._fills[key] = {sale.orderer: sale for sale in sales}
-        sale = self._fills[key][deals.orderer(first.body)]
+        sale = self._fills[key][deals.ordering_account(first.body)]
         return sale.quantity or 0, sale.asset
 
     def _later(self, receipt: ReceiptRow) -> list[ReceiptRow]:
         """The later receipts of the same payment, trade, auction or offer."""
         return [other for other in self._deals[deal_of(receipt)] if other.order > receipt.order]
 
-    def _payment_or_trade(self, receipt: ReceiptRow) -> Iterator[Stage]:
+    def _payment_or_trade_stages(self, receipt: ReceiptRow) -> Iterator[Stage]:
         """Yields the later stages of a queued payment or a trade."""
         last = receipt
         for last in self._later(receipt):
@@ -147,12 +147,12 @@ class Outcomes:
         if step_of(last.type).effect in ENDINGS or step_of(last.type).kind != "trade":
             return
         # No receipt of the trade has ended it, but a ruling may have cancelled it.
-        for ruling in self._overruling:
-            if ruling.order > last.order and self._cancels(ruling, last):
+        for ruling in self._cancelling_receipts:
+            if ruling.order > last.order and self._cancels_trade(ruling, last):
                 yield Stage(ruling, "cancelled")
                 return
 
-    def _cancels(self, ruling: ReceiptRow, step: ReceiptRow) -> bool:
+    def _cancels_trade(self, ruling: ReceiptRow, step: ReceiptRow) -> bool:
         """Whether ``ruling``, which may also be a redemption, cancelled the trade whose latest
         receipt is ``step``. Its stored receipt names only the last trade that it cancelled, so the
         others are inferred."""
@@ -175,7 +175,7 @@ class Outcomes:
             for leg in (trade.delivery, trade.payment)
         )
 
-    def _bid(self, bid: ReceiptRow) -> Iterator[Stage]:
+    def _bid_stages(self, bid: ReceiptRow) -> Iterator[Stage]:
         """Yields the later stages of a bid in an auction."""
         from nodes.ledger.issuance.auction_report import bid_result
 
@@ -196,21 +196,21 @@ class Outcomes:
                 yield Stage(later, "unfilled")
                 return
             elif isinstance(result, str):
-                yield _lapse(later, result, str(number))
+                yield _lapsed_stage(later, result, str(number))
             elif step.effect == "allots":
                 yield Stage(later, "waiting", (result, series))
             else:
                 currency = self._source.subjects.units.series.get(series, "")
                 yield Stage(later, "settled", (result, currency))
 
-    def _order(self, order: ReceiptRow) -> Iterator[Stage]:
+    def _order_stages(self, order: ReceiptRow) -> Iterator[Stage]:
         """Yields the last stage of an order in an offer, if it has ended. It ends with the receipt
         that takes or releases what it reserved."""
-        account = deals.orderer(order.body)
+        account = deals.ordering_account(order.body)
         # The order's last posting adds to the reserved part of the account.
         *_, reserved = self._postings(order, account)
         unfilled: Outcome = "unfilled"
-        candidates = [*self._later(order), *self._overruling]
+        candidates = [*self._later(order), *self._cancelling_receipts]
         for later in sorted(candidates, key=lambda receipt: receipt.order):
             postings = self._postings(later, account, reserved.asset)
             if isinstance(later.body, tx.OfferClose) and later.body.cancel:
@@ -230,7 +230,7 @@ class Outcomes:
                 # The offer's settlement took whatever it did not release.
                 given = reserved.delta - sum(_released(postings))
                 if code := lapse_codes(later.data.items()).get(account):
-                    yield _lapse(later, code, account)
+                    yield _lapsed_stage(later, code, account)
                 elif given:
                     yield Stage(later, "settled", (given, reserved.asset))
                 else:
@@ -243,7 +243,7 @@ class Outcomes:
         return [posting for posting in postings if asset in ("", posting.asset)]
 
 
-def _lapse(settlement: ReceiptRow, code: str, name: str) -> Stage:
+def _lapsed_stage(settlement: ReceiptRow, code: str, name: str) -> Stage:
     """The stage of an allotment that lapsed at its settlement. ``name`` is the bid's number or the
     order's account."""
     at_limit = limit_lapses(settlement.data.items()).get(name)

@@ -26,7 +26,7 @@ def overview(blocks: Blocks, entries: Entries, reader: BlockReader, limit: int |
     source = entries.source
     changes = _changes(blocks, entries, reader)
     groups = _group_empty_blocks(blocks, changes)
-    shown_indexes = _selection(groups, changes, limit)
+    shown_indexes = _shown_group_indexes(groups, changes, limit)
     rows: list[TableRow] = []
     dates = Dates(source, rows)
     omitted, next_index = len(blocks), 0
@@ -107,7 +107,7 @@ def _group_empty_blocks(blocks: Blocks, changes: dict[int, list[str]]) -> list[l
     return groups
 
 
-def _selection(
+def _shown_group_indexes(
     groups: list[list[BlockLine]], changes: dict[int, list[str]], limit: int | None
 ) -> list[int]:
     """Return the indexes of the groups to show. If they exceed ``limit``, keep those at the start

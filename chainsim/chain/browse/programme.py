@@ -15,16 +15,16 @@ from functools import partial
 
 import msgspec
 
-from chainsim.chain.browse.holder_limits import limits_in
+from chainsim.chain.browse.holder_limits import holder_limits_in
 from chainsim.chain.browse.reserves import recorded_backing, refused_backing
 from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.state import LedgerState
 from chainsim.results.figures.money.shortfalls import StockStatement
 from chainsim.results.values.reserves import Backing
 from chainsim.support.text.amounts import unit_of
-from nodes.ledger.conventions.currencies import USD, places_of
+from nodes.ledger.conventions.currencies import USD, decimal_places_of
 from nodes.ledger.limit_use import History, HolderLimit
-from nodes.ledger.outcomes.custody import Custody, custody_of
+from nodes.ledger.outcomes.custody import Custody, custody_by_firm
 from nodes.ledger.store import kinds
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series, Supply
 
@@ -126,7 +126,7 @@ def programme_of(
 ) -> Programme:
     """Scans all balances, parties and trades. The ``history`` explains any exceeded limits, and the
     vaults' ``statements`` show the attestations that the ledger refused."""
-    sums, stated = _sums(state), list(statements)
+    sums, stated = _sums_by_series(state), list(statements)
     cap = used = unused = None
     if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
         counted = state.get(*kinds.PROGRAMME)
@@ -154,10 +154,10 @@ def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:
     accounts = {account.id: account for account in state.entries(kinds.ACCOUNT).values()}
     # A balance's key is (kind, account, asset).
     balances = ((key[1], key[2], held.total) for key, held in state.entries(kinds.BALANCE).items())
-    return custody_of(parties, accounts, balances, partial(_amount, state))
+    return custody_by_firm(parties, accounts, balances, partial(_amount, state))
 
 
-def _sums(state: LedgerState) -> dict[str, _Sums]:
+def _sums_by_series(state: LedgerState) -> dict[str, _Sums]:
     by_series = {series.id: _Sums() for series in state.entries(kinds.SERIES).values()}
     accounts, parties = state.entries(kinds.ACCOUNT), state.entries(kinds.PARTY)
     for (_, account, asset), balance in state.entries(kinds.BALANCE).items():
@@ -203,14 +203,14 @@ def _token(
         unknown_country=_amount(state, unknown, series.id),
         trades=sums.trades,
         turnover=tuple(_amount(state, sums.paid[asset], asset) for asset in sorted(sums.paid)),
-        limits=limits_in(state, series, partial(_amount, state), history),
+        limits=holder_limits_in(state, series, partial(_amount, state), history),
         backing=recorded_backing(state, series.id, quantity),
         refused_backing=refused_backing(statements, series.id, quantity),
         is_halted=state.get(kinds.HALTED, series.id) is not None,
     )
 
 
-def class_of(series: Series) -> str:
+def asset_class_of(series: Series) -> str:
     """``bill``, ``bond``, ``sukuk`` or ``commodity``."""
     # MTB is a Market Treasury Bill, and PIB a Pakistan Investment Bond.
     return {"mtb": "bill", "pib": "bond"}.get(series.instrument, series.instrument)
@@ -223,5 +223,5 @@ def percent(part: int, whole: int | None) -> Decimal | None:
 
 def _amount(state: LedgerState, minor: int, asset: str) -> Amount:
     series = state.get(kinds.SERIES, asset)
-    places = places_of(unit_of(series) if series else asset, dict(state.genesis.decimals))
+    places = decimal_places_of(unit_of(series) if series else asset, dict(state.genesis.decimals))
     return Amount(minor, Decimal(f"{minor:d}E-{places}"), asset)

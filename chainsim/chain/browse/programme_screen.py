@@ -15,7 +15,7 @@ from chainsim.chain.browse.programme import Programme, Token, percent
 from chainsim.chain.browse.reserves import refusal_text, shortfall_text
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.browse.wording import cut, link
-from chainsim.support.text.holder_limits import LABELS, excess, usage
+from chainsim.support.text.holder_limits import LABELS, excess, format_limit_usage
 from chainsim.support.text.prose import first_few
 from chainsim.support.text.quantities import plural
 from nodes.ledger.limit_use import HolderLimit
@@ -30,8 +30,8 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
     firms, more_firms = cut(value.exchanges, limit)
     licences = [(firm.id, firm.licence, firm.name) for firm in firms]
     sections = [
-        Section("", [(_cap(value),)]),
-        Section("Tokens", list(map(_row, tokens)), columns, omitted),
+        Section("", [(_cap_usage_text(value),)]),
+        Section("Tokens", list(map(_token_row, tokens)), columns, omitted),
         *warning_sections(value.tokens),
         Section("", remarks),
         *limit_sections(value.limits, value.units, limit),
@@ -87,7 +87,7 @@ def _limit_rows(limit: HolderLimit[Amount], unit: str) -> Iterator[TableRow]:
         headroom = f"{limit.headroom.major:,f} {unit}"
     elif limit.headroom is not None:
         headroom = f"{limit.headroom:,}"
-    yield label, usage(limit), headroom
+    yield label, format_limit_usage(limit), headroom
     if limit.unknown_country and limit.unknown_country.minor:
         yield "of which unknown country", f"{limit.unknown_country.major:,f} {unit}", "-"
     if limit.name == "hold_days" and limit.held and limit.held.minor:
@@ -118,17 +118,17 @@ def custody_section(
     return Section("Kept for investors", shown, columns, omitted)
 
 
-def _cap(value: Programme) -> str:
+def _cap_usage_text(value: Programme) -> str:
     if not (value.cap and value.cap_used and value.cap_unused):
         return "There is no cap on issuance."
-    used = share(percent(value.cap_used.minor, value.cap.minor))
+    used = percent_or_dash(percent(value.cap_used.minor, value.cap.minor))
     return (
         f"Of the cap of {_cash(value.cap)}, {_cash(value.cap_used)} ({used}) are used and "
         f"{_cash(value.cap_unused)} are unused."
     )
 
 
-def abroad(tokens: Sequence[Token]) -> str:
+def share_abroad_text(tokens: Sequence[Token]) -> str:
     """Formats the share of some tokens that is held abroad; they must have the same unit. It is a
     lower bound if some holders' countries are unknown."""
     outstanding = sum(token.outstanding.minor for token in tokens)
@@ -141,16 +141,16 @@ def abroad(tokens: Sequence[Token]) -> str:
             unknown += token.outstanding.minor
     if outstanding and unknown == outstanding:
         return "unknown"
-    return ("≥ " if unknown else "") + share(percent(foreign, outstanding))
+    return ("≥ " if unknown else "") + percent_or_dash(percent(foreign, outstanding))
 
 
-def _row(token: Token) -> TableRow:
+def _token_row(token: Token) -> TableRow:
     return (
         link(token.id, "asset"),
         f"{token.outstanding.major:,f} {token.unit}",
-        share(token.cap_percent),
+        percent_or_dash(token.cap_percent),
         f"{token.holders:,}",
-        abroad([token]),
+        share_abroad_text([token]),
         ", ".join(map(_cash, token.turnover)) or "none",
     )
 
@@ -171,6 +171,6 @@ def _cash(amount: Amount) -> str:
     return f"{amount.major:,f} {amount.asset}"
 
 
-def share(value: Decimal | None) -> str:
+def percent_or_dash(value: Decimal | None) -> str:
     """A percentage, or a dash if there is none."""
     return "-" if value is None else f"{value} %"

@@ -15,7 +15,7 @@ from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES, StockStatement, statement_of
 from chainsim.results.values.reserves import Backing, backing_of
-from chainsim.support.text.quantities import ppm_percent
+from chainsim.support.text.quantities import format_ppm_percent
 from nodes.ledger.store import kinds
 from nodes.ledger.values.records import Supply
 
@@ -65,7 +65,7 @@ def shortfall_text(backing: Backing[Amount] | None, unit: str) -> str:
     """The share that is backed and the quantity that is missing; empty if nothing is."""
     if not (backing and backing.is_short):
         return ""
-    share = ppm_percent(backing.backed_ppm)
+    share = format_ppm_percent(backing.backed_ppm)
     return f"{share} backed, with {backing.missing.major:,f} {unit} missing"
 
 
@@ -74,5 +74,5 @@ def refusal_text(backing: Backing[Amount] | None, unit: str) -> str:
     if backing is None:
         return ""
     stated = f"{backing.stock.major:,f} of {backing.outstanding.major:,f} {unit}"
-    share = ppm_percent(backing.backed_ppm)
+    share = format_ppm_percent(backing.backed_ppm)
     return f"the vault last reported only {stated} ({share}), but the ledger refused that"

@@ -40,9 +40,9 @@ class Restrictions:
         """Yields a sentence for each restriction on these accounts of one owner."""
         state = self._source.state
         # Without the ledger's final state, only the blocks' receipts tell which orders stand.
-        for order in _in_force(state, owner, accounts) if state else self._receipts:
+        for order in _orders_in_force(state, owner, accounts) if state else self._receipts_by_order:
             if order.party == owner or order.account in accounts:
-                yield self._sentence(order)
+                yield self._describe_order(order)
         if state is None:
             return
         if (party := state.get(kinds.PARTY, owner)) and not party.verified:
@@ -56,8 +56,8 @@ class Restrictions:
         if state.get(*kinds.PAUSED):
             yield "The ledger is paused."
 
-    def _sentence(self, order: _Order) -> str:
-        if receipt := self._receipts.get(order):
+    def _describe_order(self, order: _Order) -> str:
+        if receipt := self._receipts_by_order.get(order):
             return f"In force since block {receipt.height:,}: {self._entries.line(receipt)}."
         # The order is in a block that this copy lacks, or on the chain that this one continues.
         if not order.authority:
@@ -66,7 +66,7 @@ class Restrictions:
         return f"In force: {order.authority} has frozen {frozen}."
 
     @cached_property
-    def _receipts(self) -> dict[_Order, ReceiptRow]:
+    def _receipts_by_order(self) -> dict[_Order, ReceiptRow]:
         """Maps each order that the stored blocks impose, and don't lift, to its receipt."""
         types = ("FREEZE", "UNFREEZE", "PARTY_BAR", "PARTY_READMIT")
         standing: dict[_Order, ReceiptRow] = {}
@@ -84,7 +84,7 @@ class Restrictions:
         return standing
 
 
-def _in_force(state: LedgerState, owner: str, accounts: Collection[str]) -> Iterator[_Order]:
+def _orders_in_force(state: LedgerState, owner: str, accounts: Collection[str]) -> Iterator[_Order]:
     """Yields the orders that the ledger's state has against an owner and its accounts."""
     if state.get(kinds.BARRED, owner) is not None:
         yield _Order(owner)

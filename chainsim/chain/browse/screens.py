@@ -27,14 +27,14 @@ from chainsim.chain.browse.statement_screen import statement_sections
 from chainsim.chain.browse.wording import (
     Dates,
     cut,
-    describe,
+    describe_entry,
     entry_link,
     entry_table,
     facts,
     link,
     money,
     party,
-    restricted,
+    restricted_parts_text,
     unit,
     when,
 )
@@ -54,17 +54,17 @@ def screen_of(
         case values.Blocks():
             screen = overview(value, entries, blocks, limit)
         case values.Block():
-            screen = _block(value, source, limit)
+            screen = _block_screen(value, source, limit)
         case values.Transaction():
-            screen = _transaction(value, source, limit)
+            screen = _transaction_screen(value, source, limit)
         case values.Transactions():
-            screen = _transactions(value, limit)
+            screen = _transactions_screen(value, limit)
         case values.Account():
-            screen = _account(value, source, limit)
+            screen = _account_screen(value, source, limit)
         case values.Asset():
-            screen = _asset(value, source, limit)
+            screen = _asset_screen(value, source, limit)
         case values.Balances():
-            screen = _balances(value, source, limit)
+            screen = _balances_screen(value, source, limit)
         case Programme():
             screen = programme_screen(value, limit)
         case _:
@@ -76,7 +76,7 @@ def screen_of(
     return Screen(screen.title, [section for section in (notes, *screen.sections) if section.rows])
 
 
-def _block(block: values.Block, source: Source, limit: int | None) -> Screen:
+def _block_screen(block: values.Block, source: Source, limit: int | None) -> Screen:
     signers = "no signed votes are stored"
     if block.signers:
         count = f"{len(block.signers)} of {len(block.validators) or 'the'} validators"
@@ -103,14 +103,14 @@ def _block(block: values.Block, source: Source, limit: int | None) -> Screen:
     return Screen(f"Block {block.height} of {source.height}: {count}", sections)
 
 
-def _transaction(value: values.Transaction, source: Source, limit: int | None) -> Screen:
+def _transaction_screen(value: values.Transaction, source: Source, limit: int | None) -> Screen:
     outcome = f"{value.outcome}: {value.reason}" if value.reason else value.outcome
     if value.code not in ("", OK):
         outcome += f" ({value.code})"
     deadline_us = (value.body or {}).get("deadline_us")
     header: list[tuple[str, Cell]] = [
         ("outcome", outcome),
-        ("waited", _waited(value)),
+        ("waited", _wait_text(value)),
         ("queued", f"{seconds(value.queued_us)} on the ledger" if value.queued_us else ""),
         ("deadline", "" if deadline_us is None else when(source, deadline_us)),
         ("type", value.type),
@@ -139,7 +139,7 @@ def _account_link(account: str, source: Source) -> Link:
     return Link(account_label(account, source.subjects.owners), f"account {account}")
 
 
-def _waited(value: values.Transaction) -> str:
+def _wait_text(value: values.Transaction) -> str:
     """Says how long a transaction's client waited, and what took the longest."""
     if value.wait_us is None:
         return ""
@@ -172,7 +172,7 @@ def _life(value: values.Transaction, source: Source, limit: int | None) -> Secti
     return Section("Life", rows, (">time", "event"), len(omitted))
 
 
-def _transactions(value: values.Transactions, limit: int | None) -> Screen:
+def _transactions_screen(value: values.Transactions, limit: int | None) -> Screen:
     title = f"{value.name}: {plural(len(value.transactions), 'transaction')}"
     if value.name != "slowest":
         return Screen(title, [entry_table("", value.transactions, limit)])
@@ -181,12 +181,12 @@ def _transactions(value: values.Transactions, limit: int | None) -> Screen:
     for entry in shown:
         waits = [seconds(us) if us else "-" for us in (entry.wait_us, entry.queued_us)]
         block = link(entry.height, "block") if entry.height else "-"
-        rows.append((entry_link(entry), block, *waits, entry.outcome, describe(entry)))
+        rows.append((entry_link(entry), block, *waits, entry.outcome, describe_entry(entry)))
     section = Section("", rows, ("id", ">block", ">waited", ">queued", "outcome", "what"), omitted)
     return Screen(f"{title} that waited longest; open one to see why", [section])
 
 
-def _account(value: values.Account, source: Source, limit: int | None) -> Screen:
+def _account_screen(value: values.Account, source: Source, limit: int | None) -> Screen:
     owner = party(source, value.owner)
     title = f"Party {owner}" if value.id == value.owner else f"Account {value.id} of {owner}"
     if value.country:
@@ -197,12 +197,12 @@ def _account(value: values.Account, source: Source, limit: int | None) -> Screen
     sections = sections or [Section("", [("It has never had a balance of its own.",)])]
     if value.custody:
         totals = custody_section([value.custody], source.subjects.units.series, None)
-        sections = [totals, _customer_holdings(value, source, limit), *sections]
-    periods = _holding_periods(value, source, limit)
+        sections = [totals, _customer_holdings_section(value, source, limit), *sections]
+    periods = _holding_periods_section(value, source, limit)
     return Screen(title, [periods, *sections, entry_table("Sent", value.transactions, limit)])
 
 
-def _holding_periods(value: values.Account, source: Source, limit: int | None) -> Section:
+def _holding_periods_section(value: values.Account, source: Source, limit: int | None) -> Section:
     shown, omitted = cut(value.sellable, limit)
     rows = []
     for part in shown:
@@ -212,31 +212,31 @@ def _holding_periods(value: values.Account, source: Source, limit: int | None) -
     return Section(title, rows, (">amount", "asset", "may be sold"), omitted)
 
 
-def _customer_holdings(value: values.Account, source: Source, limit: int | None) -> Section:
+def _customer_holdings_section(value: values.Account, source: Source, limit: int | None) -> Section:
     shown, omitted = cut(value.customer_holdings, limit)
     rows = [_holding_row(holding, source, is_frozen=holding.is_frozen) for holding in shown]
     return Section("Customers' accounts", rows, ("account", ">balance", "asset"), omitted)
 
 
-def _asset(asset: values.Asset, source: Source, limit: int | None) -> Screen:
+def _asset_screen(asset: values.Asset, source: Source, limit: int | None) -> Screen:
     shown, omitted = cut(asset.holders, limit)
     rows = []
     for holding in shown:
         share = f"{100 * holding.balance.minor / max(1, asset.supply.minor):.1f} %"
-        remarks = [party(source, holding.owner), restricted(holding.partitions)]
+        remarks = [party(source, holding.owner), restricted_parts_text(holding.partitions)]
         amount, owner = f"{holding.balance.major:,f}", "; ".join(filter(None, remarks))
         country = holding.country or "unknown"
         rows.append((link(holding.account, "account"), amount, share, country, owner))
     title = f"Holders after block {source.height}, in {unit(source, asset.id)}"
     holders = Section(title, rows, ("account", ">balance", ">share", "country", "owner"), omitted)
     supply = f"{money(source, asset.supply)} in {plural(len(asset.holders), 'account')}"
-    terms = facts([("supply", supply), *_terms(asset, source)])
+    terms = facts([("supply", supply), *_term_rows(asset, source)])
     limits = limit_sections(asset.limits, source.subjects.units.series, None)
     instrument = asset.terms.get("instrument", "cash")
     return Screen(f"Asset {asset.id}: {instrument}", [terms, *limits, holders])
 
 
-def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
+def _term_rows(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     """Yields (label, value) for the terms of a series; nothing for a currency."""
     if not (terms := asset.terms):
         return
@@ -259,13 +259,13 @@ def _terms(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     yield "issued", terms["issue_date"]
     yield "denomination", money(source, source.amount(terms["denomination"], asset.id))
     if not terms["metal"]:
-        yield "matures", _maturity(asset, source)
+        yield "matures", _maturity_text(asset, source)
         rules = terms["terms"]
         schedule = f"{plural(rules['frequency'], 'payment')} a year, {rules['day_count']}"
         if rules["coupon_type"] == "floating":
-            yield "coupon", f"floating, spread {_percent(rules['spread_e4'])}, {schedule}"
+            yield "coupon", f"floating, spread {_percent_text(rules['spread_e4'])}, {schedule}"
         elif terms["coupon_e4"]:
-            yield "coupon", f"{_percent(terms['coupon_e4'])} a year, in {schedule}"
+            yield "coupon", f"{_percent_text(terms['coupon_e4'])} a year, in {schedule}"
         else:
             yield "coupon", "none"
     yield from _holder_rules(asset.id, terms["rules"], source)
@@ -289,7 +289,7 @@ def _holder_rules(series: str, rules: dict[str, Any], source: Source) -> Iterato
         yield "supply limit", text(limit, series)
 
 
-def _maturity(asset: values.Asset, source: Source) -> str:
+def _maturity_text(asset: values.Asset, source: Source) -> str:
     maturity: str = asset.terms["maturity_date"]
     if asset.redeemed:
         return f"{maturity}; redeemed"
@@ -302,34 +302,34 @@ def _maturity(asset: values.Asset, source: Source) -> str:
 def _rates(terms: dict[str, Any]) -> Iterator[tuple[str, Cell]]:
     """The rates that transactions can set after a series is defined."""
     for fixing in terms.get("fixings") or ():
-        yield f"coupon {fixing['number']}", f"reference rate {_percent(fixing['rate_e4'])}"
+        yield f"coupon {fixing['number']}", f"reference rate {_percent_text(fixing['rate_e4'])}"
     if tax := terms.get("tax"):
-        rates = [_percent(tax["rate_e4"])]
+        rates = [_percent_text(tax["rate_e4"])]
         rates += (
-            f"{_percent(special['rate_e4'])} in {special['country']}"
+            f"{_percent_text(special['rate_e4'])} in {special['country']}"
             for special in tax["countries"]
         )
         rates += (
-            f"{_percent(special['rate_e4'])} for {special['party']}"
+            f"{_percent_text(special['rate_e4'])} for {special['party']}"
             for special in tax.get("holders", ())
         )
         yield "tax", ", ".join(rates)
 
 
-def _percent(rate_e4: int) -> str:
+def _percent_text(rate_e4: int) -> str:
     """Formats a rate that is given in ten-thousandths of a percent: 125000 is "12.5 %"."""
     return f"{Decimal(rate_e4).scaleb(-4).normalize():f} %"
 
 
 def _holding_row(holding: values.Holding, source: Source, *, is_frozen: bool = False) -> TableRow:
     balance = holding.balance
-    limits = "all frozen" if is_frozen else restricted(holding.partitions)
+    limits = "all frozen" if is_frozen else restricted_parts_text(holding.partitions)
     text = "; ".join(filter(None, (unit(source, balance.asset), limits)))
     asset = Link(text, f"asset {balance.asset}")
     return _account_link(holding.account, source), f"{balance.major:,f}", asset
 
 
-def _balances(value: values.Balances, source: Source, limit: int | None) -> Screen:
+def _balances_screen(value: values.Balances, source: Source, limit: int | None) -> Screen:
     shown, omitted = cut(value.holdings, limit)
     rows = [_holding_row(holding, source) for holding in shown]
     moment = f"after block {value.height}" if value.height else "in the genesis"

@@ -9,8 +9,8 @@ A *reference* is a text that a sender attached to its transaction. Senders choos
 the names of accounts and assets that they create after the genesis. So those meanings rank last:
 otherwise a sender could hide block 5 by giving a payment the reference "5".
 
-Each *finder*, such as ``_height`` or ``_hash``, tries one meaning, and returns None if it doesn't
-apply.
+Each *finder*, such as ``_height`` or ``_find_by_hash``, tries one meaning, and returns None if it
+doesn't apply.
 """
 
 from __future__ import annotations
@@ -35,15 +35,15 @@ from chainsim.chain.browse.entries import (
 )
 from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.holdings import Holdings
-from chainsim.chain.browse.programme import class_of, programme_of
+from chainsim.chain.browse.programme import asset_class_of, programme_of
 from chainsim.chain.browse.reserves import stored_statements
 from chainsim.chain.browse.values import Match, Matches, Outcome, Shown, ShownEntry, Transactions
 from chainsim.support.exit_codes import Refused
-from chainsim.support.output_files import valid_unicode
-from chainsim.support.text.foreign import one_line
+from chainsim.support.output_files import to_valid_unicode
+from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.quantities import plural
 from nodes.ledger.values import codes
-from scenarios.errors import MAX_LISTED, by_group, is_mistyped
+from scenarios.errors import MAX_LISTED, is_mistyped, lines_by_group
 from scenarios.support.short_lists import capped
 
 _KINDS: Final = {
@@ -109,15 +109,15 @@ class Search:
     def find(self, name: str, kind: str = "") -> tuple[Found, list[str]]:
         """The item that a name means, and a name for each other meaning. Raises ``NotFound``
         with the nearest names."""
-        found, others = self._resolved(name, kind)
+        found, others = self._resolve_name(name, kind)
         if isinstance(found, Transactions):
             entries = found.transactions[: MAX_SLOWEST if found.name == "slowest" else None]
             found = replace(found, transactions=tuple(map(self._entries.with_line, entries)))
         return found, others
 
-    def _resolved(self, name: str, kind: str) -> tuple[Found, list[str]]:
+    def _resolve_name(self, name: str, kind: str) -> tuple[Found, list[str]]:
         """Does the work of ``find``, except that the entries of a list get no descriptions yet."""
-        name = valid_unicode(name).strip()
+        name = to_valid_unicode(name).strip()
         # Split off a word that selects the kind: the first word, or else the last.
         word, _, rest = name.partition(" ")
         if word.lower() not in _KINDS:
@@ -129,15 +129,15 @@ class Search:
         if word == "account" and self._source.is_shadowed(rest):
             return self._holdings.account(rest, is_party=False), []
         # The kind goes first, so that a sender's reference "block 5" can't hide that block.
-        if has_kind and (found := self._first(rest, _KINDS[word])) is not None:
-            others = [f"party {name}"] if self._named_party(name) else []
-            return _narrowed(found, word, self._entries), others
+        if has_kind and (found := self._find_first_of_kind(rest, _KINDS[word])) is not None:
+            others = [f"party {name}"] if self._find_party(name) else []
+            return _narrow_to_kind(found, word, self._entries), others
         kind = kind if name else "block"
         # Without a kind, try every meaning, and open the best.
         if not kind and (meanings := self._meanings(name)):
             first, *others = sorted(meanings, key=lambda word: _RANKS.get(word, 0))
             return meanings[first], [f"{other.removeprefix('later-')} {name}" for other in others]
-        if (found := self._first(name, kind)) is not None:
+        if (found := self._find_first_of_kind(name, kind)) is not None:
             return found, []
         # Nothing was found. Work out which kind the user meant, for the message.
         if has_kind:
@@ -145,21 +145,21 @@ class Search:
         elif name.isdecimal():
             kind = kind or "block"
         what = f'no {kind} "{name}"' if kind else f'nothing called "{name}"'
-        message = f"{self._source.name} has {what}. {self._hint(name)}"
-        raise NotFound(one_line(" ".join((message, *self._source.notes))))
+        message = f"{self._source.name} has {what}. {self._not_found_hint(name)}"
+        raise NotFound(sanitise_line(" ".join((message, *self._source.notes))))
 
-    def _first(self, name: str, kind: str) -> Found | None:
+    def _find_first_of_kind(self, name: str, kind: str) -> Found | None:
         """The first thing of one kind that a name stands for."""
         finders: dict[str, tuple[Callable[[str], Found | None], ...]] = {
-            "block": (self._height, self._block_word, self._hash),
-            "transaction": (self._by_number, self._reference, self._hash, self._list),
-            "reference": (self._reference, self._by_number, self._hash, self._list),
-            "account": (self._account,),
-            "party": (self._named_party, self._account, self._validator),
-            "asset": (self._asset,),
-            "list": (self._list, self._account),
-            "hash": (self._hash,),
-            "": (self._validator,),
+            "block": (self._height, self._block_word, self._find_by_hash),
+            "transaction": (self._by_number, self._reference, self._find_by_hash, self._find_list),
+            "reference": (self._reference, self._by_number, self._find_by_hash, self._find_list),
+            "account": (self._find_account,),
+            "party": (self._find_party, self._find_account, self._find_validator_party),
+            "asset": (self._find_asset,),
+            "list": (self._find_list, self._find_account),
+            "hash": (self._find_by_hash,),
+            "": (self._find_validator_party,),
         }
         for finder in finders[kind]:
             if (found := finder(name)) is not None:
@@ -173,9 +173,9 @@ class Search:
             "account": {*genesis.roles, *(account.id for account in genesis.accounts)},
             "asset": {*genesis.currencies, *(series.id for series in genesis.series)},
         }
-        finders = {"height": self._height, "account": self._account, "asset": self._asset}
-        finders |= {"tx": self._by_number, "block": self._block_word, "list": self._list}
-        finders |= {"reference": self._reference, "hash": self._hash}
+        finders = {"height": self._height, "account": self._find_account, "asset": self._find_asset}
+        finders |= {"tx": self._by_number, "block": self._block_word, "list": self._find_list}
+        finders |= {"reference": self._reference, "hash": self._find_by_hash}
         meanings: dict[str, Found] = {}
         for word, finder in finders.items():
             if (found := finder(name)) is not None and found not in meanings.values():
@@ -202,10 +202,10 @@ class Search:
             return self._holdings.at_genesis()
         return self._height("") if name.lower() in ("block", "blocks", "chain") else None
 
-    def _account(self, name: str) -> Found | None:
-        return self._named_party(name, or_accounts=self._source.subjects.owners)
+    def _find_account(self, name: str) -> Found | None:
+        return self._find_party(name, or_accounts=self._source.subjects.owners)
 
-    def _named_party(self, name: str, or_accounts: Iterable[str] = ()) -> Found | None:
+    def _find_party(self, name: str, or_accounts: Iterable[str] = ()) -> Found | None:
         """Finds a party by its id or full name, or one of ``or_accounts`` by its id."""
         aliases: dict[str, Sequence[str]] = dict.fromkeys(or_accounts, ())
         aliases.update((id_, (full,) if full else ()) for id_, full in self._source.parties.items())
@@ -220,7 +220,7 @@ class Search:
             return self._holdings.account(ids[0], is_party=ids[0] in self._source.parties)
         return self._matches(name, (Match(id_, self._source.parties.get(id_, "")) for id_ in ids))
 
-    def _validator(self, name: str) -> Found | None:
+    def _find_validator_party(self, name: str) -> Found | None:
         """Finds the party that runs a validator, by any name that a scenario may use for it."""
         from scenarios.plan.node_names import NodeNames
 
@@ -228,20 +228,22 @@ class Search:
         selector = names.selector(name.lower())
         if selector.startswith(("primary", "all:", "role:", "city:", "owner:")):
             known = ", ".join(capped(names.ids, MAX_LISTED))
-            raise NotFound(one_line(f'"{name}" selects nodes during a run; name one of {known}'))
-        return self._named_party(selector)
+            raise NotFound(
+                sanitise_line(f'"{name}" selects nodes during a run; name one of {known}')
+            )
+        return self._find_party(selector)
 
-    def _asset(self, name: str) -> Found | None:
+    def _find_asset(self, name: str) -> Found | None:
         aliases: dict[str, list[str]] = {}
         for id_, series in self._source.assets.items():
             aliases[id_] = ["cash"]
             if series:
-                kind = class_of(series)
+                kind = asset_class_of(series)
                 aliases[id_] = [series.name, series.isin, series.metal, kind, f"{kind}s"]
         ids = _named(name, aliases)
-        return self._holdings.asset(ids[0]) if len(ids) == 1 else self._assets(name, ids)
+        return self._holdings.asset(ids[0]) if len(ids) == 1 else self._asset_matches(name, ids)
 
-    def _assets(self, name: str, ids: Iterable[str]) -> Matches | None:
+    def _asset_matches(self, name: str, ids: Iterable[str]) -> Matches | None:
         matches = []
         for asset in map(self._holdings.holders, ids):
             supply = self._source.subjects.units.text(asset.supply.minor, asset.id)
@@ -253,7 +255,7 @@ class Search:
         database, entries = self._source.database, self._entries
         if place := re.fullmatch(rf"{_NUMBER}[.:]{_NUMBER}", name):
             receipts = lookup.receipts(database, height=int(place[1]), position=int(place[2]))
-            return self._some(name, list(map(entries.of, receipts)))
+            return self._entry_or_list(name, list(map(entries.of, receipts)))
         if not (parts := re.fullmatch(rf"(.+?) ?[#: /](unsent-)?{_NUMBER}", name)):
             return None
         # The groups are the sender, "unsent-" for a request that was never sent, and the number.
@@ -267,26 +269,26 @@ class Search:
                 hits += map(entries.of, [row for row in receipts if id_of(row) == id_] or receipts)
             if id_ in entries.unordered:
                 hits.append(entries.of_unordered(id_))
-        return self._some(name, hits)
+        return self._entry_or_list(name, hits)
 
     def _reference(self, name: str) -> Found | None:
         database, entries = self._source.database, self._entries
         # The payments that a run replayed from a user's log file can have other ids on the ledger,
         # so look up the file's own references too.
         receipts = list(filter(entries.log_reference, lookup.of_log(database, name)))
-        for receipt in lookup.mentioning(database, name):
+        for receipt in lookup.receipts_mentioning(database, name):
             if name.lower() in map(str.lower, references_of(receipt)):
                 receipts.append(receipt)
         # Show each payment or trade once, by its first transaction, whose timeline has the others.
         openers = {opener.order: opener for opener in map(entries.outcomes.opener, receipts)}
-        return self._some(name, list(map(entries.of, openers.values())))
+        return self._entry_or_list(name, list(map(entries.of, openers.values())))
 
-    def _hash(self, name: str) -> Found | None:
+    def _find_by_hash(self, name: str) -> Found | None:
         prefix, entries = name.lower().removeprefix("0x"), self._entries
         # A short number is a height, even if the chain doesn't reach it.
         if not re.fullmatch("[0-9a-f]{4,64}", prefix) or re.fullmatch("[1-9][0-9]{,6}", name):
             return None
-        hits = list(map(entries.of, lookup.with_hash(self._source.database, prefix)))
+        hits = list(map(entries.of, lookup.receipts_by_hash(self._source.database, prefix)))
         for id_, request in entries.unordered.items():
             if request.digest.startswith(prefix):
                 hits.append(entries.of_unordered(id_))
@@ -294,20 +296,20 @@ class Search:
         if len(headers) == 1 and not hits:
             return self._blocks.block(headers[0].height)
         if not headers:
-            return self._some(name, hits)
+            return self._entry_or_list(name, hits)
         blocks = [Match(f"block {header.height}", header.hash) for header in headers]
         return self._matches(name, [*blocks, *(Match(entry.id, entry.line) for entry in hits)])
 
-    def _list(self, name: str) -> Found | None:
+    def _find_list(self, name: str) -> Found | None:
         word, entries = name.lower(), self._entries
         if word in ("accounts", "balances", "holders", "holdings"):
             return self._holdings.balances()
         if word == "assets":
-            return self._assets(word, self._source.assets)
+            return self._asset_matches(word, self._source.assets)
         if word in ("programme", "program"):
-            return self._programme()
+            return self._find_programme()
         if word == "parties":
-            return self._matches(word, map(self._party, sorted(self._source.parties)))
+            return self._matches(word, map(self._party_match, sorted(self._source.parties)))
         if word in ("slowest", "slow", "delayed", "late"):
             word, selected = "slowest", entries.slowest()
         elif word in _OUTCOMES:
@@ -320,24 +322,24 @@ class Search:
             return None
         return Transactions(self._source.notes, name=word, transactions=tuple(selected))
 
-    def _programme(self) -> Found:
+    def _find_programme(self) -> Found:
         source = self._source
         if source.state:
             history = partial(stored_history, source.database)
             return programme_of(
                 source.state, source.notes, history, stored_statements(source.database)
             )
-        assets = self._assets("assets", source.assets)
+        assets = self._asset_matches("assets", source.assets)
         notes = (*source.state_notes, "The programme needs that state, so this lists the assets.")
         return Matches(notes, name="assets", matches=assets.matches if assets else ())
 
-    def _party(self, id_: str) -> Match:
+    def _party_match(self, id_: str) -> Match:
         facts = self._source.roles.get(id_), self._source.parties[id_]
         text = ": ".join(filter(None, facts))
         country = self._source.countries.get(id_)
         return Match(id_, f"{text} ({country})" if country else text)
 
-    def _some(self, name: str, entries: list[ShownEntry]) -> Found | None:
+    def _entry_or_list(self, name: str, entries: list[ShownEntry]) -> Found | None:
         """The only entry, or a list of several; None if there are none."""
         if len(entries) > 1:
             return Transactions(self._source.notes, name=name, transactions=tuple(entries))
@@ -347,7 +349,7 @@ class Search:
         listed = tuple(matches)
         return Matches(self._source.notes, name=name, matches=listed) if listed else None
 
-    def _hint(self, name: str) -> str:
+    def _not_found_hint(self, name: str) -> str:
         """Suggests what the user may have meant by a name that was not found."""
         source = self._source
         if re.fullmatch(r"[-0-9.,]+", name):
@@ -380,10 +382,10 @@ class Search:
             "Parties": capped(dict.fromkeys(source.parties), MAX_LISTED),
             "Assets": capped(dict.fromkeys(source.assets), MAX_LISTED),
         }
-        return f"{hint}{'. '.join(by_group(groups))}."
+        return f"{hint}{'. '.join(lines_by_group(groups))}."
 
 
-def _narrowed(found: Found, noun: str, entries: Entries) -> Found:
+def _narrow_to_kind(found: Found, noun: str, entries: Entries) -> Found:
     """Restricts a list to one kind of business, for a name such as ``slowest payments``."""
     kind = noun.removesuffix("s") + "s"
     is_list = kind in TYPE_LISTS

@@ -25,7 +25,7 @@ from chainsim.chain import lookup
 from chainsim.chain.browse import traced
 from chainsim.chain.browse.days import Days
 from chainsim.chain.browse.values import Amount
-from chainsim.chain.database import Database, opened
+from chainsim.chain.database import Database, open_database
 from chainsim.chain.lookup import HeaderRow, ReceiptRow, RequestRow
 from chainsim.chain.origin import Origin, read_origin
 from chainsim.chain.schema import NO_LEDGER
@@ -33,9 +33,9 @@ from chainsim.chain.state import LedgerState, NoState, read_state
 from chainsim.results.storage import run_folder
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording.branches import headline, scope_with_holders
+from chainsim.results.wording.branches import fork_headline, scope_with_holders
 from chainsim.support.text.amounts import Units, unit_of
-from chainsim.support.text.deals import major
+from chainsim.support.text.deals import to_major_units
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.subjects import DEFINING, Subjects
@@ -43,7 +43,7 @@ from consensus.declaration import Declaration
 from consensus.declaring.lookup import built_in_declaration
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.issuance.series import from_body
+from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.store import kinds
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Party, Series
 from scenarios.syntax.party_names import name_key
@@ -107,7 +107,7 @@ class Source:
             if self._is_open:
                 yield
                 return
-            with opened(self._path, *_DAMAGE, check=None) as self.database:
+            with open_database(self._path, *_DAMAGE, check=None) as self.database:
                 self._is_open = True
                 try:
                     yield
@@ -200,7 +200,7 @@ class Source:
             notes.append(f"there are no blocks, because {NO_LEDGER}")
         elif run and run.fork:
             where = scope_with_holders(run.fork)
-            notes.append(f"{headline(run.fork)}. This shows it {where}")
+            notes.append(f"{fork_headline(run.fork)}. This shows it {where}")
         elif summary and summary.has_unrecorded_fork:
             notes.append("the ledger forked, and this run did not record which branch it stored")
         if self.missing_blocks:
@@ -239,7 +239,7 @@ class Source:
         return subjects
 
     @cached_property
-    def _registered(self) -> list[Party | tx.PartyRegister]:
+    def _registered_parties(self) -> list[Party | tx.PartyRegister]:
         if state := self._state_after_gap:
             return list(state.entries(kinds.PARTY).values())
         later = (row.body for row in self._definitions if isinstance(row.body, tx.PartyRegister))
@@ -249,7 +249,7 @@ class Source:
     def parties(self) -> dict[str, str]:
         """The full name of every party, or an empty string."""
         names = {validator.id: "" for validator in self.genesis.validators}
-        names |= {party.id: party.name for party in self._registered}
+        names |= {party.id: party.name for party in self._registered_parties}
         # A validator without a name gets its label from the scenario. Labels aren't signed, so one
         # is ignored if it could be mistaken for another party's name or id.
         taken = {name_key(name) for name in names.values() if name}
@@ -270,14 +270,14 @@ class Source:
     @cached_property
     def roles(self) -> dict[str, str]:
         """The role of every party, as a scenario names it."""
-        return {party.id: plain_role(party.role) for party in self._registered}
+        return {party.id: plain_role(party.role) for party in self._registered_parties}
 
     @cached_property
     def countries(self) -> dict[str, str]:
         """The country of every party that has one."""
         return {
             party.id: party.country
-            for party in self._registered
+            for party in self._registered_parties
             if party.country != UNKNOWN_COUNTRY
         }
 
@@ -296,13 +296,13 @@ class Source:
         assets: dict[str, Series | None] = {series.id: series for series in self.genesis.series}
         for receipt in self._definitions:
             if isinstance(receipt.body, tx.SeriesDefine):
-                assets[receipt.body.id] = from_body(receipt.body)
+                assets[receipt.body.id] = series_from_body(receipt.body)
         if state := self._state_after_gap:
             assets |= {series.id: series for series in state.entries(kinds.SERIES).values()}
         return assets | dict.fromkeys(self.genesis.currencies)
 
     def amount(self, minor: int, asset: str) -> Amount:
-        return Amount(minor, major(minor, asset, self.subjects.units), asset)
+        return Amount(minor, to_major_units(minor, asset, self.subjects.units), asset)
 
     def amounts(self, parts: Mapping[str, int], asset: str) -> dict[str, Amount]:
         """Converts the parts of a balance, by name, to amounts, and omits those that are zero."""

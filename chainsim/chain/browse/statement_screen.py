@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from chainsim.chain.browse.layout import Section, TableRow
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.statement_values import Statement
-from chainsim.chain.browse.wording import Dates, cut, link, money, party, restricted
+from chainsim.chain.browse.wording import Dates, cut, link, money, party, restricted_parts_text
 
 
 def statement_sections(
@@ -60,6 +60,6 @@ def _statement(statement: Statement, source: Source, limit: int | None) -> Secti
             text += f" (reference {json.dumps(line.reference, ensure_ascii=False)})"
         rows.append((*place, f"{line.change.major:+,f}", f"{line.balance.major:,f}", text))
     title = f"{statement.account} holds {money(source, statement.closing)}"
-    if restricted_parts := restricted(statement.partitions):
+    if restricted_parts := restricted_parts_text(statement.partitions):
         title += f", of which {restricted_parts}"
     return Section(title, rows, (">block", ">time", "id", ">change", ">balance", ""), omitted)

@@ -34,7 +34,7 @@ class Statements:
         self._source: Final = entries.source
 
     @cached_property
-    def _book(self) -> DealBook:
+    def _deal_book(self) -> DealBook:
         """All settled deals of the chain."""
         from chainsim.chain.browse.deal_book import DealBook
 
@@ -83,10 +83,10 @@ class Statements:
         changes: dict[tuple[str, int, int], Counter[str]] = defaultdict(Counter)
         for row in lookup.postings(database, account=account):
             changes[row.asset, row.height, row.position][row.partition] += row.delta
-        receipts = lookup.in_blocks_of(database, account)
+        receipts = lookup.receipts_in_account_blocks(database, account)
         closing = {holding.balance.asset: holding for holding in stored}
         deals = defaultdict(list)
-        for deal in self._book.lines({account: openings}):
+        for deal in self._deal_book.lines({account: openings}):
             deals[deal.change.asset].append(deal)
         state = self._source.state
         record = state.get(kinds.ACCOUNT, account) if state else None
@@ -96,7 +96,7 @@ class Statements:
             for index, receipt in enumerate(receipts):
                 if parts := changes.get((asset, receipt.height, receipt.position)):
                     balance += parts.total()
-                    name, text = self._cause(receipts, index, account, asset)
+                    name, text = self._receipt_id_and_text(receipts, index, account, asset)
                     totals = amount(parts.total(), asset), amount(balance, asset)
                     place = receipt.height, receipt.time_us
                     lines.append(
@@ -117,7 +117,7 @@ class Statements:
                 custodian=record.custodian if record and record.custodian else None,
             )
 
-    def _cause(
+    def _receipt_id_and_text(
         self, receipts: list[ReceiptRow], index: int, account: str, asset: str
     ) -> tuple[str, str]:
         """The id and description to show for the receipt at ``index``. For a netting, show only the

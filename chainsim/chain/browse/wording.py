@@ -72,7 +72,7 @@ def unit(source: Source, asset: str) -> str:
     return source.subjects.units.name(asset)
 
 
-def restricted(partitions: dict[str, Amount]) -> str:
+def restricted_parts_text(partitions: dict[str, Amount]) -> str:
     """The parts of a balance that are not free, as in ``100.00 reserved``."""
     parts = {name: amount for name, amount in partitions.items() if name != "free"}
     return ", ".join(f"{amount.major:,f} {name}" for name, amount in parts.items())
@@ -89,7 +89,7 @@ def cut(items: Sequence[T], limit: int | None) -> tuple[Sequence[T], int]:
     return shown, len(items) - len(shown)
 
 
-def describe(entry: ShownEntry) -> str:
+def describe_entry(entry: ShownEntry) -> str:
     """Describes a transaction. Adds the reason if it was refused or lapsed, and the allotment if it
     is a bid or an order."""
     has_reason = entry.outcome in ("refused", "lapsed")
@@ -104,5 +104,5 @@ def entry_table(title: str, entries: Sequence[ShownEntry], limit: int | None) ->
     rows = []
     for entry in shown:
         block = link(entry.height, "block") if entry.height else "-"
-        rows.append((entry_link(entry), block, entry.outcome, describe(entry)))
+        rows.append((entry_link(entry), block, entry.outcome, describe_entry(entry)))
     return Section(title, rows, ("id", ">block", "outcome", "what"), omitted)

@@ -17,8 +17,8 @@ from collections.abc import Callable, Iterable, Iterator
 from decimal import Decimal
 
 from chainsim.chain.entries import ChainEntry, ReceiptChain, Taxed
-from chainsim.support.text.foreign import harmless
-from scenarios.values.money import NO_DECIMALS, Decimals, places_of
+from chainsim.support.text.foreign import sanitise_text
+from scenarios.values.money import NO_DECIMALS, Decimals, decimal_places_of
 
 ISSUED = "Equity:Issued"
 OPENING = "Equity:Opening"
@@ -38,17 +38,17 @@ def journal(
     decimals: Decimals = NO_DECIMALS,
 ) -> str:
     """The chain as a Beancount journal. Accounts open the day before ``start``, the first day."""
-    places = {code: places_of(code, decimals) for code in currencies}
+    places = {code: decimal_places_of(code, decimals) for code in currencies}
     names = _Names(chain, places)
     first = (start - datetime.timedelta(days=1)).isoformat()
     opening = chain.opening()
-    lines = [f'option "title" "{_quoted(title)}"', ""]
+    lines = [f'option "title" "{_escape_string(title)}"', ""]
     # An account's id begins with its owner's, as in "bank-a/cash".
     owners = {names.account(key): key[0].partition("/")[0] for key in names.keys}
     for account in names.accounts():
         lines.append(f"{first} open {account}")
         if holder := chain.party_names.get(owners.get(account, "")):
-            lines.append(f'  holder: "{_quoted(holder)}"')
+            lines.append(f'  holder: "{_escape_string(holder)}"')
     lines += ["", f'{first} * "genesis"']
     for key, amount in sorted(opening.items()):
         lines.append(names.posting(key, amount))
@@ -57,25 +57,25 @@ def journal(
     for entry in chain.entries:
         if entry.postings:
             last = entry.day or first
-            lines += ["", *_transaction(entry, last, names)]
+            lines += ["", *_transaction_lines(entry, last, names)]
     for owed in chain.taxed:
-        lines += ["", *_withholding(owed, names)]
+        lines += ["", *_withholding_lines(owed, names)]
     # Beancount checks a balance at the start of its date, so the assertions are a day later.
     after = (datetime.date.fromisoformat(last) + datetime.timedelta(days=1)).isoformat()
     lines.append("")
     for key in sorted(names.keys):
         number, commodity = names.parts(key[1], chain.balances.get(key, 0))
-        tolerance = TOLERANCE if places_of(key[1], decimals) < 3 else "~ 0"
+        tolerance = TOLERANCE if decimal_places_of(key[1], decimals) < 3 else "~ 0"
         lines.append(f"{after} balance {names.account(key)}  {number} {tolerance} {commodity}")
         if scope := chain.freezes.get(key):
             lines.append(f'  freeze: "{scope}"')
     return "\n".join(lines) + "\n"
 
 
-def _transaction(entry: ChainEntry, day: str, names: _Names) -> Iterator[str]:
+def _transaction_lines(entry: ChainEntry, day: str, names: _Names) -> Iterator[str]:
     who = entry.sender or "the ledger"
     what = "move to another custodian" if entry.is_move else entry.type
-    yield f'{day} * "{_quoted(who)}" "{what}"'
+    yield f'{day} * "{_escape_string(who)}" "{what}"'
     yield f"  height: {entry.height}"
     yield f"  position: {entry.position}"
     for account, asset, partition, delta in entry.postings:
@@ -84,11 +84,11 @@ def _transaction(entry: ChainEntry, day: str, names: _Names) -> Iterator[str]:
         yield f"  {ISSUED}  {names.amount(asset, -amount)}"
 
 
-def _withholding(owed: Taxed, names: _Names) -> Iterator[str]:
+def _withholding_lines(owed: Taxed, names: _Names) -> Iterator[str]:
     """A ``custom`` entry with the gross, tax and net of one holder's coupon or redemption."""
     subject = (owed.kind, owed.series, owed.reference, owed.creditor)
-    yield f"{owed.due_date} custom " + " ".join(f'"{_quoted(part)}"' for part in subject)
-    yield f'  outcome: "{_quoted(owed.outcome)}"'
+    yield f"{owed.due_date} custom " + " ".join(f'"{_escape_string(part)}"' for part in subject)
+    yield f'  outcome: "{_escape_string(owed.outcome)}"'
     for name, minor in (("gross", owed.amount), ("tax", owed.tax), ("net", owed.net)):
         yield f"  {name}: {names.amount(owed.currency, minor)}"
 
@@ -104,8 +104,8 @@ class _Names:
         assets = sorted(
             {asset for _, asset, _ in self.keys} | {owed.currency for owed in chain.taxed}
         )
-        self._commodities = _unique(assets, _commodity, _MAX_COMMODITY_LENGTH)
-        self._accounts = _unique(sorted({account for account, _, _ in self.keys}), _account)
+        self._commodities = _unique_names(assets, _commodity_name, _MAX_COMMODITY_LENGTH)
+        self._accounts = _unique_names(sorted({account for account, _, _ in self.keys}), _account)
 
     def accounts(self) -> list[str]:
         """All account names, including the two equity accounts."""
@@ -128,7 +128,7 @@ class _Names:
         return f"  {self.account(key)}  {self.amount(key[1], delta)}"
 
 
-def _commodity(asset: str) -> str:
+def _commodity_name(asset: str) -> str:
     """A valid commodity name: capitals, digits and ``'._-``, from a letter to a letter or digit."""
     name = re.sub(r"[^A-Z0-9'._-]", "-", asset.upper())
     if not name[:1].isalpha() or name in _KEYWORDS:
@@ -147,7 +147,7 @@ def _account(account: str) -> str:
     return ":".join(f"{part}-" if part in _PARTITIONS else part for part in parts)
 
 
-def _unique(
+def _unique_names(
     names: Iterable[str], convert: Callable[[str], str], longest: int | None = None
 ) -> dict[str, str]:
     """Maps each name to ``convert(name)``, with a numeric suffix where results collide."""
@@ -166,6 +166,6 @@ def _unique(
     return converted
 
 
-def _quoted(text: str) -> str:
-    text = harmless(text)
+def _escape_string(text: str) -> str:
+    text = sanitise_text(text)
     return text.replace("\\", "\\\\").replace('"', '\\"')

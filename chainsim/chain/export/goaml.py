@@ -98,7 +98,7 @@ def reports(chain: ReceiptChain, genesis: Genesis, settings: Settings) -> list[R
             continue
         account = str(entry.body["account"])
         client, balance = clients.of(account), balances[account]
-        if minor_units(entry) >= threshold:
+        if cash_amount_minor(entry) >= threshold:
             due.append(new_report(client, "CTR", entry.day, (entry,), balance))
         else:
             before = below_threshold.get((account, entry.day))
@@ -106,7 +106,7 @@ def reports(chain: ReceiptChain, genesis: Genesis, settings: Settings) -> list[R
             draft = new_report(client, "STR", entry.day, so_far, balance)
             below_threshold[account, entry.day] = draft
     for report in below_threshold.values():
-        if len(report.entries) > 1 and sum(map(minor_units, report.entries)) >= threshold:
+        if len(report.entries) > 1 and sum(map(cash_amount_minor, report.entries)) >= threshold:
             due.append(report)
     return due
 
@@ -123,7 +123,7 @@ def _cash_currency(entry: ChainEntry) -> str:
     return str(amount["asset"]) if is_cash and isinstance(amount, dict) else ""
 
 
-def minor_units(entry: ChainEntry) -> int:
+def cash_amount_minor(entry: ChainEntry) -> int:
     """The amount of a cash deposit or withdrawal, in minor units."""
     return int(entry.body["amount"]["amount"])
 

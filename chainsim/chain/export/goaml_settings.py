@@ -17,7 +17,7 @@ import msgspec
 from chainsim.support.exit_codes import Refused
 from nodes.ledger.genesis import Genesis
 from scenarios.support.unicode_files import read_unicode
-from scenarios.values.money import places_of
+from scenarios.values.money import decimal_places_of
 
 THRESHOLDS: Final = {"PKR": 2_000_000, "USD": 10_000, "EUR": 10_000}
 """The default reporting thresholds, in major units."""
@@ -84,7 +84,11 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
 def decimals(currency: str, genesis: Genesis) -> int:
     """The decimal places of a currency; under rules version 1, every currency has two."""
-    return places_of(currency, dict(genesis.decimals)) if genesis.rules.currency_decimals else 2
+    return (
+        decimal_places_of(currency, dict(genesis.decimals))
+        if genesis.rules.currency_decimals
+        else 2
+    )
 
 
 def read_settings(path: Path) -> Settings:

@@ -15,8 +15,8 @@ from xml.etree import ElementTree
 from xml.etree.ElementTree import Element, SubElement
 
 from chainsim.chain.entries import ChainEntry
-from chainsim.chain.export.goaml import Report, minor_units
-from chainsim.support.text.foreign import harmless
+from chainsim.chain.export.goaml import Report, cash_amount_minor
+from chainsim.support.text.foreign import sanitise_text
 
 UNKNOWN: Final = "not on the ledger"
 UNKNOWN_DAY: Final = "1900-01-01"
@@ -27,7 +27,7 @@ def as_xml(report: Report) -> bytes:
     client, codes = report.client, report.settings.codes
     is_suspicious = report.code == "STR"
     root = Element("report")
-    _add(
+    _add_text_elements(
         root,
         rentity_id=str(report.firm_number),
         rentity_branch=client.firm,
@@ -37,26 +37,26 @@ def as_xml(report: Report) -> bytes:
         submission_date=_date_time(report.day or client.opened),
         currency_code_local=report.currency,
     )
-    _person(SubElement(root, "reporting_person"), UNKNOWN)
+    _add_person(SubElement(root, "reporting_person"), UNKNOWN)
     if is_suspicious:
         reason = "cash of one account, in parts below the threshold, in one day"
-        _add(root, reason=reason, action="reported")
+        _add_text_elements(root, reason=reason, action="reported")
     for entry in report.entries:
-        _transaction(root, report, entry)
+        _add_transaction(root, report, entry)
     indicators = SubElement(root, "report_indicators")
     for code in codes.suspicious_indicators if is_suspicious else codes.cash_indicators:
-        _add(indicators, indicator=code)
+        _add_text_elements(indicators, indicator=code)
     ElementTree.indent(root)
     content = ElementTree.tostring(root, encoding="utf-8", xml_declaration=True)
     return bytes(content) + b"\n"
 
 
-def _transaction(root: Element, report: Report, entry: ChainEntry) -> None:
+def _add_transaction(root: Element, report: Report, entry: ChainEntry) -> None:
     """Adds a cash deposit (owner to account) or withdrawal (account to owner)."""
     client, codes = report.client, report.settings.codes
     is_deposit = entry.type == "CASH_MINT"
     element = SubElement(root, "transaction")
-    _add(
+    _add_text_elements(
         element,
         transactionnumber=f"{entry.height}-{entry.position}",
         transaction_location=UNKNOWN,
@@ -64,25 +64,25 @@ def _transaction(root: Element, report: Report, entry: ChainEntry) -> None:
         date_transaction=_date_time(entry.day or client.opened),
         transmode_code=codes.transaction_mode,
         transmode_comment="-",
-        amount_local=_major(minor_units(entry), report.decimals),
+        amount_local=_major(cash_amount_minor(entry), report.decimals),
     )
     # One side is the client's account, and the other its owner, who hands in or takes banknotes.
     for way in ("from", "to"):
         is_account = is_deposit == (way == "to")
         side = SubElement(element, f"t_{way}_my_client" if is_account else f"t_{way}")
-        _add(side, **{f"{way}_funds_code": codes.funds})
+        _add_text_elements(side, **{f"{way}_funds_code": codes.funds})
         if is_account:
-            _account(SubElement(side, f"{way}_account"), report)
+            _add_account(SubElement(side, f"{way}_account"), report)
         elif client.is_person:
-            _person(SubElement(side, f"{way}_person"), client.owner)
+            _add_person(SubElement(side, f"{way}_person"), client.owner)
         else:
-            _add(SubElement(side, f"{way}_entity"), name=_name(client.owner))
-        _add(side, **{f"{way}_country": client.country})
+            _add_text_elements(SubElement(side, f"{way}_entity"), name=_sanitise_name(client.owner))
+        _add_text_elements(side, **{f"{way}_country": client.country})
 
 
-def _account(element: Element, report: Report) -> None:
+def _add_account(element: Element, report: Report) -> None:
     client, codes = report.client, report.settings.codes
-    _add(
+    _add_text_elements(
         element,
         institution_name=client.firm,
         institution_code=str(report.firm_number),
@@ -90,14 +90,14 @@ def _account(element: Element, report: Report) -> None:
         branch=client.firm,
         account=client.account,
         currency_code=report.currency,
-        account_name=_name(client.owner),
+        account_name=_sanitise_name(client.owner),
         client_number=client.owner[:30],
         account_type=codes.account_type,
     )
     signatory = SubElement(element, "signatory")
-    _signatory(SubElement(signatory, "t_person"), report)
-    _add(signatory, role=codes.signatory_role)
-    _add(
+    _add_signatory(SubElement(signatory, "t_person"), report)
+    _add_text_elements(signatory, role=codes.signatory_role)
+    _add_text_elements(
         element,
         opened=_date_time(client.opened),
         balance=_major(report.balance, report.decimals),
@@ -107,16 +107,16 @@ def _account(element: Element, report: Report) -> None:
     )
 
 
-def _signatory(element: Element, report: Report) -> None:
+def _add_signatory(element: Element, report: Report) -> None:
     """Adds an account's signatory, with all fields that goAML requires for a firm's own client."""
     client, codes = report.client, report.settings.codes
     unknown_day = _date_time(UNKNOWN_DAY)
-    _add(element, gender=codes.gender)
-    _person(element, client.owner if client.is_person else UNKNOWN)
-    _add(element, birthdate=unknown_day, id_number=UNKNOWN, nationality1="-")
-    _add(element, residence=client.country if client.is_person else "-")
+    _add_text_elements(element, gender=codes.gender)
+    _add_person(element, client.owner if client.is_person else UNKNOWN)
+    _add_text_elements(element, birthdate=unknown_day, id_number=UNKNOWN, nationality1="-")
+    _add_text_elements(element, residence=client.country if client.is_person else "-")
     SubElement(element, "phones")
-    _add(
+    _add_text_elements(
         SubElement(element, "identification"),
         type=codes.identification,
         number=UNKNOWN,
@@ -124,15 +124,15 @@ def _signatory(element: Element, report: Report) -> None:
         expiry_date=unknown_day,
         issue_country="-",
     )
-    _add(element, tax_reg_number="-")
+    _add_text_elements(element, tax_reg_number="-")
 
 
-def _person(element: Element, name: str) -> None:
+def _add_person(element: Element, name: str) -> None:
     """Adds a person's names, with the ledger's pseudonym as the last name."""
-    _add(element, first_name=UNKNOWN, last_name=_name(name))
+    _add_text_elements(element, first_name=UNKNOWN, last_name=_sanitise_name(name))
 
 
-def _name(text: str) -> str:
+def _sanitise_name(text: str) -> str:
     """Fits a name to goAML's character set: strips accents and turns other symbols into spaces."""
     plain = "".join(c for c in unicodedata.normalize("NFKD", text) if not unicodedata.combining(c))
     return re.sub(r"[^a-zA-Z0-9.'-]+", " ", plain).strip()[:100] or UNKNOWN
@@ -147,7 +147,7 @@ def _major(minor: int, decimals: int) -> str:
     return f"{Decimal(minor).scaleb(-decimals):f}"
 
 
-def _add(parent: Element, /, **children: str) -> None:
+def _add_text_elements(parent: Element, /, **children: str) -> None:
     """Appends a text element for each keyword, in the order given."""
     for name, text in children.items():
-        SubElement(parent, name).text = harmless(text)
+        SubElement(parent, name).text = sanitise_text(text)

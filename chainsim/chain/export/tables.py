@@ -8,11 +8,11 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
-from chainsim.chain.database import Database, opened
+from chainsim.chain.database import Database, open_database
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import RUN_TABLES, Row
-from chainsim.support.output_files import replacing
-from chainsim.support.text.foreign import as_cell
+from chainsim.support.output_files import replace_atomically
+from chainsim.support.text.foreign import sanitise_cell
 
 TABLES: Final = (
     "blocks",
@@ -49,18 +49,18 @@ def write_tables(chain: Path | None, folder: Path) -> list[Path]:
     column's name. So only files with non-ASCII characters get the mark.
     """
     written = []
-    with opened(chain) as database, ExitStack() as drafts:
+    with open_database(chain) as database, ExitStack() as drafts:
         ascii_tables = {name for name, _, rows in tables(database) if all(map(_is_ascii, rows))}
         folder.mkdir(parents=True, exist_ok=True)
         for name, header, rows in tables(database):
             path = folder / f"{name}.csv"
             encoding = "utf-8" if name in ascii_tables else "utf-8-sig"
             # Each file is written as a draft, and all replace their targets only at the end.
-            draft = drafts.enter_context(replacing(path))
+            draft = drafts.enter_context(replace_atomically(path))
             with draft.open("w", encoding=encoding, newline="") as file:
                 writer = csv.writer(file)
                 writer.writerow(header)
-                writer.writerows(map(as_cell, row) for row in rows)
+                writer.writerows(map(sanitise_cell, row) for row in rows)
             written.append(path)
     return written
 

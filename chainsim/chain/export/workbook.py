@@ -13,10 +13,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
-from chainsim.chain.database import Database, opened
+from chainsim.chain.database import Database, open_database
 from chainsim.chain.export.tables import tables
-from chainsim.support.output_files import replacing
-from chainsim.support.text.foreign import harmless
+from chainsim.support.output_files import replace_atomically
+from chainsim.support.text.foreign import sanitise_text
 
 MAX_ROWS: Final = 1 << 20
 """Rows per sheet, including the header. Longer tables continue on another sheet."""
@@ -48,14 +48,14 @@ class _OpenBuffer(BytesIO):
 
 def write_workbook(source: Path | None, path: Path) -> list[Path]:
     """Export a chain's tables as one Excel workbook. Raises ``Unreadable`` and ``OSError``."""
-    with opened(source) as database:
+    with open_database(source) as database:
         path.parent.mkdir(parents=True, exist_ok=True)
-        with replacing(path) as draft:
-            draft.write_bytes(_packed(database))
+        with replace_atomically(path) as draft:
+            draft.write_bytes(_workbook_bytes(database))
     return [path]
 
 
-def _packed(database: Database) -> memoryview:
+def _workbook_bytes(database: Database) -> memoryview:
     """The content of the workbook's file."""
     from xlsxwriter import Workbook
     from xlsxwriter.exceptions import FileCreateError
@@ -93,7 +93,7 @@ def _write_sheet(sheet: Any, rows: Iterable[tuple[object, ...]]) -> None:
             if isinstance(value, int | float) and abs(value) < MAX_EXACT:
                 sheet.write_number(line, column, value)
             elif value is not None:
-                _write_text(sheet, line, column, harmless(str(value)))
+                _write_text(sheet, line, column, sanitise_text(str(value)))
 
 
 def _write_text(sheet: Any, line: int, column: int, text: str) -> None:

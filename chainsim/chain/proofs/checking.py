@@ -24,7 +24,7 @@ from consensus.types import Committee
 from nodes import light_proofs, state_tree
 from nodes.block import Header
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.store.kinds import ACCOUNT, Key, entry_of
+from nodes.ledger.store.kinds import ACCOUNT, Key, decode_entry
 from nodes.ledger.store.state import key_bytes
 
 
@@ -59,10 +59,10 @@ def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:
     if not proof.segments:
         raise Unproven("it has no checkpoint")
     try:
-        committee = _last_committee(proof, genesis)
+        committee = _verify_committees(proof, genesis)
         receipts = [receipt for segment in proof.segments for receipt in _receipts(segment)]
-        header = _headers(proof.segments[-1])[-1]
-        state = _state(proof, header)
+        header = _verified_headers(proof.segments[-1])[-1]
+        state = _verified_state(proof, header)
     except (OverflowError, ValueError):  # JSON has numbers that can't be encoded for a hash
         raise Unproven("it has a value that no chain of this release can have") from None
     # Reject a proof with state entries that its claim doesn't use. Accounts in a proof of a
@@ -90,7 +90,7 @@ def check_proof(proof: Proof, genesis: Genesis) -> SignedFact:
     )
 
 
-def _last_committee(proof: Proof, genesis: Genesis) -> Committee:
+def _verify_committees(proof: Proof, genesis: Genesis) -> Committee:
     """Verifies every checkpoint, and returns the validator set that signed the last one."""
     verify = Ed25519Scheme().verifier().verify
     committee = following = genesis.committee
@@ -108,7 +108,7 @@ def _last_committee(proof: Proof, genesis: Genesis) -> Committee:
     return committee
 
 
-def _headers(segment: Segment) -> tuple[Header, ...]:
+def _verified_headers(segment: Segment) -> tuple[Header, ...]:
     """A segment's headers, verified to be linked by hash up to its checkpoint."""
     state = segment.checkpoint.state
     headers = light_proofs.chained(segment.headers, state.sequence, state.header_hash)
@@ -119,7 +119,7 @@ def _headers(segment: Segment) -> tuple[Header, ...]:
 
 def _receipts(segment: Segment) -> Iterator[Executed]:
     """Yields a segment's receipts, each verified against the header of its block."""
-    headers = {header.height: header for header in _headers(segment)}
+    headers = {header.height: header for header in _verified_headers(segment)}
     for evidence in segment.receipts:
         header = headers.get(evidence.height)
         receipt = light_proofs.receipt_under(header, evidence) if header else None
@@ -128,12 +128,12 @@ def _receipts(segment: Segment) -> Iterator[Executed]:
         yield Executed(receipt, evidence.request)
 
 
-def _state(proof: Proof, header: Header) -> dict[Key, object]:
+def _verified_state(proof: Proof, header: Header) -> dict[Key, object]:
     """The proof's entries of the state, each verified against the header's state root."""
     state = {}
     for entry in proof.entries:
         key = key_bytes(entry.key)
         if not state_tree.verify(header.state_root, key, entry.value, entry.path):
             raise Unproven(f"its entry for {named(*entry.key)} is not what the validators signed")
-        _, state[entry.key] = entry_of(key, entry.value)
+        _, state[entry.key] = decode_entry(key, entry.value)
     return state

@@ -20,7 +20,7 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from chainsim.chain.proofs.file import Claim
-from chainsim.chain.proofs.names import ACCOUNT_FIELDS, FREE_FIELDS, is_id, named, texts_of
+from chainsim.chain.proofs.names import ACCOUNT_FIELDS, FREE_FIELDS, is_id, named, text_fields
 from chainsim.support.text.amounts import Units, unit_of
 from chainsim.support.text.refusals import refusal
 from chainsim.support.text.subjects import Subjects
@@ -119,7 +119,7 @@ class Fact(msgspec.Struct, frozen=True):
     """The owners of a transaction's accounts; None where the proof doesn't show one."""
 
 
-def _decoded(executed: Executed) -> tx.Transaction | None:
+def _decode_transaction(executed: Executed) -> tx.Transaction | None:
     transaction = tx.decode(executed.request.operation) if executed.request else None
     # The chain's rules may have been too old to read the operation.
     return transaction if transaction and transaction.type == executed.receipt.type else None
@@ -127,7 +127,7 @@ def _decoded(executed: Executed) -> tx.Transaction | None:
 
 def deal_key(executed: Executed) -> kinds.Key | None:
     """The state's key of the queued payment, trade or bid that an accepted receipt belongs to."""
-    receipt, transaction = executed.receipt, _decoded(executed)
+    receipt, transaction = executed.receipt, _decode_transaction(executed)
     if receipt.code != OK:
         return None
     return deals.state_key(
@@ -211,8 +211,8 @@ def read_fact(
     subjects = _ProvenSubjects(genesis, lookup, optional)
     # A holding that is claimed twice must not read as twice the amount.
     holdings = tuple(_holding(*pair, subjects, lookup) for pair in sorted(set(claim.holdings)))
-    supply = None if claim.asset is None else _supply(claim.asset, holdings, lookup)
-    transaction = _transaction(receipts, subjects, lookup) if receipts else None
+    supply = None if claim.asset is None else _proven_supply(claim.asset, holdings, lookup)
+    transaction = _proven_transaction(receipts, subjects, lookup) if receipts else None
     day = lookup(kinds.DAY)
     date = day.date if day else None
     return Fact(transaction, holdings, date, subjects.units, supply, subjects.mentioned)
@@ -233,7 +233,7 @@ def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup
     return AccountAmount(account, asset, balance.total, owner, parts, is_frozen, is_barred)
 
 
-def _supply(asset: str, holdings: Sequence[AccountAmount], lookup: Lookup) -> int:
+def _proven_supply(asset: str, holdings: Sequence[AccountAmount], lookup: Lookup) -> int:
     """The supply of an asset; raises ``Unproven`` unless the holdings add up to it. No balance is
     negative, so that sum proves that there is no other holder."""
     supply = lookup((kinds.SUPPLY, asset)) or Supply()
@@ -244,12 +244,12 @@ def _supply(asset: str, holdings: Sequence[AccountAmount], lookup: Lookup) -> in
     return held
 
 
-def _transaction(
+def _proven_transaction(
     receipts: Sequence[Executed], subjects: _ProvenSubjects, lookup: Lookup
 ) -> ProvenTransaction:
     """Describes the transaction of the first receipt; a later one may end its queued payment."""
     main, *later = receipts
-    receipt, sent, key = main.receipt, _decoded(main), deal_key(main)
+    receipt, sent, key = main.receipt, _decode_transaction(main), deal_key(main)
     body = sent.body if sent else None
     if body is not None:
         subjects.add_body(body)
@@ -272,7 +272,7 @@ def _transaction(
         subjects.mention(posting.account)
         moved[posting.account, posting.asset] += posting.delta
     # Set the sender's free texts apart, and build the proven line from a body without them.
-    free_text = dict(texts_of({field: getattr(body, field, "") for field in FREE_FIELDS}))
+    free_text = dict(text_fields({field: getattr(body, field, "") for field in FREE_FIELDS}))
     bare = replace(body, **dict.fromkeys(free_text, "")) if body else None
     proven_line = _proven_line(main, bare, subjects)
     if sent and sent.reference:
@@ -284,7 +284,7 @@ def _transaction(
         height=receipt.height,
         type=receipt.type,
         asset=subjects.asset_of(body),
-        line=_line(main, body, subjects),
+        line=_receipt_line(main, body, subjects),
         code=receipt.code,
         reason=refusal_line(receipt.code, receipt.detail, body, subjects),
         changes=tuple(AccountAmount(*holding, delta) for holding, delta in moved.items() if delta),
@@ -296,7 +296,7 @@ def _transaction(
     )
 
 
-def _line(main: Executed, body: tx.Body | None, subjects: Subjects) -> str:
+def _receipt_line(main: Executed, body: tx.Body | None, subjects: Subjects) -> str:
     receipt = main.receipt
     if main.request is None:
         return system_line(receipt.type, dict(receipt.data), subjects)
@@ -313,8 +313,8 @@ def _proven_line(main: Executed, body: tx.Body | None, subjects: _ProvenSubjects
         template = tx.BODIES[receipt.type].LINE
     fields = asdict(body) if body else dict(receipt.data)
     used = {field: value for field, value in fields.items() if "{" + field in template}
-    texts = list(texts_of({**used, "sender": receipt.client, "asset": subjects.asset_of(body)}))
+    texts = list(text_fields({**used, "sender": receipt.client, "asset": subjects.asset_of(body)}))
     subjects.mention(*(text for field, text in texts if field in ACCOUNT_FIELDS))
     if all(subjects.can_name(*pair, is_accepted=receipt.code == OK) for pair in texts):
-        return _line(main, body, subjects)
+        return _receipt_line(main, body, subjects)
     return None

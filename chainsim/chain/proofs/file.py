@@ -27,13 +27,13 @@ VERSION: Final = 1
 MAX_BYTES: Final = 1 << 26
 
 
-def _any_spelling(text: str) -> str:
+def _json_string_pattern(text: str) -> str:
     """A pattern for a JSON string, in which each character may be escaped (RFC 8259, section 7)."""
     characters = "".join(rf"(?:{char}|\\u(?i:{ord(char):04x}))" for char in text)
     return f'"{characters}"'
 
 
-_MARK: Final = re.compile(rf"{_any_spelling('format')}\s*:\s*{_any_spelling(FORMAT)}")
+_MARK: Final = re.compile(rf"{_json_string_pattern('format')}\s*:\s*{_json_string_pattern(FORMAT)}")
 """Matches ``"format": "chainsim-proof"``, even in a truncated or reformatted file."""
 
 
@@ -83,7 +83,7 @@ class Proof(_Head, frozen=True):
     """Entries of the state at the last segment's checkpoint."""
 
 
-def encoded(proof: Proof) -> bytes:
+def encode_proof(proof: Proof) -> bytes:
     """Returns the content of the proof's file. Raises ``Refused`` if it exceeds ``MAX_BYTES``."""
     content = msgspec.json.encode(proof) + b"\n"
     if len(content) > MAX_BYTES:
@@ -91,7 +91,7 @@ def encoded(proof: Proof) -> bytes:
     return content
 
 
-def _content(path: Path) -> bytes:
+def _read_capped(path: Path) -> bytes:
     try:
         with path.open("rb") as file:
             return file.read(MAX_BYTES + 1)
@@ -106,13 +106,13 @@ def _calls_itself_a_proof(content: bytes) -> bool:
 def is_proof(path: Path) -> bool:
     """Whether a regular file calls itself a proof. Raises ``Refused`` if it can't be read."""
     # Unlike Path.is_file, this doesn't raise for a name that is too long.
-    return os.path.isfile(path) and _calls_itself_a_proof(_content(path))  # noqa: PTH113
+    return os.path.isfile(path) and _calls_itself_a_proof(_read_capped(path))  # noqa: PTH113
 
 
 def read_proof(path: Path) -> Proof | None:
     """Reads a proof without verifying it; None if the file is no proof. Raises ``Refused`` if it is
     damaged, too large or of another version."""
-    content = _content(path)
+    content = _read_capped(path)
     if not _calls_itself_a_proof(content):
         return None
     if len(content) > MAX_BYTES:

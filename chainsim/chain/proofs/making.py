@@ -31,7 +31,7 @@ from nodes import light_proofs
 from nodes.block import Block
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.outcomes.deals import ENDED
-from nodes.ledger.store.kinds import ACCOUNT, BALANCE, SERIES, Key, entry_of
+from nodes.ledger.store.kinds import ACCOUNT, BALANCE, SERIES, Key, decode_entry
 from nodes.ledger.store.state import key_bytes
 from nodes.state_tree import StateTree
 
@@ -83,7 +83,7 @@ class _Collector:
         for position, receipt in enumerate(all_receipts(block)):
             is_subject = (receipt.height, position) == (subject.height, subject.position)
             if is_subject or (self._deal and ends_payment(receipt, self._receipts[0])):
-                [evidence] = light_proofs.evidence_at(block, [position])
+                [evidence] = light_proofs.receipt_proofs_at(block, [position])
                 self._evidence.append(evidence)
                 self._receipts.append(Executed(receipt, evidence.request))
                 self._deal = deal_key(self._receipts[0])
@@ -103,7 +103,7 @@ class _Collector:
     def is_final(self) -> bool:
         """Whether the subject's outcome is final at the last checkpoint, so the scan can stop."""
         if self._deal is not None:
-            return _value(self.state, self._deal).status in ENDED
+            return _state_value(self.state, self._deal).status in ENDED
         return bool(self._receipts)
 
     def claim_in(self, state: StateTree) -> Claim:
@@ -111,7 +111,7 @@ class _Collector:
         ``state``. An earlier state may lack some that exist at the chain's end."""
         subject = self._subject
         if subject.asset is not None:
-            keys = (entry_of(key, None)[0] for key, _ in state.items())
+            keys = (decode_entry(key, None)[0] for key, _ in state.items())
             # The key of a balance is (BALANCE, account, asset).
             holders = sorted(
                 key[1] for key in keys if key[0] == BALANCE and key[2] == subject.asset
@@ -120,14 +120,14 @@ class _Collector:
         holdings = tuple(
             (account, asset)
             for account, asset in subject.holdings
-            if _value(state, (ACCOUNT, account))
-            and (asset in self._genesis.currencies or _value(state, (SERIES, asset)))
+            if _state_value(state, (ACCOUNT, account))
+            and (asset in self._genesis.currencies or _state_value(state, (SERIES, asset)))
         )
         return Claim(self._receipts[0].receipt.digest if self._receipts else None, holdings)
 
     def fact_in(self, state: StateTree) -> Fact | None:
         """Returns the fact that a proof from ``state`` would show; None if it would show none."""
-        lookup = partial(_value, state)
+        lookup = partial(_state_value, state)
         try:
             return read_fact(self.claim_in(state), self._receipts, self._genesis, lookup, lookup)
         except Unproven:
@@ -140,7 +140,7 @@ class _Collector:
         def lookup(key: Key) -> object:
             name = key_bytes(key)
             entries[key] = StateEntry(key, self.state.get(name), self.state.prove(name))
-            return _value(self.state, key)
+            return _state_value(self.state, key)
 
         genesis = self._genesis
         # Called for its side effect: `lookup` records each state entry that a verifier will read.
@@ -149,8 +149,8 @@ class _Collector:
         return Proof(FORMAT, VERSION, genesis.hash, claim, segments, tuple(entries.values()))
 
 
-def _value(state: StateTree, key: Key) -> Any:
-    return entry_of(key_bytes(key), state.get(key_bytes(key)))[1]
+def _state_value(state: StateTree, key: Key) -> Any:
+    return decode_entry(key_bytes(key), state.get(key_bytes(key)))[1]
 
 
 def make_proof(

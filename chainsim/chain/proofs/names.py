@@ -37,10 +37,10 @@ def named(*texts: str) -> str:
     return " ".join(text if is_id(text) else quoted(text) for text in texts)
 
 
-def texts_of(fields: Mapping[str, object]) -> Iterator[tuple[str, str]]:
+def text_fields(fields: Mapping[str, object]) -> Iterator[tuple[str, str]]:
     """Yields (field, text) for each text in ``fields``, and in their amounts and legs."""
     for field, value in fields.items():
         if isinstance(value, tx.Money | tx.Leg):
-            yield from texts_of(asdict(value))
+            yield from text_fields(asdict(value))
         elif isinstance(value, str) and value:
             yield field, value

@@ -18,8 +18,8 @@ from chainsim.chain.proofs.facts import UNAUTHENTICATED, AccountAmount, Fact, Pr
 from chainsim.chain.proofs.names import named, quoted
 from chainsim.support.text.accounts import account_label
 from chainsim.support.text.amounts import Units
-from chainsim.support.text.foreign import one_line
-from chainsim.support.text.prose import listed
+from chainsim.support.text.foreign import sanitise_line
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import plural
 from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.values.codes import OK
@@ -58,22 +58,22 @@ def sentence(signed: SignedFact) -> str:
     """Says what is proven, as of which block, who signed, and whether a list is complete."""
     fact = signed.fact
     if fact.transaction is not None:
-        what = _transaction(fact.transaction, fact)
+        what = _transaction_text(fact.transaction, fact)
     else:
-        what = _list_capped([_holding(holding, fact.units) for holding in fact.holdings])
+        what = _list_capped([_holding_text(holding, fact.units) for holding in fact.holdings])
     day = f" (business day {fact.business_day})" if fact.business_day else ""
     share = f"{len(signed.signers)} of {plural(len(signed.validators), 'validator')}"
     if signed.epoch:
         share += f", after {plural(signed.epoch, 'change')} of the validator set"
-    return _visible(
+    return _escape_line_breaks(
         f"As of block {signed.height:,} of chain {signed.chain[:8]}{day}, {what}, as signed by "
-        f"{listed([named(id_) for id_ in signed.signers])} ({share}).{_completeness(fact)}"
+        f"{join_with_and([named(id_) for id_ in signed.signers])} ({share}).{_completeness(fact)}"
     )
 
 
-def _visible(text: str) -> str:
+def _escape_line_breaks(text: str) -> str:
     """Escapes line breaks: an id that ends with one must not look like the id without it."""
-    return one_line(text.replace("\n", "\\n"))
+    return sanitise_line(text.replace("\n", "\\n"))
 
 
 def _completeness(fact: Fact) -> str:
@@ -97,8 +97,8 @@ def details(signed: SignedFact) -> Iterator[str]:
         for change in transaction.changes:
             verb = "received" if change.minor > 0 else "gave"
             amount = fact.units.text(abs(change.minor), change.asset)
-            moves.append(f"{_account(change.account, fact)} {verb} {amount}")
-        yield _visible(f"By its receipt, {_list_capped(moves)}.")
+            moves.append(f"{_account_text(change.account, fact)} {verb} {amount}")
+        yield _escape_line_breaks(f"By its receipt, {_list_capped(moves)}.")
     if transaction.id and transaction.proven_line is None:
         yield f"Not verified: the sender's request reads {quoted(transaction.line)}."
     if transaction.reason != transaction.proven_reason:
@@ -108,10 +108,10 @@ def details(signed: SignedFact) -> Iterator[str]:
 
 
 def _list_capped(items: list[str]) -> str:
-    return listed(capped(items, MAX_AMOUNTS, "--json lists {:,} more"))
+    return join_with_and(capped(items, MAX_AMOUNTS, "--json lists {:,} more"))
 
 
-def _holding(holding: AccountAmount, units: Units) -> str:
+def _holding_text(holding: AccountAmount, units: Units) -> str:
     """Describes a balance, with any parts of it that the owner couldn't use freely."""
     text = f"{holding.account} of {holding.owner} held {units.text(holding.minor, holding.asset)}"
     restricted = [
@@ -119,7 +119,7 @@ def _holding(holding: AccountAmount, units: Units) -> str:
         for partition, minor in holding.partitions.items()
         if minor and partition != "free"
     ]
-    remarks = [f"including {listed(restricted)}"] if restricted else []
+    remarks = [f"including {join_with_and(restricted)}"] if restricted else []
     if holding.is_frozen:
         remarks.append("the whole account was frozen")
     if holding.is_barred:
@@ -127,7 +127,7 @@ def _holding(holding: AccountAmount, units: Units) -> str:
     return f"{text} ({'; '.join(remarks)})" if remarks else text
 
 
-def _transaction(transaction: ProvenTransaction, fact: Fact) -> str:
+def _transaction_text(transaction: ProvenTransaction, fact: Fact) -> str:
     """Describes a transaction's outcome: refused, executed, or the status of its deal."""
     name, deal = transaction.id or "an automatic action", transaction.deal
     if transaction.code in UNAUTHENTICATED:
@@ -143,22 +143,22 @@ def _transaction(transaction: ProvenTransaction, fact: Fact) -> str:
         status = "had been paid" if deal.status == "SETTLED" else status
         status += f" in block {transaction.ended_height:,}"
     if isinstance(deal, Instruction):
-        terms = f"trade of {_lot(deal.delivery, fact)} against {_lot(deal.payment, fact)}"
+        terms = f"trade of {_lot_text(deal.delivery, fact)} against {_lot_text(deal.payment, fact)}"
     elif isinstance(deal, BidEntry):
         allotted = fact.units.text(deal.allotted, transaction.asset)
         terms = f"allotment of {allotted} to" if deal.allotted else "bid for"
-        terms += f" {_account(deal.securities_account, fact)}"
+        terms += f" {_account_text(deal.securities_account, fact)}"
     else:
-        terms = f"payment of {_lot(deal.lot, fact)}"
+        terms = f"payment of {_lot_text(deal.lot, fact)}"
     return f"the {terms} {status}, following {what}"
 
 
-def _lot(lot: Lot, fact: Fact) -> str:
+def _lot_text(lot: Lot, fact: Fact) -> str:
     """Describes a lot: an amount that goes from one account to another."""
-    source, target = _account(lot.source, fact), _account(lot.target, fact)
+    source, target = _account_text(lot.source, fact), _account_text(lot.target, fact)
     return f"{fact.units.text(lot.amount, lot.asset)} from {source} to {target}"
 
 
-def _account(id_: str, fact: Fact) -> str:
+def _account_text(id_: str, fact: Fact) -> str:
     owner = fact.owners[id_]
     return account_label(id_, {id_: owner}) if owner else f"{id_} (owner unknown)"

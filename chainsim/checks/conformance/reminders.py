@@ -16,7 +16,7 @@ from typing import Any, Final
 from chainsim.checks.conformance.translation import Translation
 from chainsim.checks.pbft_specification import duties
 from chainsim.checks.pbft_specification.facts import NEW_VIEW, VIEW_CHANGE, Facts, Moment, Validator
-from chainsim.checks.results import body_in
+from chainsim.checks.results import transaction_body_of
 from chainsim.trace.records import Arrived, Sent
 from consensus.messages import CertifiedBatch, Message, Reply, Request, Status, ViewChange
 from nodes.block import Block
@@ -34,7 +34,7 @@ class Reminders:
         self._facts: Final = facts
         self._translation: Final = translation
         self._originals: Final[dict[tuple[object, ...], Message | None]] = {}
-        """Messages as sent, by ``_key``; None for a request number that was used twice."""
+        """Messages as sent, by ``_message_key``; None for a request number that was used twice."""
         self._statuses: Final[dict[str, Status]] = {}
         """Each validator's latest STATUS. One that reports less progress than an earlier one is not
         stored, because peers may drop it as a replay."""
@@ -48,7 +48,7 @@ class Reminders:
         """Forget the keys that the block replaces."""
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if receipt.type in ("KEY_ROTATE", "KEY_RECOVER") and receipt.code == "OK":
-                self._keys.pop(getattr(body_in(request), "party", request.sender), None)
+                self._keys.pop(getattr(transaction_body_of(request), "party", request.sender), None)
 
     def sent(self, record: Sent) -> None:
         """Note a sent message: it may fulfil a duty of its sender. Requests, view changes and
@@ -56,28 +56,28 @@ class Reminders:
         message, node = record.message, self._facts.validators.get(record.node)
         if isinstance(message, Request):
             if node is not None:
-                duties.discharge(node, duties.FORWARD)
-            elif self._originals.setdefault(_key(message), message) != message:
-                self._originals[_key(message)] = None
+                duties.discharge_duty(node, duties.FORWARD)
+            elif self._originals.setdefault(_message_key(message), message) != message:
+                self._originals[_message_key(message)] = None
         elif node is not None:
             if node.owes:
                 action = duties.FORWARD if isinstance(message, Reply) else message.TYPE
                 for peer in record.to:
-                    duties.discharge(node, action, peer)
+                    duties.discharge_duty(node, action, peer)
             if isinstance(message, Status):
-                self._sent_status(node, message)
+                self._on_status_sent(node, message)
             elif isinstance(message, (ViewChange, CertifiedBatch)) and message.sender == node.name:
-                self._originals[_key(message)] = message
+                self._originals[_message_key(message)] = message
 
-    def _sent_status(self, node: Validator, status: Status) -> None:
+    def _on_status_sent(self, node: Validator, status: Status) -> None:
         if (
             not status.signature
         ):  # The sender has no voting key, so it can't change views (rule 29).
-            duties.discharge(node, duties.JOIN)
-            duties.discharge(node, duties.OPEN)
+            duties.discharge_duty(node, duties.JOIN)
+            duties.discharge_duty(node, duties.OPEN)
         if not status.active:  # The sender may have crashed while entering its view (rule 23).
-            duties.discharge(node, duties.FORWARD)
-            duties.discharge(node, NEW_VIEW)
+            duties.discharge_duty(node, duties.FORWARD)
+            duties.discharge_duty(node, NEW_VIEW)
         last = self._statuses.get(node.name, status)
         if (
             (status.epoch, status.view, status.active) >= (last.epoch, last.view, last.active)
@@ -100,7 +100,7 @@ class Reminders:
         elif message.sender == node.name:
             return ""
         elif isinstance(message, Status):
-            return self._processed_status(node, message, now)
+            return self._on_status_processed(node, message, now)
         elif isinstance(message, CertifiedBatch) and self._is_intact(message):
             return duties.owes_execution(facts, node, message.sequence, now)
         elif isinstance(message, ViewChange) and self._is_intact(message):
@@ -108,15 +108,15 @@ class Reminders:
             return duties.owes_joining(*reminder) or duties.owes_opening(*reminder)
         return ""
 
-    def _processed_status(self, node: Validator, status: Status, now: Moment) -> str:
+    def _on_status_processed(self, node: Validator, status: Status, now: Moment) -> str:
         """Handle the STATUS of a peer (the *asker*) that is still changing views. ``node`` must
         resend the NEW-VIEW if it has entered its view, and otherwise its own VIEW-CHANGE."""
         facts, asker = self._facts, status.sender
         if status.active or not status.signature or status != self._statuses.get(asker):
             # This STATUS obliges nobody. But ``node`` limits its answers per peer (rule 32), and
             # this one may have used up the allowance, so earlier reminders stop counting.
-            duties.discharge(node, VIEW_CHANGE, asker)
-            duties.discharge(node, NEW_VIEW, asker)
+            duties.discharge_duty(node, VIEW_CHANGE, asker)
+            duties.discharge_duty(node, NEW_VIEW, asker)
             return ""
         # ``place`` is the validator's epoch, its view, and whether it has entered that view.
         if node.place is None or node.place[0] != status.epoch:
@@ -128,16 +128,16 @@ class Reminders:
             return duties.owes_new_view(facts, node, asker, status.view, status.executed, now)
         # This bitmap says whose VIEW-CHANGE the asker already has.
         if int.from_bytes(status.view_changes, "little") >> members.index(node.name) & 1:
-            duties.discharge(node, VIEW_CHANGE, asker)
+            duties.discharge_duty(node, VIEW_CHANGE, asker)
             return ""
         return duties.owes_view_change(facts, node, asker, status.view, now)
 
     def _is_intact(self, message: Message) -> bool:
         """Whether the message arrived exactly as its author sent it."""
-        return self._originals.get(_key(message)) == message
+        return self._originals.get(_message_key(message)) == message
 
 
-def _key(message: Any) -> tuple[object, ...]:
+def _message_key(message: Any) -> tuple[object, ...]:
     """Identifies a request by client and number, another message by sender, type and slot."""
     if isinstance(message, Request):
         return message.sender, message.number

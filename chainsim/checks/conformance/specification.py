@@ -20,11 +20,11 @@ from chainsim.checks.conformance.arrival_order import ArrivalOrder
 from chainsim.checks.conformance.reminders import SENT_TYPES, Reminders
 from chainsim.checks.conformance.translation import (
     Translation,
-    block_of,
     checkpoint_statement,
+    next_epoch_validators,
     statement,
-    successors,
-    votes_of,
+    to_spec_block,
+    to_spec_votes,
 )
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.pbft_specification import Facts, Specification
@@ -39,7 +39,7 @@ from chainsim.checks.pbft_specification.facts import (
 )
 from chainsim.checks.pbft_specification.signatures import Signatures
 from chainsim.checks.pbft_specification.steps import GUARDED
-from chainsim.checks.pbft_specification.votes import may_keep
+from chainsim.checks.pbft_specification.votes import buffer_size_violation
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     VIEW_CHANGE_REQUESTED,
@@ -58,7 +58,7 @@ from chainsim.trace.records import (
     Withheld,
 )
 from chainsim.trace.records import Final as Confirmed
-from consensus.causes import Cause, cause_of
+from consensus.causes import Cause, parse_cause
 from consensus.declaring.lookup import has_own_leader_rule
 from consensus.messages import NULL_DIGEST
 
@@ -70,7 +70,7 @@ _TYPE_FILTERS: Final[dict[type[Record], Iterable[str]]] = {
 }
 
 
-def _rule(fault: str) -> str:
+def _rule_named_in(fault: str) -> str:
     """The PBFT rule that a violation's message names, used as the finding's category."""
     return fault.partition(": ")[0]
 
@@ -118,7 +118,7 @@ class FollowsSpecification(Check):
         self._rejected = False
         """Whether a safety rule is broken; that finding is always the last one."""
         # Validators that join are checked too; those that become Byzantine no longer are.
-        context.roster.on_join.append(self._joined)
+        context.roster.on_join.append(self._track_validator)
         context.roster.on_turn.append(self._release)
 
     def _declared_primary(self, epoch: int, members: tuple[str, ...], view: int) -> str:
@@ -126,7 +126,7 @@ class FollowsSpecification(Check):
         committee = self.context.committee.keyless_successor(epoch, members)
         return self.context.protocol.leader_of(committee, view)
 
-    def _joined(self, name: str) -> None:
+    def _track_validator(self, name: str) -> None:
         if not self._rejected:
             self._tracked[name] = _Tracked(self._facts.add(name), ArrivalOrder())
 
@@ -162,7 +162,7 @@ class FollowsSpecification(Check):
     def _reject(self, at_us: int, node: str, sequence: int, fault: str) -> None:
         self._rejected = True
         self._tracked.clear()
-        self.fail(at_us, node, sequence, fault, _rule(fault))
+        self.fail(at_us, node, sequence, fault, _rule_named_in(fault))
 
     def result(self) -> CheckResult:
         """A forbidden step is a safety failure; an omitted action alone, a liveness failure."""
@@ -180,16 +180,16 @@ class FollowsSpecification(Check):
         if tracked is not None:
             tracked.order.withheld()
 
-    def _published(self, tracked: _Tracked) -> None:
+    def _on_step_traced(self, tracked: _Tracked) -> None:
         """Note that a step was traced, and process the messages that were held back for it."""
         if tracked.order.waiting:
-            self._read_late(tracked.node, tracked.order.published())
+            self._process_late_arrivals(tracked.node, tracked.order.published())
 
-    def _read_late(self, node: Validator, arrivals: Iterable[Arrived]) -> None:
+    def _process_late_arrivals(self, node: Validator, arrivals: Iterable[Arrived]) -> None:
         for arrival in arrivals:
             # Processing a message may end the check, which empties `_tracked`.
             if self._tracked:
-                self._receives(node, arrival)
+                self._process_arrival(node, arrival)
 
     def _arrived(self, record: Arrived) -> None:
         tracked = self._tracked.get(record.node)
@@ -200,7 +200,7 @@ class FollowsSpecification(Check):
         elif tracked.order.waiting:
             tracked.order.waiting.append(record)
         else:
-            self._receives(tracked.node, record)
+            self._process_arrival(tracked.node, record)
 
     # State transitions
 
@@ -208,7 +208,7 @@ class FollowsSpecification(Check):
         tracked = self._tracked.get(record.node)
         if tracked is not None:
             self._reaches(tracked.node, record)
-            self._published(tracked)
+            self._on_step_traced(tracked)
 
     def _reaches(self, node: Validator, record: Reached) -> None:
         rules, event, sequence = self._specification, record.event, record.sequence
@@ -232,7 +232,7 @@ class FollowsSpecification(Check):
         elif event == "epoch-entered":
             self._judge(record, sequence, rules.changes_epoch(node, sequence))
         elif event == "halted":
-            amnesia = cause_of(record.cause) is Cause.AMNESIA
+            amnesia = parse_cause(record.cause) is Cause.AMNESIA
             self._judge(record, sequence, rules.halts(node, record.cause, amnesia=amnesia))
         elif event in ("state-transfer-started", "state-transferred"):
             node.stopped = event == "state-transfer-started"
@@ -241,15 +241,15 @@ class FollowsSpecification(Check):
         tracked, block = self._tracked.get(record.node), record.block
         if tracked is None or block is None:
             return
-        translation = block_of(record, block, self._facts, self._parties)
+        translation = to_spec_block(record, block, self._facts, self._parties)
         fault = self._specification.executes(tracked.node, translation, record.replayed)
         if translation.requests:
             self._reminders.executed(block)
         if translation.successors and not fault:
             epoch = self._facts.era_at(translation.sequence + 1).epoch
-            self._signatures.add_epoch(epoch, successors(block))
+            self._signatures.add_epoch(epoch, next_epoch_validators(block))
         self._judge(record, translation.sequence, fault)
-        self._published(tracked)
+        self._on_step_traced(tracked)
 
     def _installed(self, record: Installed) -> None:
         tracked = self._tracked.get(record.node)
@@ -257,7 +257,7 @@ class FollowsSpecification(Check):
             roots = (record.state_root, record.reply_root)
             state = (record.sequence, record.header_hash, roots)
             self._judge(record, record.sequence, self._specification.installs(tracked.node, *state))
-            self._published(tracked)
+            self._on_step_traced(tracked)
 
     def _diverged(self, record: Diverged) -> None:
         """Stop judging a validator with a wrong state; the specification assumes determinism."""
@@ -270,7 +270,7 @@ class FollowsSpecification(Check):
         node = tracked.node
         if record.state == "down":
             node.stopped = True  # it owes no answers, since the crash may have lost them
-            self._read_late(node, tracked.order.ended())
+            self._process_late_arrivals(node, tracked.order.ended())
         if record.state == "up":
             node.restarted()
             node.stopped = False
@@ -279,13 +279,13 @@ class FollowsSpecification(Check):
         tracked = self._tracked.get(record.node)
         if tracked is not None:
             self._specification.timer(tracked.node, record.key)
-            self._published(tracked)
+            self._on_step_traced(tracked)
 
     def _accused(self, record: Accused) -> None:
         tracked = self._tracked.get(record.node)
         if tracked is not None:
             self._judge(record, 0, self._specification.accuses(record.culprit))
-            self._published(tracked)
+            self._on_step_traced(tracked)
 
     # Clients
 
@@ -325,7 +325,7 @@ class FollowsSpecification(Check):
         if kind == COMMIT:
             self._facts.sent[node.name, statement(message)].add(message.signature)
         elif kind == "certified-batch":
-            for signer, vote_statement, signature in votes_of(message.certificate):
+            for signer, vote_statement, signature in to_spec_votes(message.certificate):
                 if signer == node.name:
                     self._facts.sent[signer, vote_statement].add(signature)
         elif kind == VIEW_CHANGE:
@@ -335,7 +335,7 @@ class FollowsSpecification(Check):
             new_view = self._translated.new_view(message)
             self._judge(record, 0, self._specification.sends_new_view(node, new_view))
 
-    def _receives(self, node: Validator, record: Arrived) -> None:
+    def _process_arrival(self, node: Validator, record: Arrived) -> None:
         message: Any = record.message
         rules, kind = self._specification, message.TYPE
         if kind in _VOTES:
@@ -352,14 +352,14 @@ class FollowsSpecification(Check):
         elif kind == VIEW_CHANGE:
             rules.receives_view_change(node, self._translated.view_change(message))
         if not self.findings and (missed := self._reminders.processed(node, record)):
-            self.fail(record.at_us, record.node, 0, missed, _rule(missed))
+            self.fail(record.at_us, record.node, 0, missed, _rule_named_in(missed))
 
     def at_end(self, end: RunEnd) -> None:
         for name, status in sorted(end.nodes.items()):
             if name not in self._validators:
                 continue
             for table, peak in sorted(status.held.items()):
-                fault = may_keep(self._facts, table, peak)
+                fault = buffer_size_violation(self._facts, table, peak)
                 if fault and not self._rejected:
                     self._reject(end.at_us, name, status.executed, fault)
 

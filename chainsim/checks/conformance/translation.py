@@ -43,7 +43,7 @@ class Translation:
                 message.view,
                 message.stable,
                 tuple((vote.sender, vote.sequence, vote.digest) for vote in message.checkpoints),
-                tuple(_certificate(entry) for entry in message.prepared),
+                tuple(_to_spec_certificate(entry) for entry in message.prepared),
             )
             self._known[message.digest_bytes] = translated
         return translated
@@ -73,12 +73,12 @@ def checkpoint_statement(vote: Any) -> Statement:
     return "checkpoint", vote.epoch, 0, vote.sequence, vote.digest
 
 
-def votes_of(certificate: CommitCertificate) -> tuple[Vote, ...]:
+def to_spec_votes(certificate: CommitCertificate) -> tuple[Vote, ...]:
     """The specification's form of a certificate's COMMITs."""
     return tuple([(vote.sender, statement(vote), vote.signature) for vote in certificate.commits])
 
 
-def _certificate(entry: Any) -> Certificate:
+def _to_spec_certificate(entry: Any) -> Certificate:
     proposal = entry.pre_prepare
     return Certificate(
         proposal.view,
@@ -89,7 +89,7 @@ def _certificate(entry: Any) -> Certificate:
     )
 
 
-def block_of(record: Executed, block: Any, facts: Facts, parties: Set[str]) -> Block:
+def to_spec_block(record: Executed, block: Any, facts: Facts, parties: Set[str]) -> Block:
     """Convert an executed block to the PBFT specification's type. Its requests are omitted if the
     block was seen before. ``parties`` are the parties with honest clients."""
     header = block.header
@@ -101,15 +101,15 @@ def block_of(record: Executed, block: Any, facts: Facts, parties: Set[str]) -> B
         header.hash,
         record.state_root,
         record.reply_root,
-        votes_of(block.certificate),
+        to_spec_votes(block.certificate),
         block.certificate.view,
-        () if known else _requests(block, facts, parties),
+        () if known else _to_spec_requests(block, facts, parties),
         not known and any(_changes_committee(r) for r in (*block.receipts, *block.system_receipts)),
-        () if known else tuple(successors(block)),
+        () if known else tuple(next_epoch_validators(block)),
     )
 
 
-def successors(block: Any) -> dict[str, bytes]:
+def next_epoch_validators(block: Any) -> dict[str, bytes]:
     """The next epoch's validators and their public keys; empty unless ``block`` ends an epoch."""
     for receipt in block.system_receipts:
         if receipt.type == EPOCH_END:
@@ -118,7 +118,7 @@ def successors(block: Any) -> dict[str, bytes]:
     return {}
 
 
-def _requests(block: Any, facts: Facts, parties: Set[str]) -> tuple[Request, ...]:
+def _to_spec_requests(block: Any, facts: Facts, parties: Set[str]) -> tuple[Request, ...]:
     return tuple(
         Request(
             request.sender,

@@ -132,7 +132,7 @@ class Bounds:
     ) -> Conditions:
         """The worst message delay and delivery rate of ``nodes`` since ``since_us``. Queueing
         counts only for work queued by ``by_us``. ``shared`` leaves out clients' own faults."""
-        latency_us, fault_ppm = self._worst_link(since_us, shared=shared)
+        latency_us, fault_ppm = self._worst_latency_and_loss(since_us, shared=shared)
         local_us = max(
             (
                 self.processing_us(node, since_us, by_us)
@@ -150,7 +150,7 @@ class Bounds:
         """The worst delay and delivery rate that settings and faults caused since ``since_us``.
         Unlike ``conditions``, this ignores queues, because a buggy protocol may have filled
         them."""
-        latency_us, loss_ppm = self._worst_link(since_us)
+        latency_us, loss_ppm = self._worst_latency_and_loss(since_us)
         return Conditions(
             latency_us + self.processing_us("", since_us),
             _delivery_ppm(self._context.loss_ppm, loss_ppm),
@@ -159,10 +159,10 @@ class Bounds:
     def understates_loss(self, since_us: int) -> bool:
         """Whether the loss since ``since_us`` exceeded ``MAX_LOSS_PPM``, so that the bounds are too
         short."""
-        _, fault_ppm = self._worst_link(since_us)
+        _, fault_ppm = self._worst_latency_and_loss(since_us)
         return (PPM - self.loss_ppm(since_us)) * (PPM - fault_ppm) < PPM * (PPM - MAX_LOSS_PPM)
 
-    def _worst_link(self, since_us: int, *, shared: bool = False) -> tuple[int, int]:
+    def _worst_latency_and_loss(self, since_us: int, *, shared: bool = False) -> tuple[int, int]:
         """The highest link latency and fault-induced loss rate since ``since_us``."""
         faults = self._shared_faults if shared else self._link_faults
         first = bisect_right(faults, (max(0, since_us), FOREVER_US)) - 1

@@ -15,17 +15,17 @@ from typing import Final, NamedTuple
 from chainsim.checks.context import NodeStatus
 from chainsim.checks.liveness.bounds import MAX_LOSS_PPM, STEPS
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.support.text.names import names, shown_node
+from chainsim.support.text.names import names, node_display_name
 from chainsim.support.text.quantities import long_duration, percent, seconds
 from chainsim.trace.inability import Inability
 from chainsim.trace.records import Queue
 from consensus.declaring.leader_timeout import LeaderTimeout, leader_timeout
 from consensus.declaring.lookup import declaration_of
 from consensus.types import NodeId
-from scenarios.faults import traits_of
+from scenarios.faults import fault_class
 from scenarios.faults.network import Mangle
 from scenarios.support.rng import PPM
-from scenarios.syntax.toml_writer import inline, to_document
+from scenarios.syntax.toml_writer import to_document, to_inline_toml
 
 FAULTS_QUOTED: Final = 3
 QUOTE_LENGTH: Final = 160
@@ -137,19 +137,19 @@ class Causes:
         """The first cause that explains ``wait``; validators and clients have different rules."""
         if self._context.loses_all_messages:  # queues and timers then grow only as a consequence
             return self._no_quorum(wait) or Cause("loss", "links lost all messages", "network.loss")
-        if censorship := self._censorship(wait):
+        if censorship := self._censorship_cause(wait):
             return censorship
         if wait.node in self._context.honest:  # a validator waits, not a client
-            rules = [self._restarts]
-            delays = [self._overload]
+            rules = [self._transfer_restart_cause]
+            delays = [self._overload_cause]
         else:
-            rules = [self._no_quorum, self._no_leader, self._cut_off, self._needs_laggard]
-            rules += [self._grown_timer, self._short_timeout, self._build_limit]
-            delays = [self._leader, self._overload, self._full_blocks, self._impaired]
+            rules = [self._no_quorum, self._no_leader, self._cut_off_cause, self._laggard_cause]
+            rules += [self._grown_timer_cause, self._short_timeout_cause, self._build_limit_cause]
+            delays = [self._leader, self._overload_cause, self._full_blocks_cause, self._impaired]
         # The progress bound allows for delays, so they can't explain a wait that exceeds it.
         if not wait.is_overdue:
-            rules += [*delays, self._slow_pace]
-        causes = (rule(wait) for rule in (*rules, self._heavy_loss))
+            rules += [*delays, self._block_interval_cause]
+        causes = (rule(wait) for rule in (*rules, self._heavy_loss_cause))
         return next(filter(None, causes), UNEXPLAINED if wait.is_overdue else UNKNOWN)
 
     def sentence(self, cause: Cause) -> str:
@@ -165,7 +165,7 @@ class Causes:
         fault = self._context.faults[index]
         if isinstance(fault, Mangle) and fault.picks is not None:  # a test lists them as it goes
             return f"faults[{index}], which counts as hitting all messages that it may pick"
-        table = inline(to_document(fault, brief=True))
+        table = to_inline_toml(to_document(fault, brief=True))
         return f"faults[{index}] = {shorten(table, QUOTE_LENGTH, placeholder=' ... }')}"
 
     def _faults(self, nodes: Iterable[NodeId], since_us: int) -> tuple[int, ...]:
@@ -178,17 +178,17 @@ class Causes:
             if not change.nodes or affected.intersection(change.nodes)
         )
 
-    def _impairments(self) -> tuple[int, ...]:
+    def _impairment_indexes(self) -> tuple[int, ...]:
         """The indexes of the active faults other than outages, the latest first."""
         changes = reversed(self._cluster.faults.values())
-        faults = ((change, traits_of(change.kind)) for change in changes)
+        faults = ((change, fault_class(change.kind)) for change in changes)
         return tuple(
             change.index
             for change, kind in faults
             if change.active and not (kind.OUTAGE or kind.SUDDEN)
         )
 
-    def _absent(self) -> dict[NodeId, str]:
+    def _absent_validators(self) -> dict[NodeId, str]:
         """Map each validator that can't help a quorum to its key in ``ABSENCES``."""
         connectivity, group = self._connectivity, self._connectivity.main_group()
         absent = {}
@@ -203,7 +203,7 @@ class Causes:
                 absent[node] = "wrong-clock" if node in self._cluster.wrong_clocks else "byzantine"
         return absent
 
-    def _censorship(self, wait: Wait) -> Cause | None:
+    def _censorship_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if more than f validators, or all possible leaders, censor a
         request."""
         censors = self._cluster.censors_of(wait.node, wait.number)
@@ -219,7 +219,7 @@ class Causes:
         return None
 
     def _no_quorum(self, wait: Wait) -> Cause | None:
-        committee, absent = self._connectivity.committee, self._absent()
+        committee, absent = self._connectivity.committee, self._absent_validators()
         # A Byzantine validator may still vote, so blame it only if the other absences don't
         # suffice.
         unable = {node: why for node, why in absent.items() if why != "byzantine"}
@@ -228,7 +228,7 @@ class Causes:
         left = committee.n - len(absent)
         if left >= committee.quorum:
             return None
-        who, reasons = _absences(absent), set(absent.values())
+        who, reasons = _absences_clause(absent), set(absent.values())
         clause = (
             f"{who}, which left {left} of the {committee.quorum} validators that a quorum needs"
         )
@@ -243,15 +243,15 @@ class Causes:
 
     def _no_leader(self, wait: Wait) -> Cause | None:
         """The cause of a wait if a quorum is left, but none of the validators that may lead."""
-        leaders, absent = self._connectivity.committee.leaders, self._absent()
+        leaders, absent = self._connectivity.committee.leaders, self._absent_validators()
         if not all(leader in absent for leader in leaders):
             return None
         absent = {leader: absent[leader] for leader in leaders}
         name = "byzantine" if "byzantine" in absent.values() else "no-leader"
         faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
-        return Cause(name, f"{_absences(absent)}, and {NO_OTHER_LEADER}", LEADERS, faults)
+        return Cause(name, f"{_absences_clause(absent)}, and {NO_OTHER_LEADER}", LEADERS, faults)
 
-    def _cut_off(self, wait: Wait) -> Cause | None:
+    def _cut_off_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if the client has no working connection to a quorum."""
         connectivity, quorums = self._connectivity, self._connectivity.quorums()
         is_served = any(
@@ -259,19 +259,19 @@ class Causes:
         )
         if not wait.node or is_served or (not quorums and connectivity.is_reachable(wait.node)):
             return None
-        clause = f"a fault impaired {shown_node(wait.node)} or its links to the validators"
+        clause = f"a fault impaired {node_display_name(wait.node)} or its links to the validators"
         entry_nodes = self._cluster.requests.entry_nodes.get(wait.node, ())
         if entry_nodes:
             clause = (
-                f"a fault impaired {shown_node(wait.node)}, its links or its "
+                f"a fault impaired {node_display_name(wait.node)}, its links or its "
                 f"entry {'nodes' if len(entry_nodes) > 1 else 'node'} {names(entry_nodes)}"
             )
-        faults = self._faults([wait.node, *entry_nodes], 0) or self._impairments()
+        faults = self._faults([wait.node, *entry_nodes], 0) or self._impairment_indexes()
         return Cause("client-cut-off", clause, "", faults)
 
-    def _needs_laggard(self, wait: Wait) -> Cause | None:
+    def _laggard_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if the quorum needs validators that are still catching up."""
-        committee, absent = self._connectivity.committee, self._absent()
+        committee, absent = self._connectivity.committee, self._absent_validators()
         present = [node for node in committee.ids if node not in absent]
         fetching = [
             node for node in present if node in wait.statuses and wait.statuses[node].fetching
@@ -281,18 +281,18 @@ class Causes:
         clause = (
             f"the quorum needed {names(fetching)}, which {was(fetching)} still fetching a state"
         )
-        limit = self._overload(wait)
+        limit = self._overload_cause(wait)
         if limit is None:
             return Cause("slow-transfer", clause, "consensus.limits.pieces_per_source")
         return limit._replace(name="slow-transfer", clause=f"{clause}, as {limit.clause}")
 
-    def _grown_timer(self, wait: Wait) -> Cause | None:
+    def _grown_timer_cause(self, wait: Wait) -> Cause | None:
         """Blame a long wait on a time-out that failed views had doubled, if that explains it."""
         grown_us = self._grown_us(wait)
         # The time-out must have grown, and must account for over a third of the wait.
         if grown_us <= max(self._cluster.bounds.timeout_us, (wait.now_us - wait.since_us) // 3):
             return None
-        if overload := self._overload(wait):  # the views failed for this reason
+        if overload := self._overload_cause(wait):  # the views failed for this reason
             return overload._replace(clause=f"{overload.clause}, so that time-outs expired")
         clause = self._context.protocol.say("the time-out had doubled with each failed view")
         clause += f", up to {long_duration(grown_us)}"
@@ -302,13 +302,13 @@ class Causes:
     def _grown_us(self, wait: Wait) -> int:
         """The validators' longest actual time-out, capped at what the protocol's rules allow."""
         actual_us = max((status.request_timeout_us for status in wait.statuses.values()), default=0)
-        return min(self._allowed_us(wait), actual_us)
+        return min(self._max_timeout_us(wait), actual_us)
 
-    def _allowed_us(self, wait: Wait) -> int:
+    def _max_timeout_us(self, wait: Wait) -> int:
         """The longest time-out that the protocol's rules allow after the views that have failed."""
         return self._cluster.timeout_us(self._connectivity.best_effort(), wait.since_us)
 
-    def _short_timeout(self, wait: Wait) -> Cause | None:
+    def _short_timeout_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if links or disks are too slow for the leader's time-out."""
         cluster, timeout = self._cluster, self._timeout
         # After repeated attempts, a doubling time-out is too short only if its cap is.
@@ -321,7 +321,7 @@ class Causes:
         write_us = writes_us[self._connectivity.committee.quorum - 1]
         trip_us = max(self._context.round_trip_us, 2 * cluster.bounds.fault_latency_us)
         slow = timeout.outlasted_by(trip_us, write_us)
-        needed = 1 if self._absent() else 0  # the attempt that replaces a failed leader
+        needed = 1 if self._absent_validators() else 0  # the attempt that replaces a failed leader
         if not slow or wait.attempts <= needed:
             return None
         step = f"a round trip between validators took up to {seconds(trip_us)}"
@@ -333,7 +333,7 @@ class Causes:
 
     def _leader(self, wait: Wait) -> Cause | None:
         """The cause of a wait if the validators still follow a leader that has failed."""
-        absent = self._absent()
+        absent = self._absent_validators()
         leaders = (status.leader for node, status in wait.statuses.items() if node not in absent)
         if not (leader := next((node for node in leaders if node in absent), "")):
             return None
@@ -342,7 +342,7 @@ class Causes:
         name = "byzantine" if absent[leader] == "byzantine" else "failed-leader"
         return Cause(name, clause, self._timeout.setting, self._faults([leader], wait.now_us))
 
-    def _overload(self, wait: Wait) -> Cause | None:
+    def _overload_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if the longest delay in any CPU, link or disk queue explains it."""
         nodes = {wait.node, *self._connectivity.committee.ids}
         queue_us = self._cluster.bounds.queue_us
@@ -355,7 +355,7 @@ class Causes:
             return None
         resource, setting = RESOURCES[queue]
         setting = self._context.own_settings.get((node, setting), setting)
-        clause = f"the {resource} of {shown_node(node)} was too slow for the load"
+        clause = f"the {resource} of {node_display_name(node)} was too slow for the load"
         clause += f", and delayed work by up to {seconds(delay_us)}"
         faults = self._faults([node], wait.now_us)
         return Cause("overload", clause, setting, faults)
@@ -365,14 +365,14 @@ class Causes:
         blocks don't explain why a chain has stopped."""
         return 2 * self._cluster.filled_us > wait.since_us + wait.now_us
 
-    def _build_limit(self, wait: Wait) -> Cause | None:
+    def _build_limit_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if a proposer has no time to put even one transaction in a block."""
         if self._context.conduct.block_txs(1, self._context.cpu_us):
             return None
         clause = "one transaction takes longer than a proposer may spend on a block"
         return Cause("block-limit", clause, "consensus.qbft.max_build_percent")
 
-    def _full_blocks(self, wait: Wait) -> Cause | None:
+    def _full_blocks_cause(self, wait: Wait) -> Cause | None:
         last = self._cluster.last_batch
         limit = self._context.block_limit(last) if last else ""
         if limit and self._still_fills_blocks(wait):
@@ -382,7 +382,7 @@ class Causes:
 
     def _impaired(self, wait: Wait) -> Cause | None:
         """The cause of a wait if enough validators run, but no quorum of them works normally."""
-        faults = self._impairments()
+        faults = self._impairment_indexes()
         if not faults or self._connectivity.quorums():
             return None
         committee, unimpaired = self._connectivity.committee, self._connectivity.clear_group()
@@ -390,25 +390,25 @@ class Causes:
             return Cause("fault", "faults impaired every validator that may lead", LEADERS, faults)
         return Cause("fault", "faults impaired every quorum", "", faults)
 
-    def _heavy_loss(self, wait: Wait) -> Cause | None:
+    def _heavy_loss_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if links lose more messages than the progress bound allows for."""
         if not self._cluster.bounds.understates_loss(wait.since_us):
             return None
         clause = f"links lost over {percent(MAX_LOSS_PPM, PPM)} of all messages"
-        return Cause("loss", clause, "network.loss", self._impairments())
+        return Cause("loss", clause, "network.loss", self._impairment_indexes())
 
-    def _restarts(self, wait: Wait) -> Cause | None:
+    def _transfer_restart_cause(self, wait: Wait) -> Cause | None:
         """The cause of a validator's wait if its state transfer has had to start again."""
         if not wait.restarts:
             return None
         clause = f"the chain moved on faster than {wait.node} could fetch a state"
         if not self._cluster.is_growing(wait.since_us, wait.now_us):
             clause = f"{wait.node} had to ask for a state again and again"
-        if limit := self._overload(wait):
+        if limit := self._overload_cause(wait):
             return limit._replace(name="transfer-restarts", clause=f"{clause}, as {limit.clause}")
         return Cause("transfer-restarts", clause, "consensus.limits.backlog_kept")
 
-    def _slow_pace(self, wait: Wait) -> Cause | None:
+    def _block_interval_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if the block interval alone is at least half of it."""
         waited_us = wait.now_us - wait.since_us
         interval_us = self._context.parameters.block_interval_us
@@ -418,7 +418,7 @@ class Causes:
         return None
 
 
-def _absences(absent: Mapping[NodeId, str]) -> str:
+def _absences_clause(absent: Mapping[NodeId, str]) -> str:
     """A clause on the validators that are absent, grouped by their keys in ``ABSENCES``."""
     groups = {why: [node for node in absent if absent[node] == why] for why in absent.values()}
     return " and ".join(f"{names(ids)} {was(ids)} {ABSENCES[why]}" for why, ids in groups.items())
@@ -441,13 +441,13 @@ class OpaqueCauses(Causes):
         is_raft = self._context.protocol is declaration_of("raft")
         if self._context.loses_all_messages or (is_raft and not wait.is_overdue):
             return super().find(wait)
-        unknown = self._heavy_loss(wait) or (NOT_A_FAULT if wait.is_overdue else UNKNOWN)
+        unknown = self._heavy_loss_cause(wait) or (NOT_A_FAULT if wait.is_overdue else UNKNOWN)
         if wait.node in self._context.honest:
             return unknown
         cause = self._no_quorum(wait) or self._no_leader(wait)
         if wait.node and not self._connectivity.is_reachable(wait.node):
-            cause = cause or self._cut_off(wait)
-        return cause or (self._short_timeout(wait) if is_raft else None) or unknown
+            cause = cause or self._cut_off_cause(wait)
+        return cause or (self._short_timeout_cause(wait) if is_raft else None) or unknown
 
     def sentence(self, cause: Cause) -> str:
         if cause is UNKNOWN:
@@ -465,7 +465,7 @@ class RoundCauses(Causes):
     """The causes under a protocol whose time-out follows from the number of the round."""
 
     def _grown_us(self, wait: Wait) -> int:
-        return self._allowed_us(wait)
+        return self._max_timeout_us(wait)
 
 
 class QbftCauses(RoundCauses):

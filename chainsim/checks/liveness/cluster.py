@@ -155,11 +155,11 @@ class ClusterState:
 
     def forget(self, last: Sequence) -> None:
         """Drop the data on heights up to ``last``, to bound the memory of a long run."""
-        self.block_us = _above(self.block_us, last)
+        self.block_us = _times_above_height(self.block_us, last)
         for state in self.validators.values():
             del state.reached[: bisect_left(state.reached, (last + 1,))]
-            state.accepted = _above(state.accepted, last)
-            state.committed = _above(state.committed, last)
+            state.accepted = _times_above_height(state.accepted, last)
+            state.committed = _times_above_height(state.committed, last)
 
     # Queries
 
@@ -447,7 +447,7 @@ class ClusterState:
         self.flapping = record.flapping
 
     def _on_fault(self, record: records.FaultChanged) -> None:
-        self._count_again(record.index)
+        self._stop_ignoring_fault(record.index)
         if record.kind in CLOCK_FAULTS:
             self.wrong_clocks.update(record.nodes)
         self.faults.pop(record.index, None)
@@ -462,14 +462,14 @@ class ClusterState:
     def _on_fault_effects(self, record: records.FaultTouched) -> None:
         """Ignore a fault that had no effect, so that it can't excuse a stall."""
         if record.touched:
-            self._count_again(record.index)
+            self._stop_ignoring_fault(record.index)
         elif record.since_us is not None:
             self._fault_changes.pop((record.index, record.since_us), None)
             if self.active_faults.get(record.index) == record.since_us:
                 del self.active_faults[record.index]
                 self._idle_faults[record.index] = self.faults.pop(record.index)
 
-    def _count_again(self, index: int) -> None:
+    def _stop_ignoring_fault(self, index: int) -> None:
         """Stop ignoring a fault that had no effect earlier. This happens if a test judged the run
         midway, and the fault took effect only afterwards."""
         if start := self._idle_faults.pop(index, None):
@@ -493,5 +493,5 @@ class ClusterCheck(Check):
         super().listen(recorder)
 
 
-def _above(times: dict[Sequence, int], last: Sequence) -> dict[Sequence, int]:
+def _times_above_height(times: dict[Sequence, int], last: Sequence) -> dict[Sequence, int]:
     return {height: at_us for height, at_us in times.items() if height > last}

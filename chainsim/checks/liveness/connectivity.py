@@ -104,7 +104,7 @@ class Connectivity:
 
     def impairments_changed(self, record: Hindered) -> None:
         slow = frozenset(record.machines)
-        impaired = frozenset(starmap(_link, record.lines))
+        impaired = frozenset(starmap(_link_key, record.lines))
         for node in slow ^ self._slow:
             self._node_since[node] = self.changed_us = record.at_us
         for link in impaired ^ self._impaired:
@@ -191,20 +191,20 @@ class Connectivity:
         running, quorum = self._running_members(), self.committee.quorum
         unheard = Counter(to for sender, to in self._unbridged() if sender in running)
         if self.committee.fault_model == "crash":
-            cut = {_link(*link) for link in self._cut}
-            return any(sum(_link(a, b) not in cut for b in running) >= quorum for a in running)
+            cut = {_link_key(*link) for link in self._cut}
+            return any(sum(_link_key(a, b) not in cut for b in running) >= quorum for a in running)
         return sum(len(running) - unheard[node] >= quorum for node in running) >= quorum
 
     def largest_group(self) -> frozenset[NodeId]:
         """The largest group of running validators, honest or not, with no cut link among them."""
-        return _clique(self._running_members(), {_link(*link) for link in self._unbridged()})
+        return _clique(self._running_members(), {_link_key(*link) for link in self._unbridged()})
 
     def main_group(self) -> frozenset[NodeId]:
         """Like ``largest_group``, but of two equally large groups, prefers the one without the
         validators that a fault isolates."""
         cut = self._unbridged()
         inside = self._running_members() - outside(self.committee.ids, cut)
-        return max(_clique(inside, set(starmap(_link, cut))), self.largest_group(), key=len)
+        return max(_clique(inside, set(starmap(_link_key, cut))), self.largest_group(), key=len)
 
     def _unbridged(self) -> frozenset[_Link]:
         """The cut links that gossip, if the protocol has it, can't bypass."""
@@ -222,7 +222,7 @@ class Connectivity:
 
     def is_clear(self, one: NodeId, other: NodeId) -> bool:
         """Whether no fault cuts or impairs the link between two nodes, in either direction."""
-        return not self.is_cut(one, other) and _link(one, other) not in self._impaired
+        return not self.is_cut(one, other) and _link_key(one, other) not in self._impaired
 
     def carries(self, one: NodeId, other: NodeId, types: frozenset[str]) -> bool:
         """Whether messages of these types pass between two nodes, whatever happens to others."""
@@ -235,7 +235,7 @@ class Connectivity:
     def clear_group(self) -> frozenset[NodeId]:
         """The largest group of honest, healthy validators with no impaired link among them."""
         return _clique(
-            self._healthy_members(), self._impaired | {_link(*link) for link in self._cut}
+            self._healthy_members(), self._impaired | {_link_key(*link) for link in self._cut}
         )
 
     def interfering(self, group: Collection[NodeId]) -> list[NodeId]:
@@ -247,7 +247,7 @@ class Connectivity:
         """A stand-in for a live quorum when there is none: the largest connected group of running
         validators, healthy or not, and the validators whose messages reach it."""
         group = self.largest_group()
-        failed = self._failed_leaders(_clique(self._healthy_members(), self._impaired))
+        failed = self._max_leaderless_views(_clique(self._healthy_members(), self._impaired))
         spare = self.committee.n - self.committee.quorum
         return Quorum(self.changed_us, group.union(self.interfering(group)), min(failed, spare))
 
@@ -256,7 +256,7 @@ class Connectivity:
         quorum; None if it is not now. A client with entry nodes is connected through them."""
         if node in self._entry_nodes:
             return self._connected_via_entry_since(node, quorum)
-        links = [_link(node, member) for member in quorum.members if member != node]
+        links = [_link_key(node, member) for member in quorum.members if member != node]
         times = sorted(
             self._link_since.get(link, 0) for link in links if link not in self._impaired
         )
@@ -268,7 +268,7 @@ class Connectivity:
     def _connected_via_entry_since(self, client: NodeId, quorum: Quorum) -> int | None:
         times = []
         for node in self.honest_entry_nodes(client):
-            link, node_us = _link(client, node), self.connected_since(node, quorum)
+            link, node_us = _link_key(client, node), self.connected_since(node, quorum)
             # Test for cuts too: a cut link is listed as impaired only once it has lost a message.
             is_linked = self.is_clear(client, node) and self.is_reachable(node)
             if node_us is not None and is_linked:
@@ -300,7 +300,7 @@ class Connectivity:
             members = _clique(nodes, bad)
             if len(members) > size and self._has_leader(members):
                 size = len(members)
-                yield Quorum(at_us, members, self._failed_leaders(members))
+                yield Quorum(at_us, members, self._max_leaderless_views(members))
 
     def _relayed_quorum(self) -> Iterable[Quorum]:
         """The quorum that only gossip connects, if there is one."""
@@ -311,12 +311,12 @@ class Connectivity:
         members = _clique(healthy, unbridged(impaired, healthy))
         if len(members) >= self.committee.quorum and self._has_leader(members):
             since_us = max((self.changed_us, *map(self.since_us, members)))
-            yield Quorum(since_us, members, self._failed_leaders(members), len(members) - 1)
+            yield Quorum(since_us, members, self._max_leaderless_views(members), len(members) - 1)
 
     def _has_leader(self, members: frozenset[NodeId]) -> bool:
         return not members.isdisjoint(self.committee.leaders)
 
-    def _failed_leaders(self, members: Collection[NodeId]) -> int:
+    def _max_leaderless_views(self, members: Collection[NodeId]) -> int:
         """The most consecutive views whose leaders are not among ``members``."""
         turns = self._leader_order()
         longest = run = 0
@@ -334,7 +334,7 @@ class Connectivity:
         return [self._own_order(committee, view) for view in range(OWN_ROTATIONS * committee.n)]
 
 
-def _link(one: NodeId, other: NodeId) -> _Link:
+def _link_key(one: NodeId, other: NodeId) -> _Link:
     return (one, other) if one < other else (other, one)
 
 

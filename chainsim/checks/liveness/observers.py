@@ -21,7 +21,7 @@ from collections.abc import Iterator
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from chainsim.checks.base import Awaited, Finding, Pending, moment, seconds
+from chainsim.checks.base import Awaited, Finding, Pending, format_exact_time, seconds
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.bounds import FOREVER_US, Conditions
 from chainsim.checks.liveness.cluster import ClusterState
@@ -250,7 +250,7 @@ class ObserverProgress(LivenessRules):
             what = (
                 f"has not verified checkpoint {lag.checkpoint} or a later one for "
                 f"{seconds((lag.ended_us or now_us) - lag.since_us)}: a live quorum has been "
-                f"within reach since {moment(self._context.clock, lag.since_us)}, and the bound "
-                f"is {seconds(lag.due_us - lag.since_us)}"
+                f"within reach since {format_exact_time(self._context.clock, lag.since_us)}, and "
+                f"the bound is {seconds(lag.due_us - lag.since_us)}"
             )
             yield Finding(lag.due_us, node, lag.height, what, Failure.LAGGARD)

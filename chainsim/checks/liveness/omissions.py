@@ -153,10 +153,10 @@ class Harm:
         since_us = self._undisturbed_since(omission.finding.node)
         if since_us is None:
             return ""
-        last = self._last_completed(omission.first)
+        last = self._last_completed_sequence(omission.first)
         missed = sum(step <= last and at_us >= since_us for step, at_us in omission.steps.items())
         if missed >= REPEATED:
-            steps = self._steps_of(omission.first)
+            steps = self._progress_noun(omission.first)
             return f"the others completed {before_count}{missed:,} {steps} without it"
         if omission.lost_view_us is not None and omission.lost_view_us >= since_us:
             return "the others replaced it as their leader"
@@ -165,12 +165,12 @@ class Harm:
             return f"it left {before_count}{unanswered:,} requests of lagging validators unanswered"
         return ""
 
-    def _steps_of(self, message: Message) -> str:
+    def _progress_noun(self, message: Message) -> str:
         if isinstance(message, self._context.protocol.changes):
             return "changes of leader"
         return "checkpoints" if isinstance(message, Checkpoint) else "blocks"
 
-    def _last_completed(self, message: Message) -> Sequence:
+    def _last_completed_sequence(self, message: Message) -> Sequence:
         """The highest checkpoint that is stable anywhere, or for other messages the top block."""
         if isinstance(message, Checkpoint):
             return max(self._cluster.validators[node].stable for node in self._context.honest)

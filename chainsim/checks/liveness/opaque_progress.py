@@ -204,7 +204,7 @@ class OpaqueLiveness(Liveness):
         obstacles = (self._stability.obstacle(quorum, client) for client in waiting)
         self._unjudged = next(filter(None, obstacles), "")
 
-    def _unjudged_lag(self) -> str:
+    def _unjudged_lag_note(self) -> str:
         """A note that names the lagging validators for which no deadline applied, or ""."""
         if not self._excused:
             return ""
@@ -214,10 +214,10 @@ class OpaqueLiveness(Liveness):
 
     def held(self) -> str:
         """The detail line that is shown if the check passed."""
-        return "; ".join(filter(None, (super().held(), self._unjudged_lag())))
+        return "; ".join(filter(None, (super().held(), self._unjudged_lag_note())))
 
     def result(self) -> CheckResult:
-        result, lag = super().result(), self._unjudged_lag()
+        result, lag = super().result(), self._unjudged_lag_note()
         return replace(result, notes=(*result.notes, lag)) if result.ok and lag else result
 
     def empty(self) -> str:

@@ -117,7 +117,7 @@ class Overrides(LivenessRules):
             if isinstance(step, Receive):
                 self._note_passed(node, TAKE, step.message)
             elif message := _own_message(node, step):
-                self._note_made(record, core, step, message)
+                self._note_produced(record, core, step, message)
         for message in filter(None, (_own_message(node, effect) for effect in record.effects)):
             unsent = self._unsent[node, message.TYPE]
             # Trust the shipped code's messages, though some are unsigned or under another key.
@@ -133,7 +133,7 @@ class Overrides(LivenessRules):
             if omission.finding.node == node:
                 self._harm.on_handled(omission)
 
-    def _note_made(
+    def _note_produced(
         self, record: VariantHandled, core: Core, step: Event | Effect, message: Message
     ) -> None:
         """Count a message that the shipped code has produced as omitted, until it is sent."""

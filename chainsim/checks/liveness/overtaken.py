@@ -17,14 +17,14 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from chainsim.checks.base import Finding, moment, seconds
+from chainsim.checks.base import Finding, format_exact_time, seconds
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.progress_bound import ProgressBound
 from chainsim.checks.liveness.rules import LivenessRules
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from chainsim.trace.records import Executed
 from consensus.common.timeouts import CROWD
 from consensus.types import NodeId, Sequence
@@ -85,7 +85,8 @@ class OvertakenRequests(LivenessRules):
             allowed_us = self._allowed_us(client, quorum, start_us)
             if allowed_us is not None and record.at_us - start_us > allowed_us:
                 what = (
-                    f"From {moment(self._context.clock, start_us)} on, {shown_node(client)} waited "
+                    f"From {format_exact_time(self._context.clock, start_us)} on, "
+                    f"{node_display_name(client)} waited "
                     f"longer than {seconds(allowed_us)} for request {request.number} while its "
                     "later requests were executed, and the backups did not leave the view (rule 18)"
                 )

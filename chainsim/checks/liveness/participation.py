@@ -21,13 +21,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import Awaited, CheckResult, Pending, moment
+from chainsim.checks.base import Awaited, CheckResult, Pending, format_exact_time
 from chainsim.checks.context import CheckContext, NodeStatus, RunEnd
 from chainsim.checks.liveness.bounds import REJOIN_INTERVALS
 from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.diagnosis import TRANSFER, Failure, Observation
-from chainsim.checks.liveness.profiles import profile_of
+from chainsim.checks.liveness.profiles import liveness_profile_of
 from chainsim.checks.liveness.progress import Deadline
 from chainsim.support.text.quantities import seconds
 from chainsim.trace.recorder import Recorder
@@ -72,7 +72,7 @@ class Participation(ClusterCheck):
         self._in_order_us: dict[NodeId, int | None] = {}
         """Since when votes reach a member in the order of their phases again; None while a fault
         delays those of an early phase."""
-        profile = profile_of(context.protocol)
+        profile = liveness_profile_of(context.protocol)
         self._diagnosis: Final = profile.diagnosis(self.cluster, profile.causes)
         self._absent: dict[NodeId, tuple[Deadline, Sequence, Observation]] = {}
         """Each member's first absence, with the height of its last vote and the diagnosis."""
@@ -83,7 +83,7 @@ class Participation(ClusterCheck):
         """The members that lag behind the chain, each with a remark on the cause. This is no
         violation, because slow links or hardware extend their time limit."""
         self.cluster.before_block.append(self._on_block)
-        context.roster.on_turn.append(self._on_turn)
+        context.roster.on_turn.append(self._on_turned_byzantine)
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
@@ -102,7 +102,7 @@ class Participation(ClusterCheck):
             if not early_votes.isdisjoint(types):
                 self._in_order_us.update((receiver, None) for _, receiver in links)
 
-    def _on_turn(self, node: NodeId) -> None:
+    def _on_turned_byzantine(self, node: NodeId) -> None:
         """Excuse a validator that has turned Byzantine, unless it was absent before then."""
         self._trailing.pop(node, None)
         if node not in self._absent:
@@ -343,7 +343,7 @@ class Participation(ClusterCheck):
             return self._doubt()
         if silent:
             more = f", nor had {len(silent) - 1} others" if len(silent) > 1 else ""
-            since = moment(self.context.clock, voters[silent[0]])
+            since = format_exact_time(self.context.clock, voters[silent[0]])
             return f"{silent[0]} had nothing to vote for since {since}{more}"
         return "" if voters else self.say("faults affect every quorum, or its primary")
 

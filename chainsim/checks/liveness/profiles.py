@@ -66,7 +66,7 @@ QBFT: Final = LivenessProfile(
 )
 
 
-def profile_of(protocol: Declaration) -> LivenessProfile:
+def liveness_profile_of(protocol: Declaration) -> LivenessProfile:
     """The profile of a protocol. A custom one gets ``VIEWS`` or ``ROUNDS``, unless it declares that
     it follows the rules of PBFT or QBFT."""
     if protocol.rounds:

@@ -30,8 +30,8 @@ from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Failure, Observation
 from chainsim.checks.liveness.observers import ObserverProgress
-from chainsim.checks.liveness.profiles import profile_of
-from chainsim.support.text.names import names, shown_node
+from chainsim.checks.liveness.profiles import liveness_profile_of
+from chainsim.support.text.names import names, node_display_name
 from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Final, Installed, Record, Refused, TimerExpired
@@ -60,7 +60,7 @@ class Liveness(ClusterCheck):
         super().__init__(context, cluster)
         if context.within_us is None and context.advisory.within is None:
             self.subscribes = ()  # block records are needed only to time laggards for these limits
-        cluster, profile = self.cluster, profile_of(context.protocol)
+        cluster, profile = self.cluster, liveness_profile_of(context.protocol)
         self._bound = profile.bound(cluster)
         self._diagnosis = profile.diagnosis(cluster, profile.causes)
         self._observers = ObserverProgress(cluster, self._bound)
@@ -162,7 +162,7 @@ class Liveness(ClusterCheck):
         what = f"the result of request {wait.number}" if wait.number else "its turn to send"
         what = what if wait.node in self.context.clients else "a block that others had"
         since = self.context.clock.at(wait.since_us)
-        return f"From {since} on, {shown_node(wait.node)} waited {how_long} for {what}"
+        return f"From {since} on, {node_display_name(wait.node)} waited {how_long} for {what}"
 
     def longest_wait(self, now_us: int) -> Stall | None:
         """Explain the longest wait of a client, or else of a running validator, even if it is not

@@ -65,9 +65,9 @@ class OpenRequests:
             self._unordered[self._parties[client], record.number] = record
             if record.via:
                 self.via[client, record.number] = record.via
-                self._follow_oldest(client)
+                self._update_entry_nodes(client)
 
-    def _follow_oldest(self, client: NodeId) -> None:
+    def _update_entry_nodes(self, client: NodeId) -> None:
         """Set the client's entry nodes to those of its oldest open request."""
         if via := self.via.get((client, next(iter(self.sent.get(client, ())), 0))):
             self.entry_nodes[client] = (via,)
@@ -94,7 +94,7 @@ class OpenRequests:
         del requests[record.number]
         if self.via:
             self.via.pop((client, record.number), None)
-            self._follow_oldest(client)
+            self._update_entry_nodes(client)
         self.changed_us = record.at_us
         if not requests:
             del self.sent[client]

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.checks.base import Text, Words, moment, seconds
+from chainsim.checks.base import Text, Words, format_exact_time, seconds
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.pending_work import PendingWork
 from chainsim.checks.liveness.progress_bound import ProgressBound
@@ -40,8 +40,8 @@ class RoundChanges(ChangeRules):
         """The members whose last turn as proposer produced no block."""
         self._skippable: Final[dict[Sequence, tuple[NodeId, frozenset[NodeId]]]] = {}
         """Height -> (``_proposer``, ``_absent``) as they were before that height, for
-        ``_may_skip``. Entries are kept for the next height, and for heights with a pending change
-        of validators."""
+        ``_may_skip_round``. Entries are kept for the next height, and for heights with a pending
+        change of validators."""
         cluster.before_block.append(self._on_block)
 
     def listen(self, recorder: Recorder) -> None:
@@ -89,13 +89,13 @@ class RoundChanges(ChangeRules):
         waits = waits or self._is_empty_block_due(last.at_us, record.view)
         if not waits and self._accepted.get(node, 0) < height:
             return "no request, proposal or change of validators was waiting"
-        if self._may_skip(height, record.view - 1):
+        if self._may_skip_round(height, record.view - 1):
             return ""
-        return self._early_timer(last, record.view) or (
-            self._working_proposer(last, height) if is_first and record.view == 1 else ""
+        return self._early_timer_objection(last, record.view) or (
+            self._good_proposer_objection(last, height) if is_first and record.view == 1 else ""
         )
 
-    def _may_skip(self, height: Sequence, view: View) -> bool:
+    def _may_skip_round(self, height: Sequence, view: View) -> bool:
         """Whether a round may be left at once: a change of the validators is pending, and the
         round's proposer missed its last turn (QBFT rule 17)."""
         cluster, context = self._cluster, self._context
@@ -115,7 +115,7 @@ class RoundChanges(ChangeRules):
         due_us = self._made_us + interval_us - context.clock_error_us
         return view > 1 or at_us >= due_us or not context.lossless
 
-    def _early_timer(self, timer: TimerExpired, view: View) -> Words:
+    def _early_timer_objection(self, timer: TimerExpired, view: View) -> Words:
         """Describe a timer that expired before round ``view - 1`` had lasted its time-out; return
         "" if it was on time."""
         state = self._cluster.validators[timer.node]
@@ -128,7 +128,7 @@ class RoundChanges(ChangeRules):
             return Text(what, ran, state.view, view - 1, allowed)
         return ""
 
-    def _working_proposer(self, timer: TimerExpired, height: Sequence) -> Words:
+    def _good_proposer_objection(self, timer: TimerExpired, height: Sequence) -> Words:
         """Object to a time-out in round 0 if the proposer and a quorum were working well
         throughout, so that the block should have been decided. Otherwise return "".
 
@@ -158,5 +158,5 @@ class RoundChanges(ChangeRules):
                 )
                 and bounds.is_timely(members, since_us)
             ):
-                return Text(SERVED, leader, moment(self._context.clock, since_us))
+                return Text(SERVED, leader, format_exact_time(self._context.clock, since_us))
         return ""

@@ -48,7 +48,7 @@ class RoundRules(LivenessRules):
         yield from self._first.values()
         for node, status in end.nodes.items():
             if node in self._timed and node in self._context.honest:
-                yield from self._wrong_timeout(end.at_us, node, status)
+                yield from self._timeout_findings(end.at_us, node, status)
 
     def _on_step(self, record: Reached) -> None:
         """Record when each validator accepts and commits a block, to measure the block's duration.
@@ -71,7 +71,7 @@ class RoundRules(LivenessRules):
             ):
                 self._timed[record.node] = accepted, record
 
-    def _wrong_timeout(self, now_us: int, node: NodeId, status: NodeStatus) -> Iterator[Finding]:
+    def _timeout_findings(self, now_us: int, node: NodeId, status: NodeStatus) -> Iterator[Finding]:
         """Compare the time-out of round 0 with the time that the validator's last block took."""
         cluster, parameters = self._cluster, self._context.parameters
         accepted, decided = self._timed[node]

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from chainsim.checks.base import Awaited, Finding, Pending, moment, seconds
+from chainsim.checks.base import Awaited, Finding, Pending, format_exact_time, seconds
 from chainsim.checks.context import RunEnd
 from chainsim.checks.liveness.bounds import REJOIN_INTERVALS
 from chainsim.checks.liveness.catching_up import PIECES_FETCHED
@@ -140,7 +140,8 @@ class WayBack(LivenessRules):
         if conditions.delivery_ppm == PPM and since_us + bound_us < now_us:
             what = (
                 f"came no closer to height {cluster.top} within {seconds(bound_us)}, although "
-                f"{source} could have served it since {moment(self._context.clock, since_us)}; "
+                f"{source} could have served it since "
+                f"{format_exact_time(self._context.clock, since_us)}; "
                 "one honest source is enough (rules 17 and 22)"
             )
             height = cluster.validators[node].height

@@ -19,10 +19,10 @@ from typing import Final
 
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
-from chainsim.support.text.names import names, shown_node
+from chainsim.support.text.names import names, node_display_name
 from chainsim.trace.records import FaultChanged, Hindered, NodeChanged
 from consensus.types import NodeId
-from scenarios.faults import traits_of
+from scenarios.faults import fault_class
 from scenarios.faults.clock import CLOCK_FAULTS
 
 
@@ -47,7 +47,7 @@ class Stability:
         elif isinstance(record, FaultChanged):
             if record.kind not in CLOCK_FAULTS:
                 return
-            if traits_of(record.kind).DRIFTS:
+            if fault_class(record.kind).DRIFTS:
                 self._drifting[record.index] = record.nodes if record.active else ()
         self.since_us = max(self.since_us, at_us)
 
@@ -75,5 +75,5 @@ class Stability:
             entries = members.intersection(self._entry_nodes[node])
             is_linked = any(connectivity.is_clear(node, entry) for entry in entries)
         if not is_linked or not connectivity.is_healthy(node):
-            return f"faults impair {shown_node(node)} or its links to the validators"
+            return f"faults impair {node_display_name(node)} or its links to the validators"
         return ""

@@ -18,7 +18,7 @@ import msgspec
 
 from chainsim.checks.context import CheckContext
 from chainsim.checks.liveness.bounds import STEPS
-from consensus.causes import Cause, cause_of
+from consensus.causes import Cause, parse_cause
 from consensus.common.timeouts import MAX_DOUBLINGS
 from consensus.types import View
 
@@ -46,7 +46,7 @@ class TimeoutRange:
         self.has_fallen_back = False
         """Whether the last event was a block after which time-outs must be at their floor."""
         self._low_floor = self._expiries = 0
-        self._high_floor = self._floor(0)
+        self._high_floor = self._min_doublings(0)
         self._history = [(-1, self._longest_us())]
         """(time, longest allowed time-out from then on), in order of time."""
         self._before_full: tuple[int, int] | None = None
@@ -61,14 +61,14 @@ class TimeoutRange:
     def view_left(self, at_us: int, view: View, cause: str) -> None:
         """Raise the allowed time-outs when the validator starts a view change. Joining one that
         others have started raises nothing."""
-        known_cause = cause_of(cause)
+        known_cause = parse_cause(cause)
         self.has_fallen_back = False
         if known_cause is not Cause.JOINED_VIEW_CHANGE:
             self._expiries += 1
             self.high = min(self.high + 1, MAX_DOUBLINGS)
         if known_cause is not None and known_cause.is_timeout:
             self.low = min(self.low + 1, self._low_floor)
-        self._note(at_us)
+        self._record_max_timeout(at_us)
 
     def view_entered(self, at_us: int, view: View) -> None:
         """Note that the validator entered ``view``; its allowed time-outs don't change."""
@@ -82,15 +82,15 @@ class TimeoutRange:
         """
         if time is not None:
             self.block = time
-            self._low_floor = self._floor(max(0, time.took_us - time.error_us))
-            self._high_floor = self._floor(time.took_us + time.error_us)
+            self._low_floor = self._min_doublings(max(0, time.took_us - time.error_us))
+            self._high_floor = self._min_doublings(time.took_us + time.error_us)
             self.low = min(self.low, self._low_floor)
         self.has_fallen_back = served
         if served and self._expiries:
             # Use the latest floor, even if an earlier one was lower. The validator may not have
             # fallen back then, because of a waiting request that the trace doesn't show.
             self.high = min(self._expiries, self._high_floor)
-            self._note(at_us)
+            self._record_max_timeout(at_us)
 
     def window_full(self) -> None:
         """Note that the validator is about to leave a view in which no leader could propose."""
@@ -110,13 +110,13 @@ class TimeoutRange:
         self.high = min(self.high, max(high, self._high_floor))
         longest_us = self._longest_us()
         self._history[length:] = [(at, min(us, longest_us)) for at, us in self._history[length:]]
-        self._note(at_us)
+        self._record_max_timeout(at_us)
 
     def restarted(self) -> None:
         """After a boot or in a new epoch, the validator may use the configured time-outs again."""
         self.low = self._low_floor = 0
 
-    def _floor(self, took_us: int) -> int:
+    def _min_doublings(self, took_us: int) -> int:
         """The fewest doublings that leave enough time for a block that took ``took_us``."""
         needed_us = self._parameters.block_interval_us + STEPS * took_us
         return (needed_us // self._shortest_us).bit_length()
@@ -126,7 +126,7 @@ class TimeoutRange:
         first_us = max(parameters.request_timeout_us, parameters.view_change_timeout_us)
         return self._conduct.timeout_us(first_us, self.high)
 
-    def _note(self, at_us: int) -> None:
+    def _record_max_timeout(self, at_us: int) -> None:
         """Add the longest allowed time-out to the history, if it has changed."""
         if self._longest_us() != self._history[-1][1]:
             self._history.append((at_us, self._longest_us()))
@@ -146,7 +146,7 @@ class RoundTimeoutRange(TimeoutRange):
 
     def view_entered(self, at_us: int, view: View) -> None:
         self.high = max(self.high, min(view, MAX_DOUBLINGS))
-        self._note(at_us)
+        self._record_max_timeout(at_us)
 
     def executed(self, at_us: int, view: View, time: BlockTime | None, *, served: bool) -> None:
         parameters = self._parameters
@@ -158,7 +158,7 @@ class RoundTimeoutRange(TimeoutRange):
             needed_us = parameters.block_interval_us + STEPS * (time.took_us + time.error_us)
             self._first_us = min(needed_us, 2 * max(self._first_us, parameters.request_timeout_us))
         self.high = 0
-        self._note(at_us)
+        self._record_max_timeout(at_us)
 
     def _longest_us(self) -> int:
         doubled_us = self._conduct.timeout_us(self._parameters.request_timeout_us, self.high)

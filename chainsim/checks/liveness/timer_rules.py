@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from chainsim.checks.base import Finding, Text, moment, seconds
+from chainsim.checks.base import Finding, Text, format_exact_time, seconds
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
@@ -82,7 +82,8 @@ class ClientTimers(LivenessRules):
         # A busy CPU excuses some further delay.
         if excess_us > 2 * cluster.bounds.processing_us(client, sent_us):
             what = (
-                f"sent request {number} at {moment(self._context.clock, sent_us)} and not again "
+                f"sent request {number} at {format_exact_time(self._context.clock, sent_us)} and "
+                "not again "
                 f"for {seconds(silent_us)}; without a result it must resend to all validators "
                 f"after {seconds(retry_us)} (rule 21)"
             )
@@ -166,9 +167,9 @@ class ViewTimeouts(LivenessRules):
         members = self._context.honest.intersection(self._cluster.connectivity.committee.ids)
         for node, status in end.nodes.items():
             if node in members:
-                yield from self._wrong_timeouts(end.at_us, node, status)
+                yield from self._timeout_findings(end.at_us, node, status)
 
-    def _wrong_timeouts(self, now_us: int, node: NodeId, status: NodeStatus) -> Iterator[Finding]:
+    def _timeout_findings(self, now_us: int, node: NodeId, status: NodeStatus) -> Iterator[Finding]:
         state = self._cluster.validators[node]
         allowed, actual_us = state.timeouts, status.request_timeout_us
         is_current = status.executed == state.height

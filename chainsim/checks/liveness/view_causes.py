@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import deque
 from typing import Final
 
-from chainsim.checks.base import Text, Words, moment, seconds
+from chainsim.checks.base import Text, Words, format_exact_time, seconds
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.pending_work import PendingWork
 from chainsim.checks.liveness.progress_bound import ProgressBound
@@ -68,7 +68,7 @@ class ViewChanges(ChangeRules):
         if isinstance(last, TimerExpired) and not last.key.startswith(HOUSEKEEPING_TIMERS):
             if last.key not in ("request", "new-view"):
                 return ""
-            return self._stale_timer(last) or self._unfounded_timer(last)
+            return self._stale_timer_objection(last) or self._unfounded_timer_objection(last)
         if isinstance(last, Accused):
             what = "it accused {} of {}, which isn't about view {}"
             return Text(what, last.culprit, last.kind, view - 1)
@@ -86,7 +86,7 @@ class ViewChanges(ChangeRules):
         # If more than f validators are Byzantine, they alone can make a validator join.
         return others + byzantine >= committee.weak_quorum
 
-    def _stale_timer(self, timer: TimerExpired) -> Words:
+    def _stale_timer_objection(self, timer: TimerExpired) -> Words:
         """An objection if the timer was left over from an earlier view; otherwise ""."""
         cluster, node, parameters = self._cluster, timer.node, self._context.parameters
         state, healthy_us = cluster.validators[node], cluster.connectivity.since_us(node)
@@ -104,7 +104,7 @@ class ViewChanges(ChangeRules):
             return expired + Text(began, seconds(timer.at_us - start_us), state.view)
         return ""
 
-    def _unfounded_timer(self, timer: TimerExpired) -> Words:
+    def _unfounded_timer_objection(self, timer: TimerExpired) -> Words:
         """An objection if the timer expired although no work was waiting, or although the primary
         had time to do that work; otherwise ""."""
         cluster, node, now_us = self._cluster, timer.node, timer.at_us
@@ -124,7 +124,9 @@ class ViewChanges(ChangeRules):
                 "(rule 18: a request that is refused or executed has no deadline)"
             )
         if stable_us is not None and state.entered_us < stable_us and self._context.lossless:
-            return Text(SERVED + " (rule 20)", leader, moment(self._context.clock, stable_us))
+            return Text(
+                SERVED + " (rule 20)", leader, format_exact_time(self._context.clock, stable_us)
+            )
         return ""
 
     def _stable_since(self, node: NodeId, arrived_us: int, now_us: int) -> int | None:

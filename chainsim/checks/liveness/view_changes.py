@@ -19,7 +19,7 @@ from chainsim.checks.context import CheckContext
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.pending_work import PendingWork
-from chainsim.checks.liveness.profiles import profile_of
+from chainsim.checks.liveness.profiles import liveness_profile_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     VIEW_CHANGE_REQUESTED,
@@ -56,7 +56,7 @@ class NeedlessViewChanges(ClusterCheck):
         """Each validator's latest event. A timer justifies a view change only if its expiry is the
         event directly before that change."""
         self._changes = 0
-        cluster, profile = self.cluster, profile_of(context.protocol)
+        cluster, profile = self.cluster, liveness_profile_of(context.protocol)
         judge, bound = profile.changes, profile.bound(cluster)
         # The judge knows the protocol's valid causes. Without one, this check gives no verdict.
         self._judge: Final = judge(cluster, bound, self._pending) if judge else None

@@ -39,7 +39,7 @@ from chainsim.checks.money.audit_step import (
     Objections,
     Rule,
 )
-from chainsim.checks.money.bids import auction_in, by_yield, is_valid_yield
+from chainsim.checks.money.bids import auction_with_status, is_bid_by_yield, is_valid_yield
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Auction, BookEntry
 from chainsim.checks.money.versions import AuditRules
@@ -68,7 +68,7 @@ class Auctions(MoneyProperty):
         return f"{settled:,} of {len(auctions):,} auctions settled as their {bids:,} bids demand"
 
 
-def _ranked(auction: Auction) -> list[BookEntry]:
+def _ranked_bids(auction: Auction) -> list[BookEntry]:
     """Competitive bids by price, reference and arrival; then the others by arrival."""
     entries = auction.entries.values()
     priced = [entry for entry in entries if entry.worth is not None]
@@ -76,9 +76,9 @@ def _ranked(auction: Auction) -> list[BookEntry]:
     return priced + [entry for entry in entries if entry.worth is None]
 
 
-def _split(auction: Auction, cutoff_e4: int) -> tuple[list[BookEntry], list[BookEntry]]:
+def _split_at_cutoff(auction: Auction, cutoff_e4: int) -> tuple[list[BookEntry], list[BookEntry]]:
     """The bids that are better than the cut-off, and those at it, in order of rank."""
-    cutoff, ranked = -cutoff_e4 if auction.by_rate else cutoff_e4, _ranked(auction)
+    cutoff, ranked = -cutoff_e4 if auction.by_rate else cutoff_e4, _ranked_bids(auction)
     better = [entry for entry in ranked if entry.worth is not None and entry.worth > cutoff]
     return better, [entry for entry in ranked if entry.worth == cutoff]
 
@@ -88,17 +88,17 @@ def _demand(entries: list[BookEntry]) -> int:
 
 
 def _close(step: AuditStep, body: AuctionClose) -> Objections:
-    auction = auction_in(step.books, body.auction, "open")
-    better, marginal = _split(auction, body.cutoff_e4)
-    yield from eligibility.whole_units(step.books, auction.security.terms.id, body.amount)
+    auction = auction_with_status(step.books, body.auction, "open")
+    better, marginal = _split_at_cutoff(auction, body.cutoff_e4)
+    yield from eligibility.check_whole_units(step.books, auction.security.terms.id, body.amount)
     if body.amount > auction.target:
         target = step.books.shown(auction.target, auction.security.terms.id)
         yield Objection(AUCTIONS, "accepts more than the target of {}", target)
     if body.amount and not _demand(better) <= body.amount <= _demand(better + marginal):
         yield Objection(AUCTIONS, "the amount doesn't fit the bids at this cut-off")
-    if body.amount and by_yield(auction) and not is_valid_yield(auction, body.cutoff_e4):
+    if body.amount and is_bid_by_yield(auction) and not is_valid_yield(auction, body.cutoff_e4):
         yield Objection(AUCTIONS, "the cut-off yield gives no price")
-    if body.cutoff_e4 < 0 and not by_yield(auction):
+    if body.cutoff_e4 < 0 and not is_bid_by_yield(auction):
         yield Objection(AUCTIONS, "the cut-off is negative, but is not a yield")
     sets_price = terms.term(auction.security.terms, "pricing") == "uniform" and body.amount > 0
     if sets_price and _demand(better) >= body.amount and step.books.rules.cutoff_is_accepted_bid:
@@ -110,7 +110,7 @@ def _close(step: AuditStep, body: AuctionClose) -> Objections:
 def _competitive_shares(auction: Auction, unit: int, rules: AuditRules) -> Counter[int]:
     """The face value allotted to each competitive bid, by bid number. Bids at the cut-off share pro
     rata, in multiples of ``unit``."""
-    better, marginal = _split(auction, auction.cutoff_e4)
+    better, marginal = _split_at_cutoff(auction, auction.cutoff_e4)
     left_at_cutoff = auction.amount - _demand(better)
     oversubscribed = _demand(marginal) > left_at_cutoff
     large = [entry for entry in marginal if oversubscribed and entry.bid.amount > unit]
@@ -143,7 +143,7 @@ def _average_price(auction: Auction, shares: Counter[int]) -> float:
 
 
 def _allot(step: AuditStep, body: AuctionAllot) -> Objections:
-    auction = auction_in(step.books, body.auction, "closed")
+    auction = auction_with_status(step.books, body.auction, "closed")
     security, entries = auction.security, auction.entries
     unit = security.terms.denomination
     if security.terms.currency == step.books.genesis.currency:
@@ -162,7 +162,7 @@ def _allot(step: AuditStep, body: AuctionAllot) -> Objections:
     if sorted(expected) != sorted(stated):
         yield Objection(AUCTIONS, "the allotment doesn't follow from the bids and the cut-off")
     # In such an auction, the cut-off becomes the rental: the coupon rate of a sukuk (Islamic bond).
-    sets_rental = auction.by_rate and not by_yield(auction) and bool(competitive)
+    sets_rental = auction.by_rate and not is_bid_by_yield(auction) and bool(competitive)
     if sets_rental and security.terms.coupon_e4:
         yield Objection(AUCTIONS, "changes the rental rate of {}", security.terms.id)
     if sets_rental and step.books.rules.recorded_rental_stays:
@@ -196,7 +196,7 @@ def _price_e4(auction: Auction, entry: BookEntry) -> Fraction | int:
         return auction.average_e4
     else:
         quote = -entry.worth if auction.by_rate else entry.worth
-    if by_yield(auction):
+    if is_bid_by_yield(auction):
         return auction.pricer.quoted_price(quote)
     return terms.PAR_E4 if auction.by_rate else quote
 
@@ -206,12 +206,14 @@ def _delivery(books: Books, auction: Auction, entry: BookEntry) -> Delivery:
     # `skipped` counts the coming coupons that the buyer doesn't get. Normally the settlement date
     # decides that. If `cum` binds, the buyer's first coupon was fixed when the auction opened.
     series, due, cum = auction.security.terms, auction.due, auction.cum
-    skipped = terms.forgone(series, due, books.closed)
+    skipped = terms.forgone_coupon_count(series, due, books.closed)
     if cum.binds:
         series = replace(auction.opened, coupon_e4=series.coupon_e4)
         skipped = cum.first - sum(day <= due for day in terms.periods(series))
     clean = Fraction(_price_e4(auction, entry), terms.PAR_E4)
-    cash = terms.rounded(series, entry.allotted * (clean + terms.accrued(series, due, skipped)))
+    cash = terms.round_payment(
+        series, entry.allotted * (clean + terms.accrued(series, due, skipped))
+    )
     return Delivery(series, "", entry.bid.securities_account, entry.allotted, due, cum, cash, clean)
 
 
@@ -222,7 +224,7 @@ def cost_of(books: Books, auction: Auction, entry: BookEntry) -> int:
 
 def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
     books = step.books
-    auction = auction_in(books, body.auction, "allotted")
+    auction = auction_with_status(books, body.auction, "allotted")
     security, series = auction.security, auction.security.terms
     if step.succeeded:
         auction.status = "settled"
@@ -230,11 +232,11 @@ def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
         yield Objection(AUCTIONS, "settles before {}", auction.due)
     if security.redeemed:
         yield Objection(AUCTIONS, "{} is redeemed", series.id)
-    step.unit_cents = securities.unit_cents(books, books.security(series.id))
+    step.unit_cents = securities.cap_cents_per_unit(books, books.security(series.id))
     issued = paid = 0
     allotted = sum(entry.allotted for entry in auction.entries.values())
     limits = holder_limits.Issue(books, security, books.supply[series.id] + allotted)
-    for entry in (entry for entry in _ranked(auction) if entry.allotted):
+    for entry in (entry for entry in _ranked_bids(auction) if entry.allotted):
         face, payer, buyer = entry.allotted, entry.bid.cash_account, entry.bid.securities_account
         issue = _delivery(books, auction, entry)
         cost = issue.cash
@@ -252,7 +254,7 @@ def _settle(step: AuditStep, body: AuctionSettle) -> Objections:
     step.results.update(settled=Amount(issued, series.id), paid=Amount(paid, series.currency))
     if books.policies.has_cap:
         step.results["fx_e4"] = books.fixing(books.rate_name(series.currency))
-    yield from programme_cap.fits(step, issued, len(auction.entries))
+    yield from programme_cap.check_within_cap(step, issued, len(auction.entries))
 
 
 RULES: Final[dict[type, Rule]] = {

@@ -56,7 +56,7 @@ from chainsim.checks.money.audit_step import (
     Objections,
 )
 from chainsim.checks.money.books import Books, Unknown
-from chainsim.checks.money.inherited import inherit
+from chainsim.checks.money.inherited import load_inherited_state
 from chainsim.checks.money.versions import readable
 from chainsim.checks.results import ENVELOPE_CODES, is_resubmitted, label
 from chainsim.trace.records import Executed
@@ -108,7 +108,7 @@ class Audit:
         self.books: Final = Books(genesis, context.opening)
         self.books.price_days = context.price_days
         if genesis.predecessor:
-            inherit(self.books, context.inherited)
+            load_inherited_state(self.books, context.inherited)
         self._chain: Final = context.chain
         self._verifier: Final = context.verifier
         self._honest: Final = context.honest
@@ -145,19 +145,19 @@ class Audit:
         books.debt_changes.clear()
         # Even without open trades, judge the system receipts: one may wrongly claim an expiry.
         if books.trades or (block.system_receipts and not self._trusts_queue):
-            self._expire(record, block)
+            self._judge_trade_expiry(record, block)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             if not (self._trusts_queue and receipt.type in _QUEUE_REQUESTS):
                 self._judge_request(record, request, receipt)
             self._forward(record, receipt, request)
         if self._trusts_queue:
-            self._follow_cycle(record, block)
+            self._book_cycle_unjudged(record, block)
         elif books.payments or books.matched or block.system_receipts:
             self._judge_cycle(record, block)
         for what in authority.committee_problems(books, block):
             self._report(record, f"block {record.sequence}", Objection(AUTHORITY, "{}", what))
 
-    def _expire(self, record: Executed, block: Block) -> None:
+    def _judge_trade_expiry(self, record: Executed, block: Block) -> None:
         """Check that a block's opening system receipts release exactly the expired trades."""
         books = self.books
         opening = [receipt for receipt in block.system_receipts if receipt.type not in CYCLE_TYPES]
@@ -167,7 +167,7 @@ class Audit:
         step = AuditStep(books, replace(receipt, postings=postings), None)
         for id_ in books.overdue(books.trade_deadlines):
             dvp.release(step, books.trades[id_])
-        self._book(record, step, DVP)
+        self._book_postings(record, step, DVP)
         for expiry in opening:
             self._forward(record, expiry)
 
@@ -180,7 +180,7 @@ class Audit:
         for objection in cycle.omissions():
             self._report(record, f"block {record.sequence}", objection)
 
-    def _follow_cycle(self, record: Executed, block: Block) -> None:
+    def _book_cycle_unjudged(self, record: Executed, block: Block) -> None:
         """Book the end of a block, and take what it does to queued payments on trust."""
         for receipt in block.system_receipts:
             if receipt.type == DVP_SETTLE:
@@ -198,7 +198,7 @@ class Audit:
         step = AuditStep(self.books, replace(receipt, client="the ledger"), None)
         for objection in cycle.judge(step):
             self._report(record, label(step.receipt), objection)
-        self._book(record, step, step.judged_by)
+        self._book_postings(record, step, step.judged_by)
         self._forward(record, step.receipt)
 
     def _judge_request(self, record: Executed, request: Request, receipt: Receipt) -> None:
@@ -231,7 +231,7 @@ class Audit:
                 books.references.setdefault((request.sender, transaction.reference), first)
             numbering.used.add(request.number)
             numbering.highest = max(numbering.highest, request.number)
-        self._book(record, step, check)
+        self._book_postings(record, step, check)
 
     def _objections(
         self, step: AuditStep, request: Request, transaction: Transaction | None
@@ -250,8 +250,8 @@ class Audit:
         ):
             yield Objection(CONSENT, "repeats the reference {}", transaction.reference)
         if transaction.approvals:
-            yield from authority.approved(step, request, transaction, self._verifier)
-        yield from authority.permitted(step, request)
+            yield from authority.check_approvals(step, request, transaction, self._verifier)
+        yield from authority.check_permission(step, request)
         if self._is_stale(request):
             is_repeat = request.number in step.books.numbering[request.sender].used
             outside = Objection(AUTHORITY, "its number is outside the sender's window")
@@ -261,7 +261,7 @@ class Audit:
             culprit = dict(step.receipt.data).get("culprit")
             if culprit in self._honest:
                 yield Objection(AUTHORITY, "flags {}, which is honest", culprit)
-        yield from securities.in_its_units(step, transaction.units or ())
+        yield from securities.check_stated_units(step, transaction.units or ())
         yield from halts.may_deal(step)
         check, rule = RULES[type(transaction.body)]
         try:
@@ -275,7 +275,7 @@ class Audit:
         below = max(0, numbering.highest - self.books.policies.request_window)
         return request.number in numbering.used or not below < request.number <= MAX_NUMBER
 
-    def _book(self, record: Executed, step: AuditStep, check: str) -> None:
+    def _book_postings(self, record: Executed, step: AuditStep, check: str) -> None:
         """Check a receipt's postings, apply them to the audit's books, and check invariants."""
         receipt = step.receipt
         excess = {key: -delta for key, delta in step.expected.items()}
@@ -292,7 +292,7 @@ class Audit:
             if receipt.postings:
                 self.books.counts["moved"] += 1
             self.books.income.extend(step.income)
-            taxes.follow_discounts(step)
+            taxes.move_discounts(step)
             self.books.post(receipt)
             for invariant in self._invariants:
                 for what in invariant.on_postings(step):

@@ -143,7 +143,7 @@ def _permissions() -> dict[tuple[str, str], _Permission]:
     }
 
 
-def approved(
+def check_approvals(
     step: AuditStep, request: Request, transaction: Transaction, verifier: Verifier
 ) -> Objections:
     """Check a transaction's *approvals*: co-signatures that were collected in advance. Yield an
@@ -175,7 +175,7 @@ def approved(
             step.signers += (signature.party,)
 
 
-def permitted(step: AuditStep, request: Request) -> Objections:
+def check_permission(step: AuditStep, request: Request) -> Objections:
     """Yield objections if a request has wrong keys or lacks permission; set ``step.signers``."""
     books, rows = step.books, _permissions()
     assert step.body is not None, "malformed requests have no rule"
@@ -217,7 +217,7 @@ def began_with_one_authority(books: Books) -> bool:
     return len({party.role for party in books.genesis.parties if party.role in AUTHORITIES}) < 2
 
 
-def _is_joint(books: Books, role: str) -> bool:
+def _needs_joint_registration(books: Books, role: str) -> bool:
     """Whether it takes two authorities to register a party of this role."""
     is_covered = books.rules.joint_admission and role in PRIVILEGED
     return is_covered and not began_with_one_authority(books)
@@ -226,7 +226,7 @@ def _is_joint(books: Books, role: str) -> bool:
 def admitted(step: AuditStep, role: str) -> Objections:
     """Yield an objection if the registration of a party lacks a second authority that it needs."""
     books = step.books
-    if not _is_joint(books, role):
+    if not _needs_joint_registration(books, role):
         return
     if not _is_cosigned(step, "another of the three", books.party(step.sender).role):
         yield Objection(AUTHORITY, "no authority of another role co-signed")
@@ -238,7 +238,7 @@ def _needs_two_authorities(step: AuditStep) -> bool:
     if sender is None or sender.role not in AUTHORITIES:
         return False
     if isinstance(step.body, PartyRegister):
-        return _is_joint(books, step.body.role)
+        return _needs_joint_registration(books, step.body.role)
     row = _permissions().get((step.receipt.type, sender.role))
     return row is not None and bool(row.authorities)
 
@@ -262,7 +262,7 @@ def _is_cosigned(step: AuditStep, wanted: str, own_role: str) -> bool:
     return wanted in roles
 
 
-def _schedule(books: Books, receipt: Receipt, members: dict[str, str]) -> None:
+def _schedule_validator_set(books: Books, receipt: Receipt, members: dict[str, str]) -> None:
     """Note that ``members`` become the validators after the height that the receipt announces."""
     books.next_members = members
     books.epoch_ends = int(dict(receipt.data).get("effective", 0))
@@ -289,7 +289,7 @@ def _update_validators(step: AuditStep, body: ValidatorUpdate) -> Objections:
         yield Objection(AUTHORITY, "fewer than {} would remain", MIN_VALIDATORS)
     if step.succeeded:
         books.voting_keys.update(members.values())
-        _schedule(books, step.receipt, members)
+        _schedule_validator_set(books, step.receipt, members)
 
 
 def committee_problems(books: Books, block: Block) -> Iterator[str]:
@@ -328,7 +328,7 @@ def _removal_problems(books: Books, receipt: Receipt) -> Iterator[str]:
         yield f"fewer than {MIN_VALIDATORS} would remain"
     if books.next_members is not None:
         yield "another change of validators is pending"
-    _schedule(
+    _schedule_validator_set(
         books, receipt, {member: key for member, key in books.members.items() if member != id_}
     )
 

@@ -35,7 +35,7 @@ SUKUK_CEILING: Final = (2_500, 0, 25_000_000_000)
 with no floor, and at most 250 million PKR, in minor units."""
 
 
-def auction_in(books: Books, id_: str, status: str) -> Auction:
+def auction_with_status(books: Books, id_: str, status: str) -> Auction:
     """The auction ``id_``; raises ``Unknown`` unless it has that status."""
     auction = books.auctions.get(id_)
     if auction is None or auction.status != status:
@@ -55,7 +55,7 @@ def _open(step: AuditStep, body: AuctionOpen) -> Objections:
         raise Unknown(f"{series.id} can't be auctioned for {due}")
     if series.sealed and body.closes_at_us is None:
         yield Objection(AUCTIONS, "sealed bids have no closing time")
-    yield from eligibility.whole_units(books, series.id, body.target)
+    yield from eligibility.check_whole_units(books, series.id, body.target)
     yield from securities.backed(books, security, books.supply[series.id] + body.target)
     step.results["settlement_date"] = due
     if step.succeeded:
@@ -65,7 +65,7 @@ def _open(step: AuditStep, body: AuctionOpen) -> Objections:
         by_rate = quote == "yield" or (quote, kind, series.coupon_e4) == ("coupon", "fixed", 0)
         # ``skipped`` is the number of upcoming coupons that buyers won't get, and ``cum``
         # identifies the first coupon that they will get.
-        skipped, cum = terms.forgone(series, due, books.closed), books.cum(series, due)
+        skipped, cum = terms.forgone_coupon_count(series, due, books.closed), books.cum(series, due)
         pricer = terms.Pricer(series, due, skipped, books.rules.exact_simple_yields)
         books.auctions[body.id] = Auction(
             security, body.target, books.day(), due, closes_us, by_rate, pricer, series, cum
@@ -76,7 +76,7 @@ def _has_closed(books: Books, auction: Auction) -> bool:
     return auction.closes_us is not None and books.has_passed(auction.closes_us)
 
 
-def _in_time(books: Books, auction: Auction, *, sealed: bool) -> Objections:
+def _check_bid_timing(books: Books, auction: Auction, *, sealed: bool) -> Objections:
     """Object to a bid that is late, or that is sealed in an open auction or vice versa."""
     if auction.security.terms.sealed != sealed:
         yield Objection(AUCTIONS, "bids must be {}", "open" if sealed else "sealed")
@@ -85,14 +85,14 @@ def _in_time(books: Books, auction: Auction, *, sealed: bool) -> Objections:
 
 
 def _bid(step: AuditStep, body: Bid) -> Objections:
-    auction = auction_in(step.books, body.auction, "open")
-    yield from _in_time(step.books, auction, sealed=False)
-    yield from _enter(step, auction, body)
+    auction = auction_with_status(step.books, body.auction, "open")
+    yield from _check_bid_timing(step.books, auction, sealed=False)
+    yield from _enter_bid(step, auction, body)
 
 
 def _commit(step: AuditStep, body: BidCommit) -> Objections:
-    auction = auction_in(step.books, body.auction, "open")
-    yield from _in_time(step.books, auction, sealed=True)
+    auction = auction_with_status(step.books, body.auction, "open")
+    yield from _check_bid_timing(step.books, auction, sealed=True)
     if (step.sender, body.reference) in auction.commitments:
         yield Objection(AUCTIONS, "sealed bid {} exists", body.reference)
     if step.succeeded:
@@ -100,16 +100,16 @@ def _commit(step: AuditStep, body: BidCommit) -> Objections:
 
 
 def _reveal(step: AuditStep, body: BidReveal) -> Objections:
-    auction = auction_in(step.books, body.auction, "open")
+    auction = auction_with_status(step.books, body.auction, "open")
     if not _has_closed(step.books, auction):
         yield Objection(AUCTIONS, "bids are still sealed")
     digest = sha256(encode(("chainsim sealed bid", step.sender, *astuple(body)))).digest()
     if auction.commitments.get((step.sender, body.reference)) != digest:
         yield Objection(AUCTIONS, "the bid is not the one that was sealed")
-    yield from _enter(step, auction, body)
+    yield from _enter_bid(step, auction, body)
 
 
-def _enter(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objections:
+def _enter_bid(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objections:
     """Audit an open or revealed bid, and enter it in the auction's book."""
     books, name = step.books, (step.sender, bid.reference)
     accounts = books.account(bid.cash_account), books.account(bid.securities_account)
@@ -118,7 +118,7 @@ def _enter(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objection
     worth = bid.price_e4 if bid.rate_e4 is None else -bid.rate_e4
     if name in auction.entries:
         yield Objection(AUCTIONS, "bid {} exists", bid.reference)
-    yield from eligibility.whole_units(books, auction.security.terms.id, bid.amount)
+    yield from eligibility.check_whole_units(books, auction.security.terms.id, bid.amount)
     yield from eligibility.verified(books, *accounts)
     for account in accounts:
         bidder = account.custodian if worth is None else account.owner
@@ -127,7 +127,7 @@ def _enter(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objection
     if worth is None:
         if books.party(investor).role not in ("investor", "vasp"):  # "vasp" is an exchange
             yield Objection(AUCTIONS, "{} may not bid non-competitively", investor)
-        if bid.amount > _ceiling(books, auction):
+        if bid.amount > _max_noncompetitive_bid(books, auction):
             yield Objection(AUCTIONS, "the non-competitive bid is above the ceiling")
     elif not _is_valid_quote(auction, bid):
         yield Objection(AUCTIONS, "the bid has no valid {}", "rate" if auction.by_rate else "price")
@@ -137,7 +137,7 @@ def _enter(step: AuditStep, auction: Auction, bid: Bid | BidReveal) -> Objection
         auction.entries[name] = BookEntry(number, step.sender, investor, bid, worth)
 
 
-def _ceiling(books: Books, auction: Auction) -> int:
+def _max_noncompetitive_bid(books: Books, auction: Auction) -> int:
     """The largest face value that a non-competitive bid in this auction may have."""
     policies = books.policies
     share_e4, floor, limit = policies.ncb_share_e4, policies.ncb_floor, policies.ncb_limit
@@ -149,7 +149,7 @@ def _ceiling(books: Books, auction: Auction) -> int:
     return min(limit, max(floor, auction.target * share_e4 // terms.PAR_E4))
 
 
-def by_yield(auction: Auction) -> bool:
+def is_bid_by_yield(auction: Auction) -> bool:
     """Whether bids in this auction state a yield instead of a price."""
     return bool(terms.term(auction.security.terms, "bids") == "yield")
 
@@ -167,7 +167,7 @@ def is_valid_yield(auction: Auction, rate_e4: int) -> bool:
 
 
 def _is_valid_quote(auction: Auction, bid: Bid | BidReveal) -> bool:
-    if by_yield(auction):
+    if is_bid_by_yield(auction):
         return bid.price_e4 is None and is_valid_yield(auction, bid.rate_e4 or 0)
     if auction.by_rate:
         return bid.price_e4 is None and 0 < (bid.rate_e4 or 0) <= terms.PAR_E4

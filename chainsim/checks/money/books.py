@@ -208,9 +208,9 @@ class Books:
             bill = (
                 self.securities[balance.asset].terms if balance.asset in self.securities else None
             )
-            if bill and bill.tax and terms.taxes_discount(bill):
+            if bill and bill.tax and terms.is_discount_taxed(bill):
                 price = Fraction(bill.tax.issue_price_e4 or terms.PAR_E4, terms.PAR_E4)
-                paid = terms.rounded(bill, balance.amount * price)
+                paid = terms.round_payment(bill, balance.amount * price)
                 self.discounts[balance.account, balance.asset] += max(0, balance.amount - paid)
             if balance.fx_rate_e4:
                 cents = balance.amount * self._cents(
@@ -260,7 +260,7 @@ class Books:
         """The number of business days by which today is past the payment day for date ``due``."""
         day = terms.payment_day(series, due, self.closed)
         between = (day + timedelta(n + 1) for n in range((self.day() - day).days))
-        return sum(terms.is_open(day, self.closed) for day in between)
+        return sum(terms.is_business_day(day, self.closed) for day in between)
 
     def fixing(self, metal: str = "") -> int:
         """Return the latest price of ``metal``, which may also be a currency's ``rate_name``.
@@ -436,7 +436,7 @@ class Books:
         periods = security.holding_periods.get(owner, {})
         return {end: amount for end, amount in periods.items() if today < end}
 
-    def _follow_owner(self, security: Security, owner: Party, change: int) -> None:
+    def _update_census(self, security: Security, owner: Party, change: int) -> None:
         """Update the census for a change in an owner's holding. If the series has a minimum holding
         period, an investor's gain starts one."""
         assert security.census is not None
@@ -470,7 +470,7 @@ class Books:
                     holding = (self.accounts[posting.account].owner, posting.asset)
                     gains[holding] = gains.get(holding, 0) + posting.delta
         for (owner, asset), change in gains.items():
-            self._follow_owner(self.securities[asset], self.parties[owner], change)
+            self._update_census(self.securities[asset], self.parties[owner], change)
         for asset, amount in receipt.minted:
             self.supply[asset] += amount
             self.ever_issued[asset] += max(amount, 0)

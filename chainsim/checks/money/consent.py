@@ -58,10 +58,10 @@ def _transfer(step: AuditStep, body: Transfer) -> Objections:
     yield from eligibility.may_receive(books, target)
     yield from eligibility.may_spend(step, CONSENT, source.id, asset, amount)
     if asset in books.securities:
-        yield from eligibility.whole_units(books, asset, amount)
+        yield from eligibility.check_whole_units(books, asset, amount)
         yield from eligibility.may_transfer(step, asset, amount, source.owner, target.owner)
     else:
-        yield from eligibility.travel_rule(
+        yield from eligibility.check_travel_rule(
             books, body.source, body.target, body.amount, body.travel_hash
         )
     step.pay(source.id, target.id, asset, amount)

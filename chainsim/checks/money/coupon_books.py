@@ -40,8 +40,12 @@ def earned(security: Security, coupon: DueCoupon, quantity: int) -> int:
     series, quantity = security.terms, max(quantity, 0)
     rate = terms.coupon_rate(series, coupon.number)
     if terms.term(series, "round_per_unit"):
-        return terms.rounded(series, series.denomination * rate) * quantity // series.denomination
-    return terms.rounded(series, quantity * rate)
+        return (
+            terms.round_payment(series, series.denomination * rate)
+            * quantity
+            // series.denomination
+        )
+    return terms.round_payment(series, quantity * rate)
 
 
 def owed(books: Books, security: Security, coupon: DueCoupon, account: str) -> int:
@@ -59,7 +63,7 @@ def unpaid(books: Books, security: Security, coupon: DueCoupon) -> Iterator[tupl
             yield account, amount
 
 
-def unpromised(
+def unpromised_coupon(
     books: Books, security: Security, coupon: DueCoupon, seller: str, ended: tuple[str, ...] = ()
 ) -> int:
     """The coupon due to ``seller``, less what its unsettled trades owe to buyers. Trades whose ids
@@ -72,7 +76,7 @@ def unpromised(
     )
 
 
-def includes(
+def buyer_gets_coupon(
     books: Books, security: Security, coupon: DueCoupon, due: date | None, cum: Cum | None
 ) -> bool:
     """Whether the buyer of securities that are due for delivery on ``due`` gets ``coupon``.
@@ -125,7 +129,7 @@ def record(books: Books, security: Security, number: int, day: date, with_claims
     if not with_claims:
         return
     for _, trade in sorted(security.trades.items()):
-        if trade.accepted and includes(books, security, coupon, trade.due, trade.cum):
+        if trade.accepted and buyer_gets_coupon(books, security, coupon, trade.due, trade.cum):
             seller = trade.delivery.source
             before = left.get(seller, 0)
             after = left[seller] = before - trade.delivery.amount.amount
@@ -147,7 +151,7 @@ def credit_frozen(
             step.books.freeze(account, currency, order, share)
 
 
-def _adjust(step: AuditStep, coupon: DueCoupon, account: str, amount: int) -> None:
+def _adjust_entitlement(step: AuditStep, coupon: DueCoupon, account: str, amount: int) -> None:
     """Add ``amount`` to an account's entitlement to ``coupon``, if the transaction succeeded."""
     if step.succeeded:
         coupon.claims[account] = coupon.claims.get(account, 0) + amount
@@ -160,7 +164,7 @@ def frozen_part(books: Books, security: Security, coupon: DueCoupon, account: st
         return 0
     held = coupon.held[account]
     frozen = terms.half_up(earned(security, coupon, held) * Fraction(sum(orders.values()), held))
-    return min(frozen, unpromised(books, security, coupon, account))
+    return min(frozen, unpromised_coupon(books, security, coupon, account))
 
 
 def _attached(
@@ -171,7 +175,7 @@ def _attached(
     held, rate = coupon.held.get(account, 0), terms.coupon_rate(security.terms, coupon.number)
     amount = earned(security, coupon, held) - earned(security, coupon, held - quantity)
     books = step.books
-    available = unpromised(books, security, coupon, account, step.released)
+    available = unpromised_coupon(books, security, coupon, account, step.released)
     if books.rules.seizures_move_claims:
         # Bonds that arrived after the record date carry a coupon too, through a market claim.
         amount += earned(security, coupon, quantity - held)
@@ -182,7 +186,7 @@ def _attached(
     return amount, available
 
 
-def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
+def coupons_owed_to_buyer(books: Books, trade: Trade) -> list[DueCoupon]:
     """The coupons past their record date that a trade's seller owes to its buyer."""
     if trade.series in books.genesis.currencies:
         return []
@@ -194,7 +198,7 @@ def claimed(books: Books, trade: Trade) -> list[DueCoupon]:
         coupon
         for number, coupon in security.coupons.items()
         if number in trade.claims
-        or (is_dated and includes(books, security, coupon, due, trade.cum))
+        or (is_dated and buyer_gets_coupon(books, security, coupon, due, trade.cum))
     ]
 
 
@@ -211,7 +215,7 @@ def _delivery(books: Books, security: Security, trade: Trade) -> Delivery:
     )
 
 
-def pass_on(step: AuditStep, trade: Trade) -> Objections:
+def pass_coupons_to_buyer(step: AuditStep, trade: Trade) -> Objections:
     """Expect a settling trade's coupons to pass from the seller to the buyer.
 
     Normally the entitlement moves. The seller pays cash instead if either side has already been
@@ -223,7 +227,7 @@ def pass_on(step: AuditStep, trade: Trade) -> Objections:
         return
     security = books.security(trade.series)
     step.deliveries.append(_delivery(books, security, trade))
-    for coupon in claimed(books, trade):
+    for coupon in coupons_owed_to_buyer(books, trade):
         books.counts["claims"] += int(step.succeeded)
         if coupon.number in trade.claims:
             amount = available = trade.claims[coupon.number]
@@ -233,8 +237,8 @@ def pass_on(step: AuditStep, trade: Trade) -> Objections:
             amount, available = _attached(step, security, coupon, seller, quantity)
             available -= frozen_part(books, security, coupon, seller)
         if not coupon.has_paid(seller) and not coupon.has_paid(buyer):
-            _adjust(step, coupon, seller, -min(amount, available))
-            _adjust(step, coupon, buyer, min(amount, available))
+            _adjust_entitlement(step, coupon, seller, -min(amount, available))
+            _adjust_entitlement(step, coupon, buyer, min(amount, available))
             amount -= min(amount, available)
         if amount:
             currency = security.terms.currency
@@ -267,7 +271,7 @@ def deliver_issue(step: AuditStep, security: Security, issue: Delivery) -> Objec
     step.deliveries.append(issue)
     taxes.issued(step, series, buyer, issue.face, issue.cash)
     for coupon in security.coupons.values():
-        if includes(step.books, security, coupon, issue.due, issue.cum):
+        if buyer_gets_coupon(step.books, security, coupon, issue.due, issue.cum):
             amount = earned(security, coupon, issue.face)
             step.books.counts["claims"] += int(step.succeeded)
             if coupon.has_paid(buyer):
@@ -275,10 +279,10 @@ def deliver_issue(step: AuditStep, security: Security, issue: Delivery) -> Objec
                 step.post(issuer, currency, -amount)
                 taxes.pay_income(step, series, buyer, amount, coupon.number)
             else:
-                _adjust(step, coupon, buyer, amount)
+                _adjust_entitlement(step, coupon, buyer, amount)
 
 
-def seize(step: AuditStep, security: Security, body: ForcedTransfer) -> Objections:
+def move_seized_coupons(step: AuditStep, security: Security, body: ForcedTransfer) -> Objections:
     """Move the unpaid coupons of seized securities to the account that receives them."""
     for coupon in security.coupons.values():
         if coupon.has_paid(body.source):
@@ -287,5 +291,5 @@ def seize(step: AuditStep, security: Security, body: ForcedTransfer) -> Objectio
         if amount > 0:
             if coupon.has_paid(body.target):
                 yield Objection(ENTITLEMENTS, "coupon {} has passed {}", coupon.number, body.target)
-            _adjust(step, coupon, body.source, -amount)
-            _adjust(step, coupon, body.target, amount)
+            _adjust_entitlement(step, coupon, body.source, -amount)
+            _adjust_entitlement(step, coupon, body.target, amount)

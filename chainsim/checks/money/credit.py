@@ -57,7 +57,7 @@ def _uncovered(step: AuditStep, bank: str, currency: str) -> int:
     return step.books.debts[bank, currency] - cover
 
 
-def _lend(step: AuditStep, account: str, currency: str, amount: int) -> Amount:
+def _book_loan(step: AuditStep, account: str, currency: str, amount: int) -> Amount:
     """Book a loan into ``account``, or a repayment if ``amount`` is negative. Return the debt."""
     books = step.books
     bank = books.account(account).owner
@@ -68,7 +68,7 @@ def _lend(step: AuditStep, account: str, currency: str, amount: int) -> Amount:
     return Amount(books.debts[bank, currency], currency)
 
 
-def _may_use(step: AuditStep, id_: str) -> Objections:
+def _may_use_account(step: AuditStep, id_: str) -> Objections:
     account = step.books.account(id_)
     if account.owner != step.sender:
         yield Objection(CONSENT, "uses {} without the consent of {}", id_, account.owner)
@@ -88,15 +88,15 @@ def _draw(step: AuditStep, body: CreditDraw) -> Objections:
     books = step.books
     series = books.security(body.series).terms
     account = body.securities_account
-    yield from _may_use(step, account)
-    yield from _may_use(step, body.cash_account)
+    yield from _may_use_account(step, account)
+    yield from _may_use_account(step, body.cash_account)
     yield from eligibility.may_receive(books, books.account(body.cash_account))
     value_e4, haircut_e4 = books.collateral.get(series.id, (0, 0))
     if not value_e4 or haircut_e4 == PAR_E4:
         yield Objection(SECURITIES, "{} is not eligible as collateral", series.id)
     if body.face:
         face = body.face
-        yield from eligibility.whole_units(books, series.id, face)
+        yield from eligibility.check_whole_units(books, series.id, face)
         yield from eligibility.may_spend(step, CONSENT, account, series.id, face + body.keep)
     else:  # without a stated amount, the bank pledges all whole units beyond ``keep``
         units = (step.balance(account, series.id) - body.keep) // series.denomination
@@ -109,13 +109,13 @@ def _draw(step: AuditStep, body: CreditDraw) -> Objections:
     if cash:
         step.shift(account, series.id, face, "free", "pledged")
     step.results["drawn"] = Amount(cash, series.currency)
-    step.results["debt"] = _lend(step, body.cash_account, series.currency, cash)
+    step.results["debt"] = _book_loan(step, body.cash_account, series.currency, cash)
 
 
 def _repay(step: AuditStep, body: CreditRepay) -> Objections:
     books = step.books
     currency = body.currency
-    yield from _may_use(step, body.cash_account)
+    yield from _may_use_account(step, body.cash_account)
     if currency not in books.genesis.currencies:
         yield Objection(CONSENT, "repays {}, which is not a currency", currency)
     cash = min(books.debts[step.sender, currency], step.balance(body.cash_account, currency))
@@ -128,7 +128,7 @@ def _repay(step: AuditStep, body: CreditRepay) -> Objections:
     if not step.succeeded:
         return
     step.results["repaid"] = Amount(cash, currency)
-    step.results["debt"] = _lend(step, body.cash_account, currency, -cash)
+    step.results["debt"] = _book_loan(step, body.cash_account, currency, -cash)
     pledges = _pledges(step, step.sender, currency)
     # Release the pledges that the bank named first, then as many of the others as possible.
     for preferred in body.first:
@@ -158,7 +158,7 @@ def redeem_pledge(step: AuditStep, series: Series, account: str, proceeds: int) 
     """Expect the ``proceeds`` of a pledge to repay the debt that its redemption left uncovered."""
     uncovered = _uncovered(step, step.books.account(account).owner, series.currency)
     if repaid := max(0, min(proceeds, uncovered)):
-        _lend(step, step.books.paid_into(account), series.currency, -repaid)
+        _book_loan(step, step.books.paid_into(account), series.currency, -repaid)
         step.results[f"repaid.{account}"] = Amount(repaid, series.currency)
 
 

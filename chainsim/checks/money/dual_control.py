@@ -53,7 +53,7 @@ class KeyOrigins:
         signers = _signing_authorities(step)
         if len(signers) < 2:
             return None
-        control = self._shared(signers)
+        control = self._shared_control(signers)
         if not control.parties:
             return None
         party = min((control.parties - control.under_old_rules) or control.parties)
@@ -65,16 +65,16 @@ class KeyOrigins:
         match step.body:
             case PartyRegister(id=owner, public_key=key) | KeyRecover(party=owner, public_key=key):
                 if _is_authority(step, owner):
-                    self._bring_in(step, owner, key)
+                    self._record_key_control(step, owner, key)
             case KeyRotate(new_public_key=key) if _is_authority(step, step.sender):
                 # Whoever had the old key has chosen the new one, so control stays as it is.
-                if len(self._of(step.sender).parties) == 1:
+                if len(self._control_of(step.sender).parties) == 1:
                     self._own_keys.add((step.sender, key))
 
-    def _bring_in(self, step: AuditStep, owner: str, key: bytes) -> None:
+    def _record_key_control(self, step: AuditStep, owner: str, key: bytes) -> None:
         """Note who controls ``owner`` now that the transaction's signers have given it ``key``."""
         books = step.books
-        control = self._shared(_signing_authorities(step) or [step.sender])
+        control = self._shared_control(_signing_authorities(step) or [step.sender])
         is_first_key = any(p.id == owner and p.public_key == key for p in books.genesis.parties)
         # The owner is independent if it gets its own key back, or if independent signers agreed.
         if is_first_key or (owner, key) in self._own_keys or not control.parties:
@@ -84,12 +84,12 @@ class KeyOrigins:
         allowed = control.under_old_rules if books.rules.joint_admission else control.parties
         self._current[owner] = Control(control.parties | {owner}, allowed - {owner})
 
-    def _of(self, party: str) -> Control:
+    def _control_of(self, party: str) -> Control:
         return self._current.get(party) or Control(frozenset({party}))
 
-    def _shared(self, signers: Collection[str]) -> Control:
+    def _shared_control(self, signers: Collection[str]) -> Control:
         """The parties that control every one of ``signers``."""
-        controls = [self._of(id_) for id_ in signers]
+        controls = [self._control_of(id_) for id_ in signers]
         parties = frozenset.intersection(*(control.parties for control in controls))
         old = frozenset.union(*(control.under_old_rules for control in controls))
         return Control(parties, old & parties)

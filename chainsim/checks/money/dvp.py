@@ -99,19 +99,19 @@ def release(step: AuditStep, trade: Trade) -> None:
         step.books.counts["released"] += trade.accepted
 
 
-def _live(books: Books, id_: str) -> Trade:
+def _require_open_trade(books: Books, id_: str) -> Trade:
     """The open trade with this id. Raises ``Unknown`` if there is none."""
     if id_ not in books.trades:
         raise Unknown(f"succeeded without a live instruction {id_}")
     return books.trades[id_]
 
 
-def _accounts(books: Books, trade: Trade) -> list[Account]:
+def _trade_accounts(books: Books, trade: Trade) -> list[Account]:
     """The source and target of the delivery, then those of the payment."""
     return [books.account(id_) for leg in trade.legs for id_ in (leg.source, leg.target)]
 
 
-def _sent_by_trader(step: AuditStep, trade: Trade) -> Objections:
+def _check_sender_is_trader(step: AuditStep, trade: Trade) -> Objections:
     if step.sender not in (trade.proposer, trade.counterparty):
         yield Objection(CONSENT, "the sender is not a side of {}", trade.id)
 
@@ -152,8 +152,8 @@ def _propose(step: AuditStep, body: DvpPropose) -> Objections:
     if not may_sell or not is_cash:
         yield Objection(DVP, "the trade is not of securities or another currency against cash")
     yield from may_agree(step, trade)
-    yield from eligibility.whole_units(books, sold.asset, sold.amount)
-    seller_bonds, buyer_bonds, buyer_cash, seller_cash = accounts = _accounts(books, trade)
+    yield from eligibility.check_whole_units(books, sold.asset, sold.amount)
+    seller_bonds, buyer_bonds, buyer_cash, seller_cash = accounts = _trade_accounts(books, trade)
     seller, buyer = seller_bonds.owner, buyer_cash.owner
     if {seller, buyer} != {step.sender, body.counterparty}:
         yield Objection(CONSENT, "the sender and the counterparty don't own the debited accounts")
@@ -166,7 +166,7 @@ def _propose(step: AuditStep, body: DvpPropose) -> Objections:
 
 def _accept(step: AuditStep, body: DvpAccept) -> Objections:
     books = step.books
-    trade = _live(books, body.id)
+    trade = _require_open_trade(books, body.id)
     if trade.accepted or trade.id in books.matched:
         yield Objection(DVP, "{} is accepted already", trade.id)
     yield from may_agree(step, trade)
@@ -196,14 +196,14 @@ def reserve(step: AuditStep, trade: Trade) -> Objections:
 
 def _settle(step: AuditStep, body: DvpSettle) -> Objections:
     books = step.books
-    trade = _live(books, body.id)
+    trade = _require_open_trade(books, body.id)
     if not trade.accepted:
         yield Objection(CONSENT, "{} has not accepted {}", trade.counterparty, trade.id)
         raise Unknown(f"succeeded without a live instruction {trade.id} that is accepted")
     if step.succeeded:
         books.end_trade(trade)
         books.counts["settled"] += 1
-    yield from _sent_by_trader(step, trade)
+    yield from _check_sender_is_trader(step, trade)
     yield from deliver(step, trade)
 
 
@@ -215,7 +215,7 @@ def deliver(step: AuditStep, trade: Trade) -> Objections:
     may_settle = {"LICENSED"}
     if books.policies.suspended_settlement == "settle":
         may_settle.add("SUSPENDED")
-    for account in _accounts(books, trade):
+    for account in _trade_accounts(books, trade):
         yield from eligibility.verified(books, account)
         firm = books.keeper_of(account)
         if firm is not None and firm.licence not in may_settle:
@@ -232,14 +232,14 @@ def deliver(step: AuditStep, trade: Trade) -> Objections:
     legs = {Posting(*key, delta) for key, delta in step.expected.items()}
     # A settlement may also pass coupons from the seller to the buyer. If both legs were posted
     # correctly, any wrong posting concerns those coupons, so the entitlements check reports it.
-    if coupon_books.claimed(books, trade) and legs.issubset(step.receipt.postings):
+    if coupon_books.coupons_owed_to_buyer(books, trade) and legs.issubset(step.receipt.postings):
         step.judged_by = ENTITLEMENTS
-    yield from coupon_books.pass_on(step, trade)
+    yield from coupon_books.pass_coupons_to_buyer(step, trade)
 
 
 def _cancel(step: AuditStep, body: DvpCancel) -> Objections:
-    trade = _live(step.books, body.id)
-    yield from _sent_by_trader(step, trade)
+    trade = _require_open_trade(step.books, body.id)
+    yield from _check_sender_is_trader(step, trade)
     release(step, trade)
 
 

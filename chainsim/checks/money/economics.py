@@ -95,7 +95,7 @@ class Economics(MoneyProperty):
                         coupon = self._coupons[body.amount.asset, number]
                         coupon.seized |= {body.source, body.target}
             case OfferSettle(offer=id_):
-                yield from self._compare_orders(step, id_)
+                yield from self._allotment_problems(step, id_)
         for key, accounts in touched.items():
             yield from self._report(self._mispaid(key, accounts), self._coupons[key].has_old_deals)
 
@@ -103,7 +103,7 @@ class Economics(MoneyProperty):
         """Record a deal, and yield (series, number) for each coupon that it *redirects*: the side
         that is owed the coupon is not the side that holds the bonds on the record date."""
         security = self.books.securities[deal.terms.id]
-        first = _first_paid_for(deal)
+        first = _first_coupon_paid_for(deal)
         self._deals += 1
         if deal.is_price_day_known:
             period = bisect_right(terms.periods(deal.terms), deal.due)
@@ -143,13 +143,13 @@ class Economics(MoneyProperty):
             coupon, face = security.coupons[key[1]], accounts.bought[name]
             expected = coupon_books.earned(security, coupon, abs(face)) * (1 if face > 0 else -1)
             error = accounts.received[name] - expected
-            tolerance = _tolerance(security, coupon, accounts.deals[name])
+            tolerance = _rounding_tolerance(security, coupon, accounts.deals[name])
             if abs(error) > tolerance and not books.is_issuers(security, name):
                 amount = books.shown(abs(error), security.terms.currency)
                 how = "more than" if error > 0 else "less than"
                 yield f"{name} gets {amount} {how} it paid for of coupon {key[1]} of {key[0]}"
 
-    def _compare_orders(self, step: AuditStep, id_: str) -> Iterator[str]:
+    def _allotment_problems(self, step: AuditStep, id_: str) -> Iterator[str]:
         offer = self.books.offers[id_]
         self._allotted[id_].update(step.allotted)
         pairs = sorted(self._allotted.pop(id_)) if offer.status == "SETTLED" else []
@@ -203,7 +203,7 @@ class Economics(MoneyProperty):
         return msgspec.structs.replace(super().result(), notes=(self._note,) if self._note else ())
 
 
-def _first_paid_for(deal: Delivery) -> int:
+def _first_coupon_paid_for(deal: Delivery) -> int:
     """The number of the first coupon that the buyer paid for.
 
     If the clean price is known, pick the coupon whose accrued interest best explains the cash.
@@ -216,13 +216,13 @@ def _first_paid_for(deal: Delivery) -> int:
 
     def error(number: int) -> tuple[Fraction, bool]:
         price = (deal.clean or 0) + terms.accrued(series, deal.due, number - following)
-        difference = abs(terms.rounded(series, deal.face * price) - Fraction(deal.cash))
+        difference = abs(terms.round_payment(series, deal.face * price) - Fraction(deal.cash))
         return difference, number != deal.cum.first  # a tie goes to the deal's own first coupon
 
     return min(range(following, min(following + MAX_FORGONE, len(dates)) + 1), key=error)
 
 
-def _tolerance(security: Security, coupon: DueCoupon, deals: int) -> int:
+def _rounding_tolerance(security: Security, coupon: DueCoupon, deals: int) -> int:
     """The allowed rounding error, in minor units, of an account's coupon after ``deals`` deals."""
     unit = coupon_books.earned(security, coupon, security.terms.denomination)
     return 2 * deals + unit // 2 if deals else 0

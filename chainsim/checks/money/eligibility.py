@@ -102,7 +102,7 @@ def may_spend(step: AuditStep, check: str, account: str, asset: str, amount: int
         yield Objection(check, "{} doesn't have {} free", account, step.books.shown(amount, asset))
 
 
-def travel_rule(
+def check_travel_rule(
     books: Books, source: str, target: str, cash: Money, travel_hash: bytes | None
 ) -> Objections:
     """Yield an objection to a large payment between two exchanges without customer data."""
@@ -114,7 +114,7 @@ def travel_rule(
         yield Objection(ELIGIBILITY, "the travel-rule hash is missing")
 
 
-def whole_units(books: Books, asset: str, amount: int) -> Objections:
+def check_whole_units(books: Books, asset: str, amount: int) -> Objections:
     """Yield an objection to a quantity of a series that is no multiple of its denomination."""
     if asset in books.securities:
         unit = books.securities[asset].terms.denomination
@@ -150,10 +150,10 @@ def may_transfer(
         return
     security = books.securities[asset]
     series = security.terms
-    yield from halts.not_halted(books, asset)
+    yield from halts.check_not_halted(books, asset)
     yield from may_hold(step, series, buyer, amount)
-    yield from holder_limits.may_part_with(books, security, seller, amount)
-    yield from holder_limits.may_pass(books, security, seller, buyer, amount)
+    yield from holder_limits.check_holding_period(books, security, seller, amount)
+    yield from holder_limits.may_deliver(books, security, seller, buyer, amount)
     if series.rules.window_limit:
         today = books.day()
         start, sent = books.windows.get((seller, asset), (today, 0))
@@ -179,7 +179,7 @@ def may_transfer(
             books.claims[seller, "approval", asset].remove(narrowest)
 
 
-def _is_protected(books: Books, subject: Party, topic: str) -> bool:
+def _is_protected_claim(books: Books, subject: Party, topic: str) -> bool:
     """Whether a claim vouches for the identity of a supervisor: the ministry, the central bank or a
     regulator. Under the rule ``independent_claims``, no party may revoke or shorten such a
     claim."""
@@ -195,7 +195,7 @@ def _add_claim(step: AuditStep, body: ClaimAdd) -> Objections:
         yield Objection(ELIGIBILITY, "the sender is not trusted for {}", body.topic)
     if books.rules.independent_claims and body.subject == step.sender:
         yield Objection(ELIGIBILITY, "the sender makes a claim about itself")
-    if _is_protected(books, books.party(body.subject), body.topic) and body.expires:
+    if _is_protected_claim(books, books.party(body.subject), body.topic) and body.expires:
         for old in books.claims.get((body.subject, body.topic, body.scope), ()):
             if old.issuer == step.sender and body.expires < (old.expires or date.max):
                 yield Objection(ELIGIBILITY, "ends the identity of a supervisor sooner")
@@ -220,7 +220,7 @@ def _add_claim(step: AuditStep, body: ClaimAdd) -> Objections:
 def _revoke_claim(step: AuditStep, body: ClaimRevoke) -> Objections:
     books, key = step.books, (body.subject, body.topic, body.scope)
     subject, claims = books.party(body.subject), books.claims.get(key, [])
-    if _is_protected(books, subject, body.topic):
+    if _is_protected_claim(books, subject, body.topic):
         yield Objection(ELIGIBILITY, "revokes the identity of a supervisor")
     if subject.custodian:
         is_registrar = step.sender == subject.custodian

@@ -75,7 +75,7 @@ def _is_due(books: Books, security: Security, number: int) -> bool:
     return books.day() >= terms.payment_day(security.terms, due, books.closed)
 
 
-def _check_turn(books: Books, security: Security, number: int) -> Objections:
+def _check_coupon_is_next(books: Books, security: Security, number: int) -> Objections:
     """Yield objections unless coupon ``number`` is due, unpaid, and the oldest such coupon."""
     name = f"coupon {number} of {security.terms.id}"
     if number not in security.coupons or not _is_due(books, security, number):
@@ -90,7 +90,7 @@ def _check_turn(books: Books, security: Security, number: int) -> Objections:
 
 def _declare(step: AuditStep, body: CouponDeclare) -> Objections:
     security = step.books.security(body.series)
-    yield from _check_turn(step.books, security, body.number)
+    yield from _check_coupon_is_next(step.books, security, body.number)
     if coupon := security.coupons.get(body.number):
         if coupon.declared:
             yield Objection(COUPONS, "the coupon is declared already")
@@ -103,7 +103,7 @@ def _declare(step: AuditStep, body: CouponDeclare) -> Objections:
 def _pay(step: AuditStep, body: CouponPay) -> Objections:
     books = step.books
     security = books.security(body.series)
-    yield from _check_turn(books, security, body.number)
+    yield from _check_coupon_is_next(books, security, body.number)
     coupon = security.coupons.get(body.number)
     if coupon is None:
         return
@@ -119,7 +119,7 @@ def _pay(step: AuditStep, body: CouponPay) -> Objections:
     for account, amount in page:
         frozen = coupon_books.frozen_part(books, security, coupon, account)
         tax = taxes.pay_income(step, security.terms, account, amount, coupon.number, [frozen])
-        frozen = taxes.net_of(frozen, amount, tax)
+        frozen = taxes.net_of_tax(frozen, amount, tax)
         if orders := coupon.orders.get(account):
             coupon_books.credit_frozen(step, account, currency, frozen, orders)
     step.results["paid"] = Amount(total, currency)

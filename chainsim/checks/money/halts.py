@@ -17,7 +17,7 @@ from chainsim.checks.money.books import Books
 from nodes.ledger import transactions as tx
 
 
-def not_halted(books: Books, asset: str) -> Objections:
+def check_not_halted(books: Books, asset: str) -> Objections:
     """Yield an objection if ``asset`` is a halted series."""
     if asset in books.securities and books.securities[asset].halted:
         yield Objection(RESTRAINTS, "deals in {}, which is halted", asset)
@@ -28,16 +28,16 @@ def may_deal(step: AuditStep) -> Objections:
     books, body = step.books, step.body
     match body:
         case tx.CommodityMint(series=series) | tx.AuctionOpen(series=series):
-            yield from not_halted(books, series)
+            yield from check_not_halted(books, series)
         case tx.OfferOpen() | tx.Subscribe() | tx.Tender():
-            yield from not_halted(books, body.amount.asset)
+            yield from check_not_halted(books, body.amount.asset)
         case tx.DvpPropose():
-            yield from not_halted(books, body.delivery.amount.asset)
+            yield from check_not_halted(books, body.delivery.amount.asset)
         case tx.DvpMatch() if body.id in books.trades:
-            yield from not_halted(books, books.trades[body.id].series)
+            yield from check_not_halted(books, books.trades[body.id].series)
         case tx.Bid() | tx.BidCommit() | tx.BidReveal() | tx.AuctionAllot() | tx.AuctionSettle():
             if auction := books.auctions.get(body.auction):
-                yield from not_halted(books, auction.security.terms.id)
+                yield from check_not_halted(books, auction.security.terms.id)
 
 
 def _halt_or_resume(step: AuditStep, body: tx.SeriesHalt | tx.SeriesResume) -> Objections:

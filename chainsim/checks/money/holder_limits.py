@@ -34,7 +34,9 @@ from nodes.ledger.transactions import SeriesRestrict
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series
 
 
-def may_pass(books: Books, security: Security, seller: str, buyer: str, amount: int) -> Objections:
+def may_deliver(
+    books: Books, security: Security, seller: str, buyer: str, amount: int
+) -> Objections:
     """Yield an objection for each limit that a delivery to another owner breaks."""
     before = security.census
     if before is None:
@@ -46,7 +48,7 @@ def may_pass(books: Books, security: Security, seller: str, buyer: str, amount: 
     yield from _worsened(books, series, before, after, buyer, books.supply[series.id])
 
 
-def may_part_with(books: Books, security: Security, seller: str, amount: int) -> Objections:
+def check_holding_period(books: Books, security: Security, seller: str, amount: int) -> Objections:
     """Yield an objection if a sale takes securities that are still in their holding period."""
     if security.census is None:
         return
@@ -108,7 +110,7 @@ def _worsened(
         yield Objection(ELIGIBILITY, what, buyer, after.investors, series.id)
 
 
-def has_home(books: Books, series: Series) -> Objections:
+def check_issuer_country(books: Books, series: Series) -> Objections:
     """Yield an objection to a limit on foreign holdings if the issuer's country is unknown."""
     home = books.owner_of(series.issuer_account).country
     if series.rules.max_abroad_e4 is not UNSET and home == UNKNOWN_COUNTRY:
@@ -132,7 +134,7 @@ def _restrict(step: AuditStep, body: SeriesRestrict) -> Objections:
     series = replace(security.terms, rules=rules)
     if not terms.are_valid_limits(rules):
         yield Objection(SECURITIES, "a limit on the holders of {} is out of range", series.id)
-    yield from has_home(books, series)
+    yield from check_issuer_country(books, series)
     if step.succeeded:
         security.terms = series
         books.take_census(security)

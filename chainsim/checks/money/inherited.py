@@ -43,34 +43,34 @@ Entries = defaultdict[str, dict[tuple[str, ...], Any]]
 """The inherited state: for each kind of entry, its values by the rest of their key."""
 
 
-def inherit(books: Books, values: Mapping[tuple[str, ...], Any]) -> None:
+def load_inherited_state(books: Books, values: Mapping[tuple[str, ...], Any]) -> None:
     """Load the ledger state inherited from a predecessor chain into the new ``books``."""
     assert books.genesis.predecessor
     entries: Entries = defaultdict(dict)
     for key in sorted(values):
         entries[key[0]][key[1:]] = values[key]
     books.now_us = books.genesis.predecessor.time_us
-    for load in (_calendar, _parties, _securities, _coupons, _trades, _auctions, _offers):
+    for load in (_load_calendar, _parties, _securities, _coupons, _trades, _load_auctions, _offers):
         load(books, entries)
 
 
-def _orders(orders: tuple[Order, ...]) -> Orders:
+def _freeze_orders_dict(orders: tuple[Order, ...]) -> Orders:
     """Freeze orders as a dict: (authority, order reference) -> frozen amount."""
     return {(order.by, order.order): order.amount for order in orders}
 
 
-def _leg(lot: Any) -> Leg:
+def _leg_of_lot(lot: Any) -> Leg:
     return Leg(lot.source, lot.target, Money(lot.asset, lot.amount))
 
 
-def _cum(books: Books, deal: Any) -> Cum:
+def _cum_coupon_of(books: Books, deal: Any) -> Cum:
     """The first coupon that the buyer gets ("cum coupon") in a stored trade, auction or offer."""
     series = books.securities[deal.series].terms
     first = deal.first_coupon or books.cum(series, deal.settlement_date).first
     return Cum(first, binds=bool(deal.first_coupon))
 
 
-def _calendar(books: Books, entries: Entries) -> None:
+def _load_calendar(books: Books, entries: Entries) -> None:
     """Load the rules version, the business day, holidays, pauses, exchange rates and prices."""
     books.rules_version = entries["rules-version"].get((), books.rules_version)
     books.regulated = bool(entries["regulations"])
@@ -107,10 +107,10 @@ def _parties(books: Books, entries: Entries) -> None:
     for (owner, series), window in entries["window"].items():
         books.windows[owner, series] = (window.start, window.sent)
     for (account, asset), freeze in entries["freeze"].items():
-        books.orders[account, asset] = _orders(freeze.orders)
+        books.orders[account, asset] = _freeze_orders_dict(freeze.orders)
     for (kind, id_), freeze in entries["frozen"].items():
         target = (id_, "") if kind == "account" else ("", id_)
-        books.full_freezes[target] = set(_orders(freeze.orders))
+        books.full_freezes[target] = set(_freeze_orders_dict(freeze.orders))
     for (id_,), minter in entries["minter"].items():
         books.minters[id_] = dict(minter.limits)
 
@@ -167,7 +167,7 @@ def _coupons(books: Books, entries: Entries) -> None:
         if due := books.securities[id_].coupons.get(int(coupon_number)):
             note = entries["income"].get((id_, coupon_number, account))
             due.held[account], due.claims[account] = recorded.quantity, note.claims if note else 0
-            due.orders[account] = _orders(note.orders if note else ())
+            due.orders[account] = _freeze_orders_dict(note.orders if note else ())
     for security in books.securities.values():
         security.coupons = dict(sorted(security.coupons.items()))
 
@@ -183,13 +183,13 @@ def _trades(books: Books, entries: Entries) -> None:
             series=stored.series,
             proposer=stored.proposer,
             counterparty=stored.counterparty,
-            delivery=_leg(stored.delivery),
-            payment=_leg(stored.payment),
+            delivery=_leg_of_lot(stored.delivery),
+            payment=_leg_of_lot(stored.payment),
             deadline_us=stored.clock_us,
             due=stored.settlement_date or None,
             accepted=stored.status == "ACCEPTED",
             face=stored.delivery.amount,
-            cum=_cum(books, stored) if has_coupons else None,
+            cum=_cum_coupon_of(books, stored) if has_coupons else None,
             accepted_on=stored.matched_on or books.today,
         )
         books.open_trade(trade)
@@ -202,7 +202,7 @@ def _trades(books: Books, entries: Entries) -> None:
     books.payment_ids.update(id_ for (id_,) in entries["payment"])
     queued = (stored for stored in entries["payment"].values() if stored.status == "QUEUED")
     for stored in sorted(queued, key=lambda stored: stored.arrival):
-        leg = _leg(stored.lot)
+        leg = _leg_of_lot(stored.lot)
         order = PaymentQueue(
             source=leg.source,
             target=leg.target,
@@ -218,7 +218,7 @@ def _trades(books: Books, entries: Entries) -> None:
             books.count_waiting(key[0], count.waiting)
 
 
-def _auctions(books: Books, entries: Entries) -> None:
+def _load_auctions(books: Books, entries: Entries) -> None:
     for stored in entries["auction"].values():
         security = books.securities[stored.series]
         ex_coupons, fixings = astuple(stored.basis) if stored.basis else (0, ())
@@ -237,7 +237,7 @@ def _auctions(books: Books, entries: Entries) -> None:
                 series, stored.settlement_date, ex_coupons, exact=bool(stored.first_coupon)
             ),
             opened=series,
-            cum=_cum(books, stored),
+            cum=_cum_coupon_of(books, stored),
             status=stored.status.lower(),
             cutoff_e4=stored.cutoff_e4,
             amount=stored.amount,
@@ -281,7 +281,7 @@ def _offers(books: Books, entries: Entries) -> None:
             security=books.securities[record.series],
             price=offers.clean_price(books, opening) + Fraction(*record.accrued_e4) / terms.PAR_E4,
             opened=books.securities[record.series].terms,
-            cum=_cum(books, record),
+            cum=_cum_coupon_of(books, record),
             status=record.status,
             demand=record.demand,
             served=record.served,

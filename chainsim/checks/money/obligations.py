@@ -23,10 +23,10 @@ from chainsim.checks.money import terms
 from chainsim.checks.money.audit_step import MoneyProperty
 from chainsim.checks.results import label
 from chainsim.trace.records import Executed
-from nodes.ledger.transactions import types_with
+from nodes.ledger.transactions import types_with_trait
 from nodes.ledger.values.receipts import NETTING, PAYMENT_SETTLE, Receipt
 
-WITHOUT_OBLIGATION: Final = frozenset((*types_with("payment"), "FORCED_TRANSFER"))
+WITHOUT_OBLIGATION: Final = frozenset((*types_with_trait("payment"), "FORCED_TRANSFER"))
 """The transaction types that may move cash without an obligation."""
 
 Tally: TypeAlias = defaultdict[tuple[str, str], int]
@@ -88,13 +88,13 @@ class SettledObligations(MoneyProperty):
         self.catch_up()
 
     def _judge(self, record: Executed, receipt: Receipt, cash: Cash) -> None:
-        if what := next(self._differences(receipt, cash), ""):
+        if what := next(self._cash_differences(receipt, cash), ""):
             if self.books.rules.strict_outcomes and not cash.is_legacy:
                 self.fail_at(record, Text("{} {}", label(receipt), what))
             else:
                 self.excused.append(f"{label(receipt)} {what}")
 
-    def _differences(self, receipt: Receipt, cash: Cash) -> Iterator[str]:
+    def _cash_differences(self, receipt: Receipt, cash: Cash) -> Iterator[str]:
         """Yield a description of each way in which the postings differ from the expected cash."""
         posted, currencies = Cash(), self.books.genesis.currencies
         for posting in receipt.postings:
@@ -108,17 +108,17 @@ class SettledObligations(MoneyProperty):
             if change.receipt is receipt:
                 posted.moved[change.account, change.currency] -= change.amount
         if receipt.type not in WITHOUT_OBLIGATION:
-            for account, moved, owed in self._unequal(posted.moved, cash.moved):
+            for account, moved, owed in self._mismatched_accounts(posted.moved, cash.moved):
                 yield f"changes the cash of {account} by {moved}, but its obligations by {owed}"
         # Only an offer's settlement must release exactly the expected reservations. Other receipts
         # may release more, as when an authority's order also cancels trades.
         if receipt.type != "OFFER_SETTLE":
             for key in list(posted.unreserved):
                 posted.unreserved[key] = min(max(posted.unreserved[key], 0), cash.unreserved[key])
-        for account, moved, owed in self._unequal(posted.unreserved, cash.unreserved):
+        for account, moved, owed in self._mismatched_accounts(posted.unreserved, cash.unreserved):
             yield f"releases {moved} of {account}, but its allotment and refund are {owed}"
 
-    def _unequal(self, posted: Tally, owed: Tally) -> Iterator[tuple[str, str, str]]:
+    def _mismatched_accounts(self, posted: Tally, owed: Tally) -> Iterator[tuple[str, str, str]]:
         """Yield (account, posted amount, owed amount) for each account where the amounts differ."""
         for key in sorted(key for key in {*posted, *owed} if posted[key] != owed[key]):
             yield key[0], self.shown(posted[key], key[1]), self.shown(owed[key], key[1])

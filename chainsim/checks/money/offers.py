@@ -69,7 +69,7 @@ class Offers(MoneyProperty):
         return f"{over:,} of {len(offers):,} offers settled: {orders}"
 
 
-def _offer(books: Books, id_: str) -> Offer:
+def _require_offer(books: Books, id_: str) -> Offer:
     if id_ not in books.offers:
         raise Unknown(f"there is no offer {id_}")
     return books.offers[id_]
@@ -87,7 +87,7 @@ def clean_price(books: Books, body: OfferOpen) -> Fraction:
 def unit_price(books: Books, body: OfferOpen, day: date) -> Fraction:
     """The offer's price per minor unit of face value, with interest accrued up to ``day``."""
     series = books.security(body.amount.asset).terms
-    accrued = terms.accrued(series, day, terms.forgone(series, day, books.closed))
+    accrued = terms.accrued(series, day, terms.forgone_coupon_count(series, day, books.closed))
     return clean_price(books, body) + accrued
 
 
@@ -132,12 +132,12 @@ def _open(step: AuditStep, body: OfferOpen) -> Objections:
         yield Objection(OFFERS, "a distributor is neither an exchange nor a bank")
     units = [series.id] if series.metal else [series.id, series.currency]
     for limit in (given for given in (body.minimum, body.increment) if given):
-        yield from eligibility.whole_units(books, series.id, limit.amount)
+        yield from eligibility.check_whole_units(books, series.id, limit.amount)
         if limit.amount > size or limit.asset not in units:
             yield Objection(OFFERS, "the minimum or increment doesn't fit the offer")
-    yield from eligibility.whole_units(books, series.id, size)
+    yield from eligibility.check_whole_units(books, series.id, size)
     if not body.buyback:
-        yield from securities.backs_issue(books, security, books.supply[series.id] + size)
+        yield from securities.check_issue_backing(books, security, books.supply[series.id] + size)
         if 0 < series.rules.supply_limit < books.supply[series.id] + size:
             yield Objection(OFFERS, "offers more {} than its supply limit", series.id)
     if step.succeeded:
@@ -149,7 +149,7 @@ def _open(step: AuditStep, body: OfferOpen) -> Objections:
 
 def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
     books, face, sells = step.books, body.amount.amount, isinstance(body, Tender)
-    offer = _offer(books, body.offer)
+    offer = _require_offer(books, body.offer)
     series = offer.security.terms
     cash, holding = books.account(body.cash_account), books.account(body.securities_account)
     if sells != offer.terms.buyback or body.amount.asset != series.id:
@@ -162,7 +162,7 @@ def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
     minimum, increment = (limit.amount if limit else 0 for limit in limits)
     if face not in range(minimum, face + 1, increment or 1):
         yield Objection(OFFERS, "the order is below the minimum, or between two increments")
-    yield from eligibility.whole_units(books, series.id, face)
+    yield from eligibility.check_whole_units(books, series.id, face)
     yield from eligibility.verified(books, cash, holding)
     is_keeper = step.sender == cash.custodian == holding.custodian
     if cash.owner != holding.owner or not (is_keeper or step.sender == cash.owner):
@@ -176,7 +176,7 @@ def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
         source, placed = holding.id, Placed(face, series.id, face, cash.id)
         yield from eligibility.may_receive(books, cash)
     else:
-        price = terms.rounded(series, face * offer.price)
+        price = terms.round_payment(series, face * offer.price)
         source, placed = cash.id, Placed(face, series.currency, price, holding.id)
         keeper = books.parties.get(
             distributor if books.rules.exchanges_subscribe else holding.custodian
@@ -197,7 +197,7 @@ def _order(step: AuditStep, body: Subscribe | Tender) -> Objections:
 
 
 def _close(step: AuditStep, body: OfferClose) -> Objections:
-    offer = _offer(step.books, body.offer)
+    offer = _require_offer(step.books, body.offer)
     if offer.status != "OPEN" and not (body.cancel and offer.status == "CLOSED"):
         yield Objection(OFFERS, "the offer is {}", offer.status)
     step.results["demand"] = Amount(offer.demand, offer.security.terms.id)
@@ -208,7 +208,7 @@ def _close(step: AuditStep, body: OfferClose) -> Objections:
             offer.raised = _rounded_up(offer)
 
 
-def _exact_units(offer: Offer, account: str) -> Fraction:
+def _pro_rata_units(offer: Offer, account: str) -> Fraction:
     """An order's pro-rata share of the offer, in denominations, before rounding."""
     size, unit = offer.terms.amount.amount, offer.security.terms.denomination
     return Fraction(offer.orders[account].face * size, max(size, offer.demand) * unit)
@@ -217,7 +217,7 @@ def _exact_units(offer: Offer, account: str) -> Fraction:
 def _rounded_up(offer: Offer) -> set[str]:
     """The accounts whose orders are rounded up: those with the largest fractions of a unit."""
     demand = max(offer.terms.amount.amount, offer.demand)
-    parts = {account: int(_exact_units(offer, account) % 1 * demand) for account in offer.orders}
+    parts = {account: int(_pro_rata_units(offer, account) % 1 * demand) for account in offer.orders}
     return set(nlargest(sum(parts.values()) // demand, parts, key=parts.__getitem__))
 
 
@@ -229,7 +229,7 @@ def _allotments(offer: Offer, accounts: list[str]) -> Iterator[tuple[str, int]]:
     raised = _rounded_up(offer) if offer.status == "OPEN" and offer.cum.binds else offer.raised
     if raised is not None:
         for account in accounts:
-            yield account, (floor(_exact_units(offer, account)) + (account in raised)) * unit
+            yield account, (floor(_pro_rata_units(offer, account)) + (account in raised)) * unit
         return
     # Rules before version 3 round the running total of the orders down, in the order of their ids.
     ratio = Fraction(
@@ -247,7 +247,7 @@ def shares(offer: Offer, accounts: list[str]) -> Iterator[Share]:
     """Yield the allotment and settlement cost of each of these accounts' orders in ``offer``."""
     for source, face in _allotments(offer, accounts):
         order = offer.orders[source]
-        cash = terms.rounded(offer.security.terms, face * offer.price)
+        cash = terms.round_payment(offer.security.terms, face * offer.price)
         yield Share(source, order.target, face, cash, order.reserved)
 
 
@@ -260,7 +260,7 @@ def _has_matured(books: Books, offer: Offer) -> bool:
     return books.day() >= min(end, series.maturity_date)
 
 
-def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) -> bool:
+def _must_lapse(step: AuditStep, offer: Offer, source: str, face: int, issued: int) -> bool:
     """Whether the allotment of ``face`` to the order of account ``source`` must lapse. ``issued``
     is the face value that this page has already settled."""
     books, target = step.books, offer.orders[source].target
@@ -275,7 +275,7 @@ def _lapses(step: AuditStep, offer: Offer, source: str, face: int, issued: int) 
     if not is_exempt and any(eligibility.may_receive(books, books.account(target))):
         return True
     return not offer.terms.buyback and any(
-        securities.may_grow(step, offer.security, target, face, issued)
+        securities.may_increase_supply(step, offer.security, target, face, issued)
     )
 
 
@@ -295,13 +295,13 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
     """Audit one page of an offer's settlement: release each order's reservation, and exchange the
     allotted securities for cash, unless the allotment lapses."""
     books = step.books
-    offer = _offer(books, body.offer)
+    offer = _require_offer(books, body.offer)
     security, series, due = offer.security, offer.security.terms, offer.terms.settlement_date
     if offer.status != "CANCELLED" and (offer.status != "CLOSED" or books.day() < due):
         yield Objection(OFFERS, "the offer is {}, and settles on {}", offer.status, due)
     # A cancelled or matured offer only refunds, so a halt of the series doesn't stop it.
     if offer.status != "CANCELLED" and not _has_matured(books, offer):
-        yield from halts.not_halted(books, series.id)
+        yield from halts.check_not_halted(books, series.id)
     page, treasury = list(islice(offer.orders, body.limit)), series.issuer_account
     settled = paid = 0
     price: Fraction | None = None
@@ -318,7 +318,7 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         if not is_cancelled:
             step.allotted.append((placed.face, share.face))
         if share.face:
-            if is_cancelled or _lapses(step, offer, source, share.face, settled):
+            if is_cancelled or _must_lapse(step, offer, source, share.face, settled):
                 share.failure = "cancelled" if is_cancelled else "lapsed"
             elif not offer.terms.buyback and any(limits.objections(placed.target, share.face)):
                 share.failure = "lapsed"
@@ -330,7 +330,7 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
         price = price or (
             unit_price(books, offer.terms, books.day()) if offer.terms.buyback else offer.price
         )
-        cash = share.cash = terms.rounded(series, face * price)
+        cash = share.cash = terms.round_payment(series, face * price)
         if offer.terms.buyback:
             yield from eligibility.may_spend(step, OFFERS, treasury, series.currency, cash)
             step.pay(treasury, placed.target, series.currency, cash)
@@ -347,8 +347,8 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
             yield from coupon_books.deliver_issue(step, security, issue)
         settled, paid = settled + face, paid + cash
     if settled and not offer.terms.buyback:
-        step.unit_cents = securities.unit_cents(books, security)
-        yield from programme_cap.fits(step, settled, len(page))
+        step.unit_cents = securities.cap_cents_per_unit(books, security)
+        yield from programme_cap.check_within_cap(step, settled, len(page))
     if step.succeeded:
         offer.whole = limit_base
         offer.served += sum(offer.orders.pop(source).face for source in page)
@@ -357,7 +357,7 @@ def _settle(step: AuditStep, body: OfferSettle) -> Objections:
     step.results.update(settled=Amount(settled, series.id), paid=Amount(paid, series.currency))
 
 
-def withdraw(step: AuditStep, account: str, asset: str, wanted: int) -> None:
+def cancel_orders_to_free(step: AuditStep, account: str, asset: str, wanted: int) -> None:
     """Cancel an account's orders in offers until ``wanted`` is free to be frozen or seized."""
     for id_ in sorted(set(step.books.offers_of.get(account, ()))):
         offer = step.books.offers[id_]

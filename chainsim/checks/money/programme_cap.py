@@ -77,7 +77,7 @@ class ProgrammeCap(MoneyProperty):
         ledger_cents = dict(step.receipt.data).get("programme_cents")
         if ledger_cents is not None:
             self._highest = max(self._highest, int(ledger_cents))
-            yield from miscounted(books, int(ledger_cents))
+            yield from miscount_problems(books, int(ledger_cents))
 
     def _move(self, step: AuditStep, asset: str, moved: Counter[str]) -> None:
         """Update each account's US-cent share of the programme after an issue or transfer."""
@@ -104,13 +104,13 @@ def _dollars(cents: Fraction | int) -> str:
     return amount(int(cents), "USD")
 
 
-def miscounted(books: Books, cents: int) -> Iterator[str]:
+def miscount_problems(books: Books, cents: int) -> Iterator[str]:
     """Yield a message if the ledger's outstanding total, ``cents``, is wrong beyond rounding."""
     if abs(cents - books.programme_cents) > books.roundings:
         yield f"counts {_dollars(cents)}, but {_dollars(books.programme_cents)} are outstanding"
 
 
-def fits(step: AuditStep, quantity: int, issues: int) -> Objections:
+def check_within_cap(step: AuditStep, quantity: int, issues: int) -> Objections:
     """Yield an objection if issuing ``quantity`` more would exceed the programme's dollar cap.
 
     The quantity is split into ``issues`` allotments, each of which the ledger may round by a cent.

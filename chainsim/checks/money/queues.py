@@ -98,7 +98,7 @@ def _check_licence(books: Books, party: str) -> Objections:
         yield Objection(RESTRAINTS, "settles for {}, though {} is {}", party, firm.id, firm.licence)
 
 
-def _restraints(books: Books, order: PaymentQueue | Leg) -> Objections:
+def _check_restraints(books: Books, order: PaymentQueue | Leg) -> Objections:
     """Yield the reasons that forbid a payment or a leg of a trade, apart from a lack of funds."""
     source, target = books.account(order.source), books.account(order.target)
     yield from eligibility.verified(books, source, target)
@@ -153,8 +153,8 @@ def _queue(step: AuditStep, body: PaymentQueue) -> Objections:
         yield Objection(CONSENT, "payment {} exists", id_)
     if body.deadline_us is not None and body.deadline_us < books.now_us:
         yield Objection(CONSENT, "the deadline has passed")
-    yield from _restraints(books, body)
-    yield from eligibility.travel_rule(
+    yield from _check_restraints(books, body)
+    yield from eligibility.check_travel_rule(
         books, body.source, body.target, body.amount, body.travel_hash
     )
     yield from _admit_to_queue(step)
@@ -170,7 +170,7 @@ def _is_overdue(books: Books, payment: QueuedPayment) -> bool:
     return payment.deadline_us is not None and books.has_passed(payment.deadline_us)
 
 
-def _remove(step: AuditStep, id_: str) -> QueuedPayment:
+def _dequeue_payment(step: AuditStep, id_: str) -> QueuedPayment:
     """Take a payment out of the queue, and expect the receipt to give its details."""
     books = step.books
     if id_ not in books.payments:
@@ -188,7 +188,7 @@ def _remove(step: AuditStep, id_: str) -> QueuedPayment:
 
 
 def _cancel(step: AuditStep, body: PaymentCancel) -> Objections:
-    payment = _remove(step, body.id)
+    payment = _dequeue_payment(step, body.id)
     if payment.payer != step.sender:
         yield Objection(CONSENT, "cancels a payment of {}", payment.payer)
     if _is_overdue(step.books, payment):
@@ -214,7 +214,7 @@ def _match(step: AuditStep, body: DvpMatch) -> Objections:
         books.match_trade(trade, books.now_us, books.today or books.genesis.first_business_day)
 
 
-def _settleable(books: Books) -> list[str]:
+def _settleable_payment_ids(books: Books) -> list[str]:
     """The ids of the largest set of payments that can settle now, sorted by position."""
     lines, alarms = books.lines, books.payment_alarms
     while alarms.awake:
@@ -222,13 +222,13 @@ def _settleable(books: Books) -> list[str]:
             lines.wake(payment.holding, payment.position)
     if not lines.changed or books.paused_since_us is not None:
         return []
-    settleable = _largest_set(books, lines.hopeful(books.balances))
+    settleable = _largest_settleable_set(books, lines.hopeful(books.balances))
     if not settleable:
         lines.changed.clear()
     return settleable
 
 
-def _largest_set(books: Books, ids: list[str]) -> list[str]:
+def _largest_settleable_set(books: Books, ids: list[str]) -> list[str]:
     """The payments among ``ids`` that can settle together, without any that is forbidden now."""
     queues = defaultdict[Holding, list[tuple[str, PaymentQueue]]](list)
     blocked: set[Holding] = set()  # payers with a blocked payment, which blocks their later ones
@@ -238,7 +238,7 @@ def _largest_set(books: Books, ids: list[str]) -> list[str]:
         order, payer, asset = payment.order, payment.holding, payment.order.amount.asset
         if payer in blocked or _is_overdue(books, payment):
             blocked.add(payer)
-        elif any(_restraints(books, order)):
+        elif any(_check_restraints(books, order)):
             blocked.add(payer)
             books.payment_alarms.wait_for(id_, _blocking_ids(books, order))
         else:
@@ -274,7 +274,7 @@ def _settle_trade(step: AuditStep, trade: Trade) -> Objections:
         books.counts["settled"] += 1
 
 
-def _put_to_sleep(books: Books, trade: Trade) -> bool:
+def _suspend_if_blocked(books: Books, trade: Trade) -> bool:
     """If a trade can't settle yet, suspend it until its obstacle changes, and return True."""
     alarms = books.trade_alarms
     if trade.due and (books.today is None or books.today < trade.due):
@@ -288,7 +288,7 @@ def _put_to_sleep(books: Books, trade: Trade) -> bool:
     # The trade is due and funded, so only a rule can block it: one on its parties, or one of the
     # series. Wait for every event that could lift such a rule.
     events: list[Hashable] = [name for leg in trade.legs for name in _blocking_ids(books, leg)]
-    if not any(any(_restraints(books, leg)) for leg in trade.legs):
+    if not any(any(_check_restraints(books, leg)) for leg in trade.legs):
         seller, buyer = (books.account(leg.source).owner for leg in trade.legs)
         trial, sold = AuditStep(books, _TRIAL, None), trade.delivery.amount
         if not any(eligibility.may_transfer(trial, sold.asset, sold.amount, seller, buyer)):
@@ -324,11 +324,11 @@ class Cycle:
                 self._passes = min(self._passes + 1, int(data.get("pass", 0)))
                 yield from _settle_trade(step, books.trades[data["dvp"]])
             else:
-                payment = _remove(step, id_ := data.get("payment", ""))
+                payment = _dequeue_payment(step, id_ := data.get("payment", ""))
                 if type_name == PAYMENT_EXPIRE and not _is_overdue(books, payment):
                     yield Objection(REFUSALS, "{} expires before its deadline", id_)
                 if type_name == PAYMENT_SETTLE and id_ not in self._netted:
-                    yield from _restraints(books, payment.order)
+                    yield from _check_restraints(books, payment.order)
                     yield Objection(CONSENT, "settles {} unfunded, out of turn or out of time", id_)
                 self._netted.discard(id_)
         except Unknown as missing:
@@ -336,7 +336,7 @@ class Cycle:
 
     def _net(self, step: AuditStep) -> None:
         """Expect a netting's receipt to post exactly the payments that can settle now."""
-        ids = _settleable(self._books)
+        ids = _settleable_payment_ids(self._books)
         self._netted.update(ids)
         step.results["payments"] = len(ids)
         for id_ in ids:
@@ -351,7 +351,7 @@ class Cycle:
         for id_ in books.overdue(books.payment_deadlines):
             yield Objection(CONSENT, "payment {} stays queued past its deadline", id_)
         if self._passes < MAX_PASSES:
-            for id_ in (*_settleable(books), *self._ready_trades()):
+            for id_ in (*_settleable_payment_ids(books), *self._ready_trades()):
                 yield Objection(REFUSALS, "{} waits, though no rule forbids its settlement", id_)
 
     def _ready_trades(self) -> Iterator[str]:
@@ -364,7 +364,7 @@ class Cycle:
         for trade in sorted((books.trades[id_] for id_ in awake), key=lambda trade: trade.place):
             try:
                 trial = AuditStep(books, _TRIAL, None)
-                if not _put_to_sleep(books, trade) and not any(_settle_trade(trial, trade)):
+                if not _suspend_if_blocked(books, trade) and not any(_settle_trade(trial, trade)):
                     yield trade.id
             except Unknown:
                 continue

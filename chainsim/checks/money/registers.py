@@ -79,7 +79,7 @@ class Registers(MoneyProperty):
         for node, entries in end.entries.items():
             height = end.ledgers[node].height
             if height == self.books.counts["blocks"]:
-                for what in stored.differences(self.books, entries):
+                for what in stored.state_differences(self.books, entries):
                     self.fail(end.at_us, node, height, what)
 
     def empty(self) -> str:

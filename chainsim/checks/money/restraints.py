@@ -84,7 +84,7 @@ class Restraints(MoneyProperty):
             firm = books.parties.get(registered.custodian)
             if change > 0 and firm is not None and firm.role == "vasp":
                 books.counts["inflows"] += 1
-                if not self._may_take_in(firm.licence, type_name):
+                if not self._licence_allows_credit(firm.licence, type_name):
                     where = f"{account} at {firm.id}, which is {firm.licence}"
                     yield Text("brings {} to {}", books.shown(change, asset), where)
 
@@ -110,7 +110,7 @@ class Restraints(MoneyProperty):
                 changes[series.tax.account, series.currency] -= income.tax
         return changes
 
-    def _may_take_in(self, licence: str, type_name: str) -> bool:
+    def _licence_allows_credit(self, licence: str, type_name: str) -> bool:
         policies = self.books.policies
         if licence in policies.custody_states or type_name in OWED_BY_ISSUERS:
             return True
@@ -143,10 +143,10 @@ def _free_up(step: AuditStep, account: str, asset: str, amount: int, frozen: int
         gives = any((leg.source, leg.amount.asset) == (account, asset) for leg in trade.legs)
         if trade.accepted and gives and step.balance(account, asset) + frozen < amount:
             dvp.release(step, trade)
-    offers.withdraw(step, account, asset, amount - frozen)
+    offers.cancel_orders_to_free(step, account, asset, amount - frozen)
     if step.balance(account, asset) + frozen < amount:
         yield Objection(RESTRAINTS, "{} doesn't have {}", account, step.books.shown(amount, asset))
-    yield from eligibility.whole_units(step.books, asset, amount)
+    yield from eligibility.check_whole_units(step.books, asset, amount)
 
 
 def _freeze(step: AuditStep, body: FreezeOrder) -> Objections:
@@ -179,7 +179,7 @@ def _unfreeze(step: AuditStep, body: UnfreezeOrder) -> Objections:
         if amount > frozen:
             freed, ordered = books.shown(amount, asset), books.shown(frozen, asset)
             yield Objection(RESTRAINTS, "frees {}, but its order froze {}", freed, ordered)
-        yield from eligibility.whole_units(books, asset, amount)
+        yield from eligibility.check_whole_units(books, asset, amount)
         step.shift(body.account, asset, amount, "frozen", "free")
         if step.succeeded:
             books.freeze(body.account, asset, order, -amount)
@@ -204,7 +204,7 @@ def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
     limited = "limits" not in books.policies.forced_transfer_exceeds
     if security and limited and source.owner != target.owner:
         yield from eligibility.may_hold(step, security.terms, target.owner, amount)
-        yield from holder_limits.may_pass(books, security, source.owner, target.owner, amount)
+        yield from holder_limits.may_deliver(books, security, source.owner, target.owner, amount)
     yield from _free_up(step, source.id, asset, amount, step.balance(source.id, asset, "frozen"))
     thawed = max(0, amount - step.balance(source.id, asset))
     step.shift(source.id, asset, thawed, "frozen", "free")
@@ -215,7 +215,7 @@ def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
         books.freeze(source.id, asset, order, -min(frozen, thawed))
         thawed -= min(frozen, thawed)
     if security and body.with_coupons:
-        yield from coupon_books.seize(step, security, body)
+        yield from coupon_books.move_seized_coupons(step, security, body)
 
 
 def _bar(step: AuditStep, body: PartyBar | PartyReadmit) -> Objections:

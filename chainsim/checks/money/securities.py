@@ -69,7 +69,7 @@ class Securities(MoneyProperty):
         books = self.books
         for posting in step.receipt.postings:
             if posting.asset in books.securities:
-                yield from eligibility.whole_units(books, posting.asset, posting.delta)
+                yield from eligibility.check_whole_units(books, posting.asset, posting.delta)
         for asset, change in step.receipt.minted:
             if security := books.securities.get(asset):
                 supply = books.supply[asset]
@@ -98,7 +98,7 @@ def backed(books: Books, security: Security, supply: int) -> Objections:
         yield Objection(SECURITIES, "leaves {}, but there is backing for {}", left, cover)
 
 
-def backs_issue(books: Books, security: Security, supply: int) -> Objections:
+def check_issue_backing(books: Books, security: Security, supply: int) -> Objections:
     """Yield objections to an issue that leads to ``supply``: a shortfall, or too little backing."""
     if security.shortfall:
         missing = books.shown(security.shortfall, security.terms.id)
@@ -114,21 +114,23 @@ def may_issue(
     account = step.books.account(id_)
     yield from eligibility.verified(step.books, account)
     yield from eligibility.may_receive(step.books, account)
-    yield from may_grow(step, security, id_, amount, issued)
+    yield from may_increase_supply(step, security, id_, amount, issued)
 
 
-def may_grow(step: AuditStep, security: Security, id_: str, amount: int, issued: int) -> Objections:
+def may_increase_supply(
+    step: AuditStep, security: Security, id_: str, amount: int, issued: int
+) -> Objections:
     """Yield objections if an issue breaks the series' holding rules, supply limit or backing."""
     books, series = step.books, security.terms
     account, supply = books.account(id_), books.supply[series.id] + issued + amount
     yield from eligibility.may_hold(step, series, account.owner, amount)
-    yield from backs_issue(books, security, supply)
+    yield from check_issue_backing(books, security, supply)
     if 0 < series.rules.supply_limit < supply:
         what = "leaves {}, above its supply limit"
         yield Objection(SECURITIES, what, books.shown(supply, series.id))
 
 
-def unit_cents(books: Books, security: Security) -> Fraction:
+def cap_cents_per_unit(books: Books, security: Security) -> Fraction:
     """Return what one minor unit of a new issue counts against the cap on outstanding securities,
     in US cents; 0 without a cap. Raises ``Unknown`` if a rate, price or attestation is outdated."""
     series = security.terms
@@ -167,7 +169,7 @@ def _define(step: AuditStep, body: SeriesDefine) -> Objections:
     if invalid or body.currency not in books.genesis.currencies:
         what = "{} has an invalid {}"
         yield Objection(SECURITIES, what, body.id, ", ".join(invalid) or "currency")
-    yield from holder_limits.has_home(books, series)
+    yield from holder_limits.check_issuer_country(books, series)
     if body.metal:
         for other in books.securities.values():
             if other.terms.metal == body.metal and other.terms.unit != body.unit:
@@ -253,14 +255,14 @@ def _redeem_holding(step: AuditStep, security: Security, account: str) -> None:
     ]
     restricted = faces["frozen"], *(trade.delivery.amount.amount for trade in trades)
     tax = taxes.pay_income(step, series, account, gross, bound=restricted)
-    if frozen := taxes.net_of(faces["frozen"], gross, tax):
+    if frozen := taxes.net_of_tax(faces["frozen"], gross, tax):
         coupon_books.credit_frozen(step, account, series.currency, frozen, orders)
     for trade in trades:
-        proceeds = taxes.net_of(trade.delivery.amount.amount, gross, tax)
+        proceeds = taxes.net_of_tax(trade.delivery.amount.amount, gross, tax)
         trade.delivery = replace(trade.delivery, amount=Money(series.currency, proceeds))
         step.post(account, series.currency, proceeds, "reserved")
     if faces["pledged"]:
-        credit.redeem_pledge(step, series, account, taxes.net_of(faces["pledged"], gross, tax))
+        credit.redeem_pledge(step, series, account, taxes.net_of_tax(faces["pledged"], gross, tax))
 
 
 def _cancel(step: AuditStep, body: SecuritiesCancel) -> Objections:
@@ -268,12 +270,12 @@ def _cancel(step: AuditStep, body: SecuritiesCancel) -> Objections:
     if not books.is_issuers(books.security(asset), body.account):
         what = "destroys securities in {}, which isn't the issuer's"
         yield Objection(CONSENT, what, body.account)
-    yield from eligibility.whole_units(books, asset, amount)
+    yield from eligibility.check_whole_units(books, asset, amount)
     yield from eligibility.may_spend(step, SECURITIES, body.account, asset, amount)
     step.post(body.account, asset, -amount)
 
 
-def in_its_units(step: AuditStep, units: tuple[str, ...]) -> Objections:
+def check_stated_units(step: AuditStep, units: tuple[str, ...]) -> Objections:
     """Check the ``units`` in which a transaction says that its amounts are stated. Each must be the
     series that the transaction is about or, except for metal, that series' currency."""
     books, body = step.books, step.body

@@ -49,7 +49,7 @@ class Reconciliation(MoneyProperty):
         wrong = sorted(
             key for key in changes.keys() | moved.keys() if changes[key] != moved.get(key, 0)
         )
-        self._is_moot = bool(wrong) and any(map(_doubts_postings, others))
+        self._is_moot = bool(wrong) and any(map(_found_money_violation, others))
         if self._is_moot:
             return
         for holding in wrong:
@@ -69,7 +69,7 @@ class Reconciliation(MoneyProperty):
         return f"the table explains the changes of all {self._balances:,} balances"
 
 
-def _doubts_postings(check: Check) -> bool:
+def _found_money_violation(check: Check) -> bool:
     """Whether ``check`` has found that the ledger broke a rule about money."""
     is_excused = isinstance(check, SettledObligations) and bool(check.excused)
     return is_excused or (check.kind == "money" and bool(check.findings))

@@ -90,7 +90,7 @@ class StepOrder(BlockProperty):
         elif isinstance(record, Confirmed):
             # The plan continues on any receipt, even a false one. Other checks report those.
             confirmed = self._steps.get((record.node, record.number))
-            if confirmed is not None and self._may_be_false(record, confirmed):
+            if confirmed is not None and self._may_be_forged(record, confirmed):
                 self._excused.add(confirmed)
         elif isinstance(record, Refused):
             if (lost := self._steps.get((record.node, record.number))) is not None:
@@ -98,7 +98,7 @@ class StepOrder(BlockProperty):
             elif not record.number and unsigned:  # its queue was full
                 unsigned.pop()
 
-    def _may_be_false(self, receipt: Confirmed, step: int) -> bool:
+    def _may_be_forged(self, receipt: Confirmed, step: int) -> bool:
         """Whether a Byzantine node may have made up the receipt that a client accepted."""
         context = self.context
         if context.dishonest_entry_node(receipt.via) is not None:
@@ -116,7 +116,7 @@ class StepOrder(BlockProperty):
             elif step is not None:
                 self._executions[step] = Execution(record.sequence, step, record)
 
-    def _drop_rivals(self) -> None:
+    def _drop_other_branches(self) -> None:
         """Keep only each step's first execution on the run's chain, and forget those on other
         branches of a fork."""
         executions = [*self._executions.values(), *self._repeats]
@@ -129,10 +129,10 @@ class StepOrder(BlockProperty):
 
     def at_end(self, end: RunEnd) -> None:
         if self.branch.rivals:
-            self._drop_rivals()
-        # For each subject (see `_subjects`), two parallel lists grow by one element per step: the
-        # highest rank so far, and the highest execution so far. A bisection of the first then finds
-        # in the second the last-executed step among those that a new step must follow.
+            self._drop_other_branches()
+        # For each subject (see `_ordering_constraints`), two parallel lists grow by one element per
+        # step: the highest rank so far, and the highest execution so far. A bisection of the first
+        # then finds in the second the last-executed step among those that a new step must follow.
         ranks: dict[str, list[int]] = defaultdict(list)
         latest: dict[str, list[Execution]] = defaultdict(list)
         for step, (item, place) in enumerate(
@@ -142,7 +142,7 @@ class StepOrder(BlockProperty):
                 continue
             execution = self._executions.get(step) or Execution(NEVER, step)
             overtaken = None
-            shared = list(_subjects(place, item.at_us))
+            shared = list(_ordering_constraints(place, item.at_us))
             awaited = [(group, place.round, place.round) for group in place.awaited_groups]
             for subject, _, limit in shared + awaited:
                 before = latest[subject]
@@ -175,7 +175,7 @@ class StepOrder(BlockProperty):
         return f"{len(self._executions):,} steps were executed after their prerequisites{excused}"
 
 
-def _subjects(place: StepPlace, at_us: int) -> Iterator[tuple[str, int, int]]:
+def _ordering_constraints(place: StepPlace, at_us: int) -> Iterator[tuple[str, int, int]]:
     """Yield (subject, rank, limit) for each thing on which a planned step must keep an order.
 
     A subject is an account, a deal, or "" for the plan's rounds. The rank is the step's position on

@@ -23,7 +23,7 @@ from msgspec.structs import astuple
 from chainsim.checks.money import terms
 from chainsim.checks.money.books import FOREIGN, Books
 from chainsim.checks.money.entries import Auction
-from chainsim.checks.money.programme_cap import miscounted
+from chainsim.checks.money.programme_cap import miscount_problems
 from nodes.ledger.values.records import Stopped
 
 Key: TypeAlias = tuple[str, ...]
@@ -90,7 +90,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "market-claims": lambda entry: {claim.number: claim.amount for claim in entry.claims},
     "minter": lambda minter: dict(minter.limits),
     "non-competitive": int,
-    "offer": lambda offer: (offer.status, offer.demand, offer.served, _base(offer)),
+    "offer": lambda offer: (offer.status, offer.demand, offer.served, _offer_limit_base(offer)),
     "placement": astuple,
     "payment": lambda payment: (
         (payment.status, payment.clock_us, bool(payment.urgent))
@@ -113,7 +113,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
 
 EXEMPT: Final = {
     "balance": "The check conservation compares each partition with the postings.",
-    "programme": "Its rounding is the ledger's choice, so ``miscounted`` allows a tolerance.",
+    "programme": "Its rounding is the ledger's choice, so its check allows a tolerance.",
     "recorded": "The ledger chooses when to save a holding; entitlements judges what it pays.",
     "income": "It is saved with a recorded holding; entitlements judges what it pays.",
     "removals": "The check authority judges each removal, and each block that omits one.",
@@ -124,12 +124,12 @@ EXEMPT: Final = {
 ``entitlements`` and ``authority`` are the names of other checks."""
 
 
-def _base(offer: Any) -> int | None:
+def _offer_limit_base(offer: Any) -> int | None:
     """The total against which a closed offer measures percentage limits on holders; else None."""
     return offer.base if offer.status == "CLOSED" and offer.base is not UNSET else None
 
 
-def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
+def state_differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
     """Describe each entry of a ledger's stored state that differs from the audit's ``books``."""
     stored = {key: FACTS[key[0]](value) for key, value in entries.items() if key[0] in FACTS}
     for key in [key for key in stored if key[0] == "asset"]:
@@ -153,7 +153,7 @@ def differences(books: Books, entries: Mapping[Key, Any]) -> Iterator[str]:
         raw = "" if key[0] in _PRESENCE else " (raw records: amounts are in minor units)"
         yield f"stores {actual} as {' '.join(key)}, but the chain gives {expected}{raw}"
     counted = entries[("programme",)].locked_cents if ("programme",) in entries else 0
-    yield from miscounted(books, counted)
+    yield from miscount_problems(books, counted)
 
 
 def _expected_parties(books: Books) -> Iterator[tuple[Key, object]]:

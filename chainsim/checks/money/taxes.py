@@ -76,7 +76,7 @@ def pay_income(
     is_claim = step.receipt.type not in ("COUPON_PAY", "REDEEM")
     if tax and not is_claim:
         step.results[f"tax.{account}"] = Amount(tax, series.currency)
-    retained = sum(net_of(part, gross, tax) for part in bound)
+    retained = sum(net_of_tax(part, gross, tax) for part in bound)
     free = gross - tax - retained
     credited = books.paid_into(account) if free else account
     step.post(credited, series.currency, free)
@@ -98,7 +98,7 @@ def pay_income(
     return tax
 
 
-def net_of(part: int, gross: int, tax: int) -> int:
+def net_of_tax(part: int, gross: int, tax: int) -> int:
     """A frozen or reserved part of a payment, less its share of the tax."""
     if not tax:
         return part
@@ -108,11 +108,11 @@ def net_of(part: int, gross: int, tax: int) -> int:
 
 def issued(step: AuditStep, series: Series, account: str, face: int, cash: int) -> None:
     """Record the taxable discount (face value less price) of a bill issued to ``account``."""
-    if step.succeeded and terms.taxes_discount(series) and face > cash:
+    if step.succeeded and terms.is_discount_taxed(series) and face > cash:
         step.books.discounts[account, series.id] += face - cash
 
 
-def follow_discounts(step: AuditStep) -> None:
+def move_discounts(step: AuditStep) -> None:
     """Move discounts pro rata with the bills that a receipt moves. Call before it is posted."""
     books, changes = step.books, Counter[tuple[str, str]]()
     if books.discounts:

@@ -78,7 +78,7 @@ def term(series: Series, name: str) -> Any:
     return PRESETS.get(series.instrument, {}).get(name, DEFAULTS[name])
 
 
-def rounded(series: Series, value: Fraction) -> int:
+def round_payment(series: Series, value: Fraction) -> int:
     """Round a payment to minor units by the series' rule; it is never negative."""
     numerator, denominator = value.as_integer_ratio()
     whole, rest = divmod(max(numerator, 0), denominator)
@@ -93,7 +93,7 @@ def half_up(value: Fraction) -> int:
     return (2 * value.numerator + value.denominator) // (2 * value.denominator)
 
 
-def is_open(day: date, closed: Closed) -> bool:
+def is_business_day(day: date, closed: Closed) -> bool:
     """Whether ``day`` is a business day."""
     calendar = ClosedDays.of(closed)
     return day.isoweekday() - 1 not in calendar.weekend and day not in calendar.holidays
@@ -104,7 +104,7 @@ def business_day(day: date, offset: int, closed: Closed) -> date:
     stride = timedelta(days=1 if offset > 0 else -1)
     for _ in range(abs(offset)):
         day += stride
-        while not is_open(day, closed):
+        while not is_business_day(day, closed):
             day += stride
     return day
 
@@ -127,7 +127,7 @@ def record_day(series: Series, number: int, closed: Closed) -> date:
     return business_day(paid, -term(series, "record_days"), closed)
 
 
-def forgone(series: Series, due: date, closed: Closed) -> int:
+def forgone_coupon_count(series: Series, due: date, closed: Closed) -> int:
     """The number of upcoming coupons that a buyer misses by settling ex-coupon on ``due``."""
     dates = periods(series)
     recorded = (
@@ -139,10 +139,10 @@ def forgone(series: Series, due: date, closed: Closed) -> int:
 def first_coupon(series: Series, due: date, closed: Closed) -> int:
     """The number of the first coupon that the buyer gets in a deal that is due on ``due``."""
     due = sorted((series.issue_date, due, series.maturity_date))[1]  # clamped to the series' life
-    return bisect_right(periods(series), due) + forgone(series, due, closed)
+    return bisect_right(periods(series), due) + forgone_coupon_count(series, due, closed)
 
 
-def taxes_discount(series: Series) -> bool:
+def is_discount_taxed(series: Series) -> bool:
     """Whether the discount of the series is taxed at redemption."""
     return bool(series.tax) and term(series, "coupon_type") == "zero"
 
@@ -161,15 +161,15 @@ def _has_whole_tenor(series: Series) -> bool:
     return series.instrument in ("pib", "sukuk", "mtb") and not is_free
 
 
-def _step(series: Series, day: date, count: int) -> date:
+def _add_periods(series: Series, day: date, count: int) -> date:
     """The date ``count`` regular periods after ``day``, or before it if negative."""
     return _months_later(day, count * 12 // term(series, "frequency"), term(series, "month_end"))
 
 
-def _grid(series: Series, start: date, sign: int) -> set[date]:
+def _regular_dates(series: Series, start: date, sign: int) -> set[date]:
     """Enough regular dates from ``start``, in the direction ``sign``, to span the series' life."""
     years = series.maturity_date.year - series.issue_date.year + 1
-    return {_step(series, start, sign * n) for n in range(years * term(series, "frequency"))}
+    return {_add_periods(series, start, sign * n) for n in range(years * term(series, "frequency"))}
 
 
 @lru_cache(maxsize=1 << 10)
@@ -184,31 +184,31 @@ def _bounds(series: Series) -> tuple[tuple[date, ...], dict[int, int]]:
     first = term(series, "first_coupon_date")
     begin = first or issue
     # Regular dates count back from maturity, unless the odd period is the last one.
-    at_end = "last" in stub or (first and first not in _grid(series, maturity, -1))
+    at_end = "last" in stub or (first and first not in _regular_dates(series, maturity, -1))
     start, end, sign = (begin, maturity, 1) if at_end else (maturity, begin, -1)
-    grid = _grid(series, start, sign)
+    grid = _regular_dates(series, start, sign)
     inner = sorted(day for day in grid if begin < day < maturity)
     # There is no stub if stepping from ``start`` lands exactly on the series' other end.
     is_whole = _has_whole_tenor(series) and series.instrument != "mtb"
-    is_regular = is_whole or end in (*grid, _step(series, [start, *inner[::sign]][-1], sign))
+    is_regular = is_whole or end in (*grid, _add_periods(series, [start, *inner[::sign]][-1], sign))
     if not is_regular and stub == ("long-last" if at_end else "long-first"):
         inner = inner[:-1] if at_end else inner[1:]  # a long stub absorbs its neighbour
     dates = tuple(sorted({issue, begin, *inner, maturity}))
     irregular = {} if is_regular else {len(dates) - 1 if at_end else 1: sign}
     # With a stated first coupon date, the first period may be a stub as well.
-    if first and issue != _step(series, start, -1 if at_end else 1 - len(dates)):
+    if first and issue != _add_periods(series, start, -1 if at_end else 1 - len(dates)):
         irregular[1] = -1
     return dates, irregular
 
 
-def _notional(series: Series, number: int) -> list[tuple[date, date]]:
+def _notional_periods(series: Series, number: int) -> list[tuple[date, date]]:
     """The regular periods that cover coupon period ``number``."""
     bounds, irregular = _bounds(series)
     low, high = days = list(bounds[number - 1 : number + 1])
     if sign := irregular.get(number):
         days = [low if sign > 0 else high]
         while len(days) < 2 or low < days[-1] < high:
-            days.append(_step(series, days[-1], sign))
+            days.append(_add_periods(series, days[-1], sign))
     return list(pairwise(sorted(days)))
 
 
@@ -232,7 +232,7 @@ def _years(series: Series, basis: str, number: int, start: date, end: date) -> F
     # ACT/ACT-ICMA: the share of each regular period that is covered, divided by periods per year.
     shares = (
         Fraction((min(end, last) - max(start, first)).days, (last - first).days)
-        for first, last in _notional(series, number)
+        for first, last in _notional_periods(series, number)
     )
     return Fraction(sum(share for share in shares if share > 0), term(series, "frequency"))
 
@@ -258,7 +258,7 @@ def coupon_rate(series: Series, number: int) -> Fraction:
         return _interest(series, number, start, end)
     # With equal coupons, each full regular period pays the same, whatever its number of days.
     share = Fraction(0)
-    for regular in _notional(series, number):
+    for regular in _notional_periods(series, number):
         part = max(start, regular[0]), min(end, regular[1])
         share += _interest(series, number, *part, "ACT/ACT-ICMA" if part == regular else "")
     return share

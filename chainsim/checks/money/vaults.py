@@ -28,12 +28,12 @@ from chainsim.checks.money.audit_step import (
 )
 from chainsim.checks.money.books import Books, Unknown
 from chainsim.checks.money.entries import Security
-from chainsim.checks.money.securities import backed, may_issue, unit_cents
+from chainsim.checks.money.securities import backed, cap_cents_per_unit, may_issue
 from nodes.ledger.transactions import CommodityMint, CommodityRedeem, VaultAttest, VaultReport
 from scenarios.values.money import Amount
 
 
-def _commodity(books: Books, id_: str) -> Security:
+def _require_commodity(books: Books, id_: str) -> Security:
     if not books.security(id_).terms.metal:
         raise Unknown(f"{id_} is no commodity")
     return books.security(id_)
@@ -41,7 +41,7 @@ def _commodity(books: Books, id_: str) -> Security:
 
 def _attest(step: AuditStep, body: VaultAttest) -> Objections:
     books = step.books
-    security, today = _commodity(books, body.series), books.day()
+    security, today = _require_commodity(books, body.series), books.day()
     if security.vault not in ("", step.sender):
         yield Objection(SECURITIES, "{} keeps the stock of {}", security.vault, body.series)
     bars: dict[str, str] = {}
@@ -63,7 +63,7 @@ def _attest(step: AuditStep, body: VaultAttest) -> Objections:
 
 def _report(step: AuditStep, body: VaultReport) -> Objections:
     books = step.books
-    security, today = _commodity(books, body.series), books.day()
+    security, today = _require_commodity(books, body.series), books.day()
     if security.vault not in ("", step.sender):
         yield Objection(SECURITIES, "{} keeps the stock of {}", security.vault, body.series)
     stock, counted_us = security.metal, security.counted_us
@@ -89,17 +89,17 @@ def _report(step: AuditStep, body: VaultReport) -> Objections:
 
 def _mint_metal(step: AuditStep, body: CommodityMint) -> Objections:
     books = step.books
-    security = _commodity(books, body.series)
+    security = _require_commodity(books, body.series)
     yield from may_issue(step, security, body.account, body.amount, 0)
     issue = holder_limits.Issue(books, security, books.supply[body.series] + body.amount)
     yield from issue.objections(body.account, body.amount)
-    step.unit_cents = unit_cents(books, security)
-    yield from programme_cap.fits(step, body.amount, 1)
+    step.unit_cents = cap_cents_per_unit(books, security)
+    yield from programme_cap.check_within_cap(step, body.amount, 1)
     step.post(body.account, body.series, body.amount)
 
 
 def _withdraw_metal(step: AuditStep, body: CommodityRedeem) -> Objections:
-    security = _commodity(step.books, body.series)
+    security = _require_commodity(step.books, body.series)
     owner = step.books.account(body.account).owner
     if owner != step.sender:
         yield Objection(CONSENT, "debits {} without the consent of {}", body.account, owner)

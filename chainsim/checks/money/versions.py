@@ -90,13 +90,13 @@ def readable(operation: bytes, rules_version: int) -> Transaction | None:
     """Decode an operation's transaction; None if it is malformed or too new for ``rules_version``.
     A rules upgrade must name a newer version, so it is exempt unless it has a ``reference``."""
     transaction = decode(operation)
-    if transaction is None or _version_of(transaction) <= rules_version:
+    if transaction is None or _min_rules_version(transaction) <= rules_version:
         return transaction
     is_upgrade = isinstance(transaction.body, RulesUpgrade) and not transaction.reference
     return transaction if is_upgrade else None
 
 
-def _version_of(transaction: Transaction) -> int:
+def _min_rules_version(transaction: Transaction) -> int:
     """The first version that has the transaction's type and every field that it sets."""
     has_extras = (
         isinstance(transaction.units, tuple) or transaction.reference or transaction.approvals

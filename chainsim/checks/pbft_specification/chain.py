@@ -1,8 +1,8 @@
 """The PBFT specification's rules for execution, checkpoints, state transfer and replies.
 
-Each ``may_…`` function judges one step of an honest validator against ``Facts``, the known state of
-the run. It returns the reason why the step is forbidden, or "" if it is allowed. The rule numbers
-(3, 6, 7, 9, 10, 22, 27 to 31) refer to consensus/pbft/README.md.
+Each ``…_violation`` function judges one step of an honest validator against ``Facts``, the known
+state of the run. It returns the reason why the step is forbidden, or "" if it is allowed. The rule
+numbers (3, 6, 7, 9, 10, 22, 27 to 31) refer to consensus/pbft/README.md.
 
 Q is the size of a quorum. An *epoch* is a period with one validator set, which an ``era``
 describes. ``facts.beyond_f`` means that more than f validators are Byzantine, so some rules can't
@@ -52,7 +52,7 @@ class Block(NamedTuple):
     """Members of the next epoch, if this block ends an epoch."""
 
 
-def may_execute(facts: Facts, node: Validator, block: Block) -> str:
+def execution_violation(facts: Facts, node: Validator, block: Block) -> str:
     """Rules 5 to 7: a block must be next in order, have Q COMMITs, and be deterministic."""
     if node.executed is not None and block.sequence != node.executed + 1:
         return f"rule 6: executed {block.sequence} after {node.executed}"
@@ -66,10 +66,10 @@ def may_execute(facts: Facts, node: Validator, block: Block) -> str:
             f"rule 5: executed {block.sequence} on {len(signers)} COMMITs of distinct members, "
             f"{era.quorum} are needed"
         )
-    return result_fault(facts, block) or _requests_fault(facts, block)
+    return result_violation(facts, block) or _requests_fault(facts, block)
 
 
-def result_fault(facts: Facts, block: Block) -> str:
+def result_violation(facts: Facts, block: Block) -> str:
     """Report a block whose result differs from another execution of the same batch on the same
     parent (rule 7); "" if the results agree."""
     result = (block.header, block.state, block.replies)
@@ -93,7 +93,7 @@ def _requests_fault(facts: Facts, block: Block) -> str:
     return ""
 
 
-def may_install(
+def state_install_violation(
     facts: Facts, node: Validator, sequence: int, header: bytes, roots: tuple[bytes, bytes]
 ) -> str:
     """Rule 22: a fetched state must equal one that an honest validator reached by execution."""
@@ -107,7 +107,7 @@ def may_install(
     return ""
 
 
-def may_stabilise(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
+def stabilisation_violation(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
     """Rule 10: a stable checkpoint needs Q matching CHECKPOINTs, at an executed height."""
     if sequence % facts.interval:
         return f"rule 9: stable checkpoint {sequence} is not a multiple of {facts.interval}"
@@ -126,7 +126,7 @@ def may_stabilise(facts: Facts, node: Validator, sequence: int, digest: bytes) -
     return ""
 
 
-def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
+def epoch_change_violation(facts: Facts, node: Validator, sequence: int) -> str:
     """Rule 27: an epoch begins where the last one ended, at a stable checkpoint."""
     era = facts.era_at(sequence + 1)
     if era.epoch == 0:
@@ -139,20 +139,20 @@ def may_change_epoch(facts: Facts, node: Validator, sequence: int) -> str:
     return ""
 
 
-def boundary(facts: Facts, ordered: int) -> int:
+def epoch_end_sequence(facts: Facts, ordered: int) -> int:
     """The last sequence number of an epoch whose reconfiguration was ordered at ``ordered``: the
     first checkpoint at or after ``ordered`` + log window - 1 (rule 27)."""
     return -(-(ordered + facts.window - 1) // facts.interval) * facts.interval  # rounded up
 
 
-def may_end_epoch(facts: Facts, sequence: int) -> str:
-    """Rule 27: an epoch may end only at its scheduled ``boundary``."""
+def epoch_end_violation(facts: Facts, sequence: int) -> str:
+    """Rule 27: an epoch may end only at its scheduled ``epoch_end_sequence``."""
     if facts.scheduled != sequence:
         return f"rule 27: an epoch ended at {sequence}, not at {facts.scheduled}"
     return ""
 
 
-def may_confirm(facts: Facts, answered: Iterable[str], number: int) -> str:
+def confirmation_violation(facts: Facts, answered: Iterable[str], number: int) -> str:
     """Rule 31: a client may accept a result only on f+1 matching replies of distinct validators."""
     distinct = set(answered)
     members = [len(distinct.intersection(era.members)) for era in facts.eras]

@@ -45,7 +45,7 @@ REMINDERS: Final = 6
 the rules let a validator wait for a second STATUS, and forward a request only once per interval."""
 
 
-def discharge(node: Validator, action: str, peer: str | None = None) -> None:
+def discharge_duty(node: Validator, action: str, peer: str | None = None) -> None:
     """Note that a validator has done the required ``action`` for ``peer`` (None: for all peers)."""
     if not node.owes:
         return
@@ -53,7 +53,7 @@ def discharge(node: Validator, action: str, peer: str | None = None) -> None:
         del node.owes[duty]
 
 
-def _remind(facts: Facts, node: Validator, duty: Duty, now: Moment) -> int:
+def _count_reminder(facts: Facts, node: Validator, duty: Duty, now: Moment) -> int:
     """Count a peer's repeated request for ``duty``, unless too soon; return the count so far."""
     if node.stopped or facts.beyond_f:
         node.owes.clear()
@@ -71,7 +71,7 @@ def owes_execution(facts: Facts, node: Validator, sequence: int, now: Moment) ->
     validator has entered the batch's epoch (rule 27)."""
     if node.executed != sequence - 1 or (facts.era_at(sequence).epoch, 0) not in node.entered:
         return ""
-    if _remind(facts, node, Duty(EXECUTE, "", (sequence,)), now) < REMINDERS:
+    if _count_reminder(facts, node, Duty(EXECUTE, "", (sequence,)), now) < REMINDERS:
         return ""
     return f"rule 12: did not execute {sequence} after {REMINDERS} valid certificates"
 
@@ -81,7 +81,7 @@ def owes_view_change(facts: Facts, node: Validator, asker: str, view: int, now: 
     STATUS reports it missing."""
     if node.place != (*node.left, False) or node.left[1] != view:
         return ""
-    if _remind(facts, node, Duty(VIEW_CHANGE, asker, node.left), now) < REMINDERS:
+    if _count_reminder(facts, node, Duty(VIEW_CHANGE, asker, node.left), now) < REMINDERS:
         return ""
     return f"rule 17: did not resend its VIEW-CHANGE for {view}, which {asker} keeps asking for"
 
@@ -98,7 +98,7 @@ def owes_new_view(
     era = facts.eras[place[0]]
     turns = len(era.members) - era.weak_quorum
     duty = Duty(NEW_VIEW, asker, (*place, view, executed))
-    if _remind(facts, node, duty, now) < REMINDERS + turns:
+    if _count_reminder(facts, node, duty, now) < REMINDERS + turns:
         return ""
     return f"rule 16: did not send the NEW-VIEW for {place[1]}, which {asker} keeps asking for"
 
@@ -119,7 +119,7 @@ def owes_opening(facts: Facts, node: Validator, message: ViewChange, now: Moment
     """Rule 14: a view's primary must send NEW-VIEW once a quorum, itself included, keeps requesting
     that view."""
     epoch, view = message.epoch, message.view
-    if _place(facts, node) != (epoch, view, False):
+    if _epoch_view_active(facts, node) != (epoch, view, False):
         return ""
     era = facts.eras[epoch]
     if era.primary(view) != node.name or (NEW_VIEW, epoch, view, 0) in node.signed_digests:
@@ -139,12 +139,12 @@ def owes_forwarding(facts: Facts, node: Validator, client: str, now: Moment) -> 
     era = facts.eras[place[0]]
     if node.name not in era.names or era.primary(place[1]) == node.name:
         return ""
-    if _remind(facts, node, Duty(FORWARD, client, place), now) < REMINDERS:
+    if _count_reminder(facts, node, Duty(FORWARD, client, place), now) < REMINDERS:
         return ""
     return f"rule 21: neither answered nor forwarded {REMINDERS} requests of {client}"
 
 
-def _place(facts: Facts, node: Validator) -> tuple[int, int, bool] | None:
+def _epoch_view_active(facts: Facts, node: Validator) -> tuple[int, int, bool] | None:
     """The validator's (epoch, view, active). After a restart, ``place`` is None. The validator then
     still waits for the view of its last VIEW-CHANGE, which is on disk (rule 16), unless a later
     view or epoch has begun."""
@@ -155,7 +155,7 @@ def _place(facts: Facts, node: Validator) -> tuple[int, int, bool] | None:
 
 def _ignored_peers(facts: Facts, node: Validator, duty: Duty, now: Moment) -> list[str]:
     """Count one request for ``duty``; return the peers whose repeated requests went unanswered."""
-    _remind(facts, node, duty, now)
+    _count_reminder(facts, node, duty, now)
     return [
         other.peer
         for other, (count, _) in node.owes.items()

@@ -22,16 +22,16 @@ from typing import Final
 from chainsim.checks.pbft_specification.chain import (
     UNUSED,
     Block,
-    boundary,
-    may_change_epoch,
-    may_confirm,
-    may_end_epoch,
-    may_execute,
-    may_install,
-    may_stabilise,
-    result_fault,
+    confirmation_violation,
+    epoch_change_violation,
+    epoch_end_sequence,
+    epoch_end_violation,
+    execution_violation,
+    result_violation,
+    stabilisation_violation,
+    state_install_violation,
 )
-from chainsim.checks.pbft_specification.duties import EXECUTE, discharge
+from chainsim.checks.pbft_specification.duties import EXECUTE, discharge_duty
 from chainsim.checks.pbft_specification.facts import (
     CHECKPOINT,
     COMMIT,
@@ -47,18 +47,18 @@ from chainsim.checks.pbft_specification.facts import (
     ViewChange,
 )
 from chainsim.checks.pbft_specification.views import (
-    may_enter,
-    may_leave,
-    may_send_view_change,
-    new_view_fault,
-    view_change_fault,
+    check_view_entry,
+    leave_view_violation,
+    new_view_violation,
+    send_view_change_violation,
+    view_change_violation,
 )
 from chainsim.checks.pbft_specification.votes import (
-    guard_key,
-    may_accept,
-    may_commit,
-    may_prepare,
-    may_send,
+    accept_violation,
+    commit_violation,
+    prepare_violation,
+    send_vote_violation,
+    signing_slot,
 )
 
 GUARDED: Final = frozenset((PROPOSAL, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW))
@@ -80,7 +80,7 @@ class Specification:
     def accepts(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
         """Validate that ``node`` accepts a proposal into its log."""
         facts = self.facts
-        fault = may_accept(facts, node, view, sequence, digest)
+        fault = accept_violation(facts, node, view, sequence, digest)
         if fault:
             return fault
         era = facts.era_at(sequence)
@@ -92,7 +92,7 @@ class Specification:
 
     def prepares(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
         """Validate that ``node`` considers a batch prepared."""
-        fault = may_prepare(self.facts, node, view, sequence, digest)
+        fault = prepare_violation(self.facts, node, view, sequence, digest)
         if not fault:
             epoch = self.facts.era_at(sequence).epoch
             self.facts.justified[node.name].add((COMMIT, epoch, view, sequence, digest))
@@ -100,11 +100,11 @@ class Specification:
 
     def commits(self, node: Validator, view: int, sequence: int, digest: bytes) -> str:
         """Validate that ``node`` considers a batch committed."""
-        return may_commit(self.facts, node, view, sequence, digest)
+        return commit_violation(self.facts, node, view, sequence, digest)
 
     def leaves(self, node: Validator, view: int) -> str:
         """Validate that ``node`` starts a view change to ``view``."""
-        fault = may_leave(self.facts, node, view)
+        fault = leave_view_violation(self.facts, node, view)
         if fault:
             return fault
         node.timer = node.resuming = False
@@ -116,7 +116,7 @@ class Specification:
 
     def enters(self, node: Validator, view: int) -> str:
         """Validate that ``node`` enters ``view``."""
-        fault, entries = may_enter(self.facts, node, view)
+        fault, entries = check_view_entry(self.facts, node, view)
         node.resuming = False
         for entry in entries:
             here = (entry.epoch, entry.view)
@@ -130,7 +130,7 @@ class Specification:
     def stabilises(self, node: Validator, sequence: int, digest: bytes) -> str:
         """Validate that ``node`` considers a checkpoint stable."""
         facts = self.facts
-        fault = may_stabilise(facts, node, sequence, digest)
+        fault = stabilisation_violation(facts, node, sequence, digest)
         if fault:
             return fault
         node.stable = sequence
@@ -142,7 +142,7 @@ class Specification:
 
     def changes_epoch(self, node: Validator, sequence: int) -> str:
         """Validate that ``node`` enters the epoch that follows ``sequence``."""
-        fault = may_change_epoch(self.facts, node, sequence)
+        fault = epoch_change_violation(self.facts, node, sequence)
         if fault:
             return fault
         epoch = self.facts.era_at(sequence + 1).epoch
@@ -157,7 +157,9 @@ class Specification:
     def executes(self, node: Validator, block: Block, replayed: bool) -> str:
         """Validate that ``node`` executes a block, or replays it from its own disk."""
         facts = self.facts
-        fault = result_fault(facts, block) if replayed else may_execute(facts, node, block)
+        fault = (
+            result_violation(facts, block) if replayed else execution_violation(facts, node, block)
+        )
         if fault:
             return fault
         node.executed = block.sequence
@@ -166,26 +168,26 @@ class Specification:
         result = (block.header, block.state, block.replies)
         facts.results.setdefault((block.parent, block.batch), result)
         facts.states.setdefault(block.header, (block.state, block.replies))
-        discharge(node, EXECUTE)
+        discharge_duty(node, EXECUTE)
         for index, request in enumerate(block.requests):
             if request.code not in UNUSED:
                 key = (request.client, request.number)
                 facts.effective.setdefault(key, (block.sequence, index))
         if block.schedules:
-            self._schedules(block.sequence)
+            self._schedule_epoch_end(block.sequence)
         return self._ends_epoch(block.sequence, block.successors) if block.successors else ""
 
-    def _schedules(self, sequence: int) -> None:
+    def _schedule_epoch_end(self, sequence: int) -> None:
         """Record the epoch boundary of a reconfiguration ordered at ``sequence``."""
         if self.facts.scheduled is None and sequence >= self.facts.eras[-1].first:
-            self.facts.scheduled = boundary(self.facts, sequence)
+            self.facts.scheduled = epoch_end_sequence(self.facts, sequence)
 
     def _ends_epoch(self, sequence: int, members: tuple[str, ...]) -> str:
         """Validate that an epoch ends at ``sequence``, and record the next epoch's members."""
         facts = self.facts
         if sequence < facts.eras[-1].first:
             return ""  # this epoch change was recorded when another validator executed it
-        fault = may_end_epoch(facts, sequence)
+        fault = epoch_end_violation(facts, sequence)
         if not fault:
             facts.scheduled = None
             epoch = facts.eras[-1].epoch + 1
@@ -198,7 +200,7 @@ class Specification:
         self, node: Validator, sequence: int, header: bytes, roots: tuple[bytes, bytes]
     ) -> str:
         """Validate that ``node`` installs a fetched state."""
-        fault = may_install(self.facts, node, sequence, header, roots)
+        fault = state_install_violation(self.facts, node, sequence, header, roots)
         if not fault:
             node.executed = sequence
             node.max_executed = max(node.max_executed, sequence)
@@ -225,7 +227,7 @@ class Specification:
     def confirms(self, client: str, number: int, result: bytes) -> str:
         """Validate that a client accepts a result as final."""
         answered = self.facts.replies.get((client, number, result), ())
-        return may_confirm(self.facts, answered, number)
+        return confirmation_violation(self.facts, answered, number)
 
     # Sent messages
 
@@ -237,9 +239,9 @@ class Specification:
             return ""
         facts = self.facts
         node.resuming = node.resuming and kind in (PREPARE, COMMIT, CHECKPOINT)
-        key = guard_key(kind, epoch, view, sequence)
+        key = signing_slot(kind, epoch, view, sequence)
         known = node.signed_digests.get(key)
-        fault = may_send(facts, node, (kind, epoch, view, sequence, digest), known)
+        fault = send_vote_violation(facts, node, (kind, epoch, view, sequence, digest), known)
         if fault:
             return fault
         if known is None:
@@ -260,7 +262,7 @@ class Specification:
         """Validate the content of a VIEW-CHANGE that ``node`` signed."""
         if message.name in self._validated:
             return ""
-        fault = may_send_view_change(self.facts, node, message)
+        fault = send_view_change_violation(self.facts, node, message)
         if not fault:
             self._validated.add(message.name)
             self.facts.validated.add(message.name)
@@ -273,8 +275,8 @@ class Specification:
             return ""
         own = next((entry for entry in message.named if entry[0] == node.name), None)
         if own is None or own in node.view_changes:
-            fault, order = new_view_fault(self.facts, message, node.view_changes)
-            fault = fault or self._contradicted_order(node, message, order)
+            fault, order = new_view_violation(self.facts, message, node.view_changes)
+            fault = fault or self._new_view_order_fault(node, message, order)
             if fault:
                 return fault
             node.prescribed.setdefault((message.epoch, message.view), []).append(order)
@@ -285,7 +287,7 @@ class Specification:
         justified.update((PROPOSAL, message.epoch, v, n, d) for _, v, n, d in message.proposals)
         return ""
 
-    def _contradicted_order(
+    def _new_view_order_fault(
         self, node: Validator, message: NewView, order: dict[int, frozenset[bytes]]
     ) -> str:
         """Report a digest that the primary accepted although its own NEW-VIEW has another."""
@@ -313,7 +315,7 @@ class Specification:
         if self.facts.era(message.epoch) is None:
             node.early.append(message)
             return
-        if view_change_fault(self.facts, message):
+        if view_change_violation(self.facts, message):
             return
         self.facts.validated.add(message.name)
         wanted = node.wanted.setdefault(message.epoch, {})

@@ -1,6 +1,6 @@
 """The PBFT specification's rules for view changes (rules 12 to 20 of consensus/pbft/README.md).
 
-Each ``may_…`` or ``…_fault`` function judges a step or a message against ``Facts``, the known state
+Each ``…_violation`` function judges a step or a message against ``Facts``, the known state
 of the run. It returns the reason why that is forbidden, or "" if it is allowed.
 
 Q is the size of a quorum, and an ``era`` describes one epoch's validator set. ``facts.real`` says
@@ -27,7 +27,7 @@ from chainsim.checks.pbft_specification.facts import (
 )
 
 
-def may_leave(facts: Facts, node: Validator, view: int) -> str:
+def leave_view_violation(facts: Facts, node: Validator, view: int) -> str:
     """Rules 15 and 18 to 20: a validator may leave for the next view after a time-out or an invalid
     NEW-VIEW, and for any higher view that f+1 others request or exceed."""
     place = node.place
@@ -55,7 +55,7 @@ def may_leave(facts: Facts, node: Validator, view: int) -> str:
     )
 
 
-def certificate_fault(facts: Facts, era: Era, entry: Certificate) -> str:
+def certificate_violation(facts: Facts, era: Era, entry: Certificate) -> str:
     """Rule 13: a prepared certificate needs the primary's proposal and Q-1 backups' PREPAREs."""
     where = (era.epoch, entry.view, entry.sequence, entry.digest)
     primary = era.primary(entry.view)
@@ -72,7 +72,7 @@ def certificate_fault(facts: Facts, era: Era, entry: Certificate) -> str:
     return ""
 
 
-def view_change_fault(facts: Facts, message: ViewChange) -> str:
+def view_change_violation(facts: Facts, message: ViewChange) -> str:
     """Rule 13: a VIEW-CHANGE must come from a member, with valid certificates and checkpoint."""
     if message.name in facts.validated:
         return ""
@@ -86,13 +86,13 @@ def view_change_fault(facts: Facts, message: ViewChange) -> str:
         last = entry.sequence
         if not 0 <= entry.view < message.view:
             return f"rule 13: a prepared certificate has the invalid view {entry.view}"
-        fault = certificate_fault(facts, era, entry)
+        fault = certificate_violation(facts, era, entry)
         if fault:
             return f"rule 13: invalid prepared certificate at sequence {entry.sequence}: {fault}"
-    return _stable_fault(facts, message)
+    return _stable_proof_fault(facts, message)
 
 
-def _stable_fault(facts: Facts, message: ViewChange) -> str:
+def _stable_proof_fault(facts: Facts, message: ViewChange) -> str:
     """Rule 13: a VIEW-CHANGE must prove its stable checkpoint with a quorum of CHECKPOINTs."""
     if message.stable == 0:
         return "rule 13: a CHECKPOINT is listed for the genesis" if message.proof else ""
@@ -114,10 +114,10 @@ def _stable_fault(facts: Facts, message: ViewChange) -> str:
     return ""
 
 
-def may_send_view_change(facts: Facts, node: Validator, message: ViewChange) -> str:
+def send_view_change_violation(facts: Facts, node: Validator, message: ViewChange) -> str:
     """Rules 13 and 23: a VIEW-CHANGE must hold a certificate for each COMMIT that its sender sent
     above the stable checkpoint."""
-    fault = view_change_fault(facts, message)
+    fault = view_change_violation(facts, message)
     if fault:
         return fault
     shown = {entry.sequence: entry for entry in message.prepared}
@@ -132,7 +132,9 @@ def may_send_view_change(facts: Facts, node: Validator, message: ViewChange) -> 
     return ""
 
 
-def selected(facts: Facts, view_changes: Iterable[ViewChange]) -> dict[int, frozenset[bytes]]:
+def reproposable_digests(
+    facts: Facts, view_changes: Iterable[ViewChange]
+) -> dict[int, frozenset[bytes]]:
     """Rule 14: map each sequence number to the digests that a NEW-VIEW may re-propose for it: those
     of the certificates with the highest view, or else the null digest."""
     messages = tuple(view_changes)
@@ -148,7 +150,7 @@ def selected(facts: Facts, view_changes: Iterable[ViewChange]) -> dict[int, froz
     return order
 
 
-def new_view_fault(
+def new_view_violation(
     facts: Facts, message: NewView, known: Mapping[tuple[str, bytes], ViewChange]
 ) -> tuple[str, dict[int, frozenset[bytes]]]:
     """Validate a NEW-VIEW against the received VIEW-CHANGEs in ``known`` (PBFT rule 15).
@@ -170,13 +172,13 @@ def new_view_fault(
                 f"rule 15: the NEW-VIEW has a VIEW-CHANGE of {sender} for view {view_change.view}",
                 {},
             )
-        fault = view_change_fault(facts, view_change)
+        fault = view_change_violation(facts, view_change)
         if fault:
             return f"rule 15: the VIEW-CHANGE of {sender} is invalid: {fault}", {}
         voters[sender] = view_change
     if len(voters) < era.quorum:
         return f"rule 15: the NEW-VIEW has {len(voters)} of {era.quorum} needed VIEW-CHANGEs", {}
-    order = selected(facts, voters.values())
+    order = reproposable_digests(facts, voters.values())
     offered = [(sequence, digest) for _, _, sequence, digest in message.proposals]
     if [sequence for sequence, _ in offered] != list(order):
         return "rule 14: the NEW-VIEW's sequence numbers don't follow from its VIEW-CHANGEs", {}
@@ -196,10 +198,10 @@ class ViewEntry(NamedTuple):
     NEW-VIEW is validated when it is sent."""
 
 
-def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewEntry]]:
+def check_view_entry(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewEntry]]:
     """Rule 15: entering a view needs a valid NEW-VIEW, and no own VIEW-CHANGE for a higher view.
 
-    Returns the why or "", and a ``ViewEntry`` for each NEW-VIEW that allows the step.
+    Returns the reason or "", and a ``ViewEntry`` for each NEW-VIEW that allows the step.
     """
     place = node.place
     entered = place is not None and view == place[1] and place[2] and not node.resuming
@@ -220,7 +222,7 @@ def may_enter(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewE
                 why = f"rule 14: opened view {view} on {len(others | {node.name})} VIEW-CHANGEs"
         else:
             for message in node.new_views.get(here, {}).values():
-                fault, order = new_view_fault(facts, message, node.view_changes)
+                fault, order = new_view_violation(facts, message, node.view_changes)
                 why = fault or why
                 if not fault:
                     entries.append(ViewEntry(*here, order))

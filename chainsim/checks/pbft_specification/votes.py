@@ -1,8 +1,8 @@
 """The PBFT specification's rules for accepting, preparing, committing and buffering messages.
 
-Each ``may_…`` function judges one step of an honest validator against ``Facts``, the known state of
-the run. It returns the reason why the step is forbidden, or "" if it is allowed. The rule numbers
-refer to consensus/pbft/README.md.
+Each ``…_violation`` function judges one step of an honest validator against ``Facts``, the known
+state of the run. It returns the reason why the step is forbidden, or "" if it is allowed. The rule
+numbers refer to consensus/pbft/README.md.
 
 Q is the size of a quorum, h the last stable checkpoint, and L the window of sequence numbers above
 it. An *epoch* lasts until the validator set changes, and an ``era`` describes its validators. A
@@ -47,7 +47,7 @@ _BUFFERS: Final[dict[str, tuple[str, Callable[[int], int]]]] = {
 """Buffer name -> (description, capacity as a function of the window L)."""
 
 
-def may_accept(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+def accept_violation(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
     """Rules 3 and 14: an accepted proposal must come from the active view's primary, lie in the
     window, be the only one for its slot, and agree with the NEW-VIEW."""
     era = facts.era_at(sequence)
@@ -92,7 +92,9 @@ def _follows(digests: Mapping[int, frozenset[bytes]], sequence: int, digest: byt
     return sequence > max(digests, default=0) or digest in digests.get(sequence, ())
 
 
-def may_prepare(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+def prepare_violation(
+    facts: Facts, node: Validator, view: int, sequence: int, digest: bytes
+) -> str:
     """Rule 4: preparing needs the accepted proposal and Q-1 PREPAREs of distinct backups."""
     era = facts.era_at(sequence)
     if node.accepted.get((era.epoch, view, sequence)) != digest:
@@ -107,7 +109,7 @@ def may_prepare(facts: Facts, node: Validator, view: int, sequence: int, digest:
     return ""
 
 
-def may_commit(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+def commit_violation(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
     """Rule 5: committing needs a prepared batch and Q COMMITs of distinct members."""
     era = facts.era_at(sequence)
     statement = (COMMIT, era.epoch, view, sequence, digest)
@@ -122,7 +124,9 @@ def may_commit(facts: Facts, node: Validator, view: int, sequence: int, digest: 
     return ""
 
 
-def may_send(facts: Facts, node: Validator, statement: Statement, known: bytes | None) -> str:
+def send_vote_violation(
+    facts: Facts, node: Validator, statement: Statement, known: bytes | None
+) -> str:
     """Rules 4, 5, 9, 12 and 24: a vote must be justified, and not be for a view that its signer has
     left. It must also match ``known``, the digest that was signed earlier for that slot."""
     kind, epoch, view, sequence, digest = statement
@@ -133,7 +137,7 @@ def may_send(facts: Facts, node: Validator, statement: Statement, known: bytes |
     if epoch != facts.era_at(sequence).epoch:
         return f"rule 27: {kind} at {sequence} under epoch {epoch}"
     if kind == CHECKPOINT:
-        return _may_checkpoint(facts, node, sequence, digest)
+        return _send_checkpoint_fault(facts, node, sequence, digest)
     if (epoch, view) < node.left:
         return f"rule 12: {kind} at ({view}, {sequence}) after its VIEW-CHANGE for {node.left[1]}"
     if statement not in facts.justified[node.name]:
@@ -142,7 +146,7 @@ def may_send(facts: Facts, node: Validator, statement: Statement, known: bytes |
     return ""
 
 
-def guard_key(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int, int, int]:
+def signing_slot(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int, int, int]:
     """The slot for which an honest validator signs at most one digest (rule 24)."""
     if kind == CHECKPOINT:
         return kind, 0, 0, sequence
@@ -151,7 +155,7 @@ def guard_key(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int
     return kind, epoch, view, sequence
 
 
-def _may_checkpoint(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
+def _send_checkpoint_fault(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
     if sequence % facts.interval:
         return f"rule 9: signed a CHECKPOINT at {sequence}, not a multiple of {facts.interval}"
     if sequence > node.max_executed:
@@ -161,7 +165,7 @@ def _may_checkpoint(facts: Facts, node: Validator, sequence: int, digest: bytes)
     return ""
 
 
-def may_keep(facts: Facts, table: str, peak: int) -> str:
+def buffer_size_violation(facts: Facts, table: str, peak: int) -> str:
     """Rules 3, 10 and 32: a buffer's peak size must not exceed its capacity.
 
     The log covers the L sequence numbers above h. Early messages are capped per sender, so that a

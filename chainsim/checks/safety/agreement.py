@@ -119,10 +119,10 @@ class Agreement(Check):
             first = self._with_digest.setdefault(index, record) if record.cause else record
             if first.cause == record.cause:
                 return
-        fork = Text("decided {} at index {}", self._text(record), index) + _in_term(record)
+        fork = Text("decided {} at index {}", self._text(record), index) + _in_term_clause(record)
         fork += Text(", but {} had decided {}", first.node, self._text(first))
         why = "; it contradicts its own earlier decision" if first.node == record.node else ""
-        self.fail_at(record, fork + _in_term(first) + f": a fork{why}", category="batch")
+        self.fail_at(record, fork + _in_term_clause(first) + f": a fork{why}", category="batch")
 
     def _compare_parent(self, record: Reached) -> None:
         """Report a decided block that builds on another block than the one at the index before."""
@@ -160,7 +160,7 @@ class Agreement(Check):
         first, earlier = known[record.sequence]
         if first != digest:
             self._forked[record.node] = max(record.sequence, self._forked.get(record.node, 0))
-            who, before, view = earlier.node, _view(earlier), _view(record)
+            who, before, view = earlier.node, _decided_view(earlier), _decided_view(record)
             if how := difference(record, earlier, self.shown):
                 text = Text("executed the batch differently from {}: {}", who, how)
                 self.fail_at(record, text, what)
@@ -217,7 +217,7 @@ class Agreement(Check):
         united = f"all honest validators{with_trace} now hold one ledger"
         if not (self._forked or self._is_mixed):
             replaced = (
-                _replaced(node, min(heights), max(heights))
+                _replaced_blocks_text(node, min(heights), max(heights))
                 for node, heights in self._differed.items()
             )
             return replace(result, repair="; ".join((*replaced, united)))
@@ -242,12 +242,12 @@ class Agreement(Check):
         )
 
 
-def _replaced(node: NodeId, first: Sequence, last: Sequence) -> str:
+def _replaced_blocks_text(node: NodeId, first: Sequence, last: Sequence) -> str:
     what, them = (f"blocks {first} to {last}", "them") if first < last else (f"block {last}", "it")
     return f"{node} executed {what} differently, and has since replaced {them}"
 
 
-def _view(record: Record) -> View | None:
+def _decided_view(record: Record) -> View | None:
     """The view in which a record's batch was decided, or None if unknown."""
     if type(record) is Reached:
         return record.view
@@ -260,5 +260,5 @@ def _in(view: View | None, word: str = "view") -> Words:
     return "" if view is None else Text(f" in {word} {{}}", view)
 
 
-def _in_term(record: Record) -> Words:
-    return _in(known_term(_view(record)), "term")
+def _in_term_clause(record: Record) -> Words:
+    return _in(known_term(_decided_view(record)), "term")

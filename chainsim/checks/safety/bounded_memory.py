@@ -17,7 +17,7 @@ from typing import Final
 from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.containers import excesses
-from chainsim.checks.safety.profiles import profile_of
+from chainsim.checks.safety.profiles import safety_profile_of
 from chainsim.trace import records
 from chainsim.trace.records import Reached, Record
 from consensus.types import NodeId, Sequence
@@ -67,7 +67,7 @@ class BoundedMemory(Check):
                     self.fail(at_us, id_, height, excess)
 
     def at_end(self, end: RunEnd) -> None:
-        window, future = self.context.parameters.window, profile_of(self.context).buffered
+        window, future = self.context.parameters.window, safety_profile_of(self.context).buffered
         # A sender has three messages for each slot: a proposal, a PREPARE and a COMMIT.
         limits = {"future": future, "early": 3 * window, "slots": window}
         for client in self.context.clients:

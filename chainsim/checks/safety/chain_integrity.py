@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import Check, CheckResult, Text, Words, moment, short
+from chainsim.checks.base import Check, CheckResult, Text, Words, format_exact_time, short
 from chainsim.checks.context import CheckContext
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, Installed, NodeChanged, Record
@@ -78,7 +78,7 @@ class ChainIntegrity(Check):
             before = None
         problem: Words = ""
         if (header.height, header.hash) != (record.sequence, record.header_hash):
-            problem = _misreported("header", header)
+            problem = _misreported_text("header", header)
         elif header.state_root != record.state_root:
             roots = short(record.state_root), short(header.state_root)
             problem = Text("installed state {} under a header for {}", *roots)
@@ -90,15 +90,15 @@ class ChainIntegrity(Check):
     def _problem(self, record: Executed, block: Block) -> Words:
         header = block.header
         if header.height != record.sequence or header.hash != record.header_hash:
-            return _misreported("block", header)
+            return _misreported_text("block", header)
         return (
-            self._link_problem(self._tips.get(record.node), header, block)
+            self._parent_link_problem(self._tips.get(record.node), header, block)
             or self._date_problem(record, header)
             or self._content_problem(block)
             or self._certificate_problem(header, block.certificate)
         )
 
-    def _link_problem(self, parent: Header | None, header: Header, block: Block) -> Words:
+    def _parent_link_problem(self, parent: Header | None, header: Header, block: Block) -> Words:
         height, parent_hash, time_us = 0, self.context.chain, 0
         if parent is not None:
             height, parent_hash, time_us = parent.height, parent.hash, parent.time_us
@@ -110,7 +110,9 @@ class ChainIntegrity(Check):
         proposed_us = block.batch.time_us if block.batch.requests else time_us
         if header.time_us != max(time_us, proposed_us):
             times = header.time_us, time_us, proposed_us
-            stated, last, proposed = (moment(self.context.clock, at_us) for at_us in times)
+            stated, last, proposed = (
+                format_exact_time(self.context.clock, at_us) for at_us in times
+            )
             return Text("block time {}, not the later of {} and {}", stated, last, proposed)
         return ""
 
@@ -122,7 +124,7 @@ class ChainIntegrity(Check):
         if header.time_us <= latest_us or protocol.opaque or protocol.fault_model == "crash":
             return ""
         stated, now = (
-            moment(self.context.clock, at_us) for at_us in (header.time_us, record.at_us)
+            format_exact_time(self.context.clock, at_us) for at_us in (header.time_us, record.at_us)
         )
         return Text("block time {} at time {} exceeds the drift bound", stated, now)
 
@@ -225,5 +227,5 @@ class ChainIntegrity(Check):
         return f"{self._height:,} blocks link up; {self._certificates:,} certificates verify"
 
 
-def _misreported(part: str, header: Header) -> Text:
+def _misreported_text(part: str, header: Header) -> Text:
     return Text("its {} is {} {}, not what it reports", part, header.height, short(header.hash))

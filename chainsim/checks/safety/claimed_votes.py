@@ -40,7 +40,7 @@ class ClaimedVotes:
             key, votes = self._votes.popitem(last=False)
             self._free += len(votes)
             self._evicted = self._evicted or bytearray(FILTER_SIZE)
-            self._evicted[_checksum(key)] = True
+            self._evicted[_filter_index(key)] = True
 
     def of(self, key: str) -> list[Claimed]:
         """The stored votes for ``key``, oldest first."""
@@ -48,7 +48,7 @@ class ClaimedVotes:
 
     def may_lack(self, key: str) -> bool:
         """Whether votes for ``key`` may have been evicted."""
-        return bool(self._evicted and self._evicted[_checksum(key)])
+        return bool(self._evicted and self._evicted[_filter_index(key)])
 
     def backers(
         self,
@@ -69,5 +69,5 @@ class ClaimedVotes:
         return [node for node in signers if node in voters or node not in observed]
 
 
-def _checksum(key: str) -> int:
+def _filter_index(key: str) -> int:
     return crc32(key.encode(errors="replace")) % FILTER_SIZE

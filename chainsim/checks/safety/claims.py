@@ -19,7 +19,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.base import FINDINGS_KEPT, Check, CheckResult, Text, moment
+from chainsim.checks.base import FINDINGS_KEPT, Check, CheckResult, Text, format_exact_time
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.safety.claimed_votes import ClaimedVotes
 from chainsim.trace.epochs import Epochs
@@ -198,7 +198,7 @@ class Claims(Check):
             ) from None
 
     def _origin(self, record: Claimed) -> str:
-        return f"at {moment(self.context.clock, record.at_us)} {record.node} claimed"
+        return f"at {format_exact_time(self.context.clock, record.at_us)} {record.node} claimed"
 
     def _report(self, what: str, *claims: Claimed) -> None:
         last, is_kept = claims[-1], len(self.findings) < FINDINGS_KEPT

@@ -171,7 +171,7 @@ class ClientHistory(BlockProperty):
         """The receipt at a position of the run's chain; None if it is absent or confirmed."""
         return self._receipts.get(place, {}).get(self.branch.hashes.get(place[0], b""))
 
-    def _block_with(self, record: Final, outcome: Outcome) -> Digest | None:
+    def _block_hash_of_result(self, record: Final, outcome: Outcome) -> Digest | None:
         """The hash of the block that holds the confirmed result, on any branch; None if none
         does."""
         wanted = (self.context.clients[record.node], record.number, outcome.code, outcome.detail)
@@ -212,7 +212,7 @@ class ClientHistory(BlockProperty):
             place = (height, outcome.index)
             self._confirmed[record.node].add(record.number)
             self._latest_final = max(self._latest_final, place)
-            hash_ = self._block_with(record, outcome)
+            hash_ = self._block_hash_of_result(record, outcome)
             assert hash_ is not None
             del self._receipts[place][hash_], self._lower_bound[record.node, record.number]
             if not self._receipts[place]:
@@ -225,7 +225,7 @@ class ClientHistory(BlockProperty):
         self._confirmed[record.node].add(record.number)
         self._untrusted.append((via, self.context.clients[record.node], record.number, outcome))
 
-    def _deceptions(self) -> Iterator[tuple[NodeId, str]]:
+    def _forged_results(self) -> Iterator[tuple[NodeId, str]]:
         """Yield (entry node, party) for each false result that a Byzantine entry node gave."""
         for via, party, number, outcome in self._untrusted:
             in_chain = outcome and _result(self._in_chain((outcome.height, outcome.index)))
@@ -233,7 +233,7 @@ class ClientHistory(BlockProperty):
                 yield via, party
 
     def result(self) -> CheckResult:
-        result, deceptions = super().result(), list(self._deceptions())
+        result, deceptions = super().result(), list(self._forged_results())
         if early := sum(map(len, self._early.values())):
             results = plural(early, "confirmed result")
             result = replace(result, doubt=f"only Byzantine validators have executed {results}")
@@ -259,7 +259,7 @@ class ClientHistory(BlockProperty):
         if outcome is None:
             return Text("the confirmed result can't be read")
         place = (outcome.height, outcome.index)
-        if self._block_with(record, outcome) is None:
+        if self._block_hash_of_result(record, outcome) is None:
             receipt = self._in_chain(place)
             if receipt is None:
                 return Text("confirmed at index {}, where the chain holds nothing of it", place[1])
@@ -282,7 +282,7 @@ class ClientHistory(BlockProperty):
         )
 
     def held(self) -> str:
-        confirmed = sum(map(len, self._confirmed.values())) - len(list(self._deceptions()))
+        confirmed = sum(map(len, self._confirmed.values())) - len(list(self._forged_results()))
         confirmed -= len(self._misled)
         return f"{confirmed:,} confirmed results are the chain's, in real-time order"
 

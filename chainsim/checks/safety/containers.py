@@ -19,7 +19,7 @@ from consensus.common.self_checks.containers import (
     LedgerFacts,
     at_most,
     only_in_transfer,
-    per_party,
+    per_party_bound,
     per_peer,
 )
 from consensus.parameters import Limits
@@ -37,7 +37,7 @@ from nodes.validator import Validator
 def excesses(node: object, limits: Limits, *, pruned: bool) -> Iterator[str]:
     """Describe each container of ``node`` that exceeds its bound. ``pruned`` says that a checkpoint
     has become stable since the node booted; some bounds apply only from then on."""
-    for bound in bounds_of(node, limits):
+    for bound in container_bounds(node, limits):
         if bound.when_pruned and not pruned:
             continue
         for name, container in bound.containers.items():
@@ -45,7 +45,7 @@ def excesses(node: object, limits: Limits, *, pruned: bool) -> Iterator[str]:
                 yield f"its table {name} must hold {bound.text}"
 
 
-def bounds_of(node: object, limits: Limits) -> list[Bound]:
+def container_bounds(node: object, limits: Limits) -> list[Bound]:
     """The bounds that apply to ``node``; none for other kinds of nodes, or a halted validator."""
     if type(node) is Client:
         return list(_client_bounds(node, limits))
@@ -132,8 +132,8 @@ def _serving_bounds(node: Validator, limits: Limits, ledger: LedgerFacts) -> Ite
         "at most snapshots_kept, and one per lease",
         lambda t: len(t) <= limits.snapshots_kept + len(node.snapshots.leased),
     )
-    yield per_party(ledger, {"customers.served": node._customers.served})
-    yield per_party(ledger, {"responder.proven.given": responder._proven._given})
+    yield per_party_bound(ledger, {"customers.served": node._customers.served})
+    yield per_party_bound(ledger, {"responder.proven.given": responder._proven._given})
     yield per_peer("responder.proven.given", responder._proven._given, PROOFS_PER_PARTY)
     yield per_peer("responder.proofs.answers.given", proofs._answers._given, QUESTIONS_PER_INTERVAL)
 

@@ -63,7 +63,7 @@ def receipt_difference(one: Block | BlockOutcome, other: Block, show: Show) -> s
         *zip_longest(one.system_receipts, other.system_receipts),
     ):
         if got is None or expected is None:
-            return f"{_name(got or expected)} is {'extra' if got else 'missing'}"
+            return f"{_receipt_label(got or expected)} is {'extra' if got else 'missing'}"
         if got == expected:
             continue
         for field in ("code", *Receipt.__struct_fields__):  # a different code is reported first
@@ -73,18 +73,18 @@ def receipt_difference(one: Block | BlockOutcome, other: Block, show: Show) -> s
                     ours, theirs = next(
                         pair for pair in zip_longest(ours, theirs) if pair[0] != pair[1]
                     )
-                ours, theirs = (_shown(field, value, show) for value in (ours, theirs))
-                return f"{_name(got)} has {field} {ours} instead of {theirs}"
+                ours, theirs = (_field_text(field, value, show) for value in (ours, theirs))
+                return f"{_receipt_label(got)} has {field} {ours} instead of {theirs}"
     return ""
 
 
-def _name(receipt: Receipt) -> str:
+def _receipt_label(receipt: Receipt) -> str:
     if receipt.index == SYSTEM_INDEX:
         return f"system receipt {receipt.number} ({receipt.type})"
     return f"receipt {receipt.index} ({label(receipt)})"
 
 
-def _shown(field: str, value: Any, show: Show) -> str:
+def _field_text(field: str, value: Any, show: Show) -> str:
     if value is None:
         return "none"
     if isinstance(value, Posting):

@@ -25,7 +25,7 @@ from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Diverged, Executed, FaultChanged, Final, Installed, Record
 from consensus.types import Digest, NodeId, Sequence
 from nodes.ledger.values.receipts import Receipt
-from scenarios.faults import traits_of
+from scenarios.faults import fault_class
 
 NEVER_EXECUTED = "never-executed"
 """The category of a finding on a confirmed request that was in no block."""
@@ -70,10 +70,10 @@ class Durability(Check):
         self._unvouched = 0
         """The number of results that are not checked, because they came from a Byzantine entry
         node."""
-        self._count_byzantine()
-        context.roster.on_turn.append(lambda _node: self._count_byzantine())
+        self._update_byzantine_count()
+        context.roster.on_turn.append(lambda _node: self._update_byzantine_count())
 
-    def _count_byzantine(self) -> None:
+    def _update_byzantine_count(self) -> None:
         honest = self.context.honest
         self._byzantine = max(len(set(committee.ids) - honest) for committee in self._epochs.all())
         """The largest number of members of any committee so far that are not honest."""
@@ -94,7 +94,7 @@ class Durability(Check):
                     self._epochs.learn(record.block)
                     weak = self._epochs.at(record.sequence + 1).weak_quorum
                     self._weak = min(self._weak, weak)
-                    self._count_byzantine()
+                    self._update_byzantine_count()
                 if record.sequence in self._acknowledged:
                     self._compare(record)
         elif type(record) is Installed:
@@ -103,7 +103,7 @@ class Durability(Check):
         elif type(record) is Diverged:
             self._miscalculated.update(miscalculated(record))
         elif type(record) is FaultChanged:
-            if traits_of(record.kind).DAMAGES_DATA:
+            if fault_class(record.kind).DAMAGES_DATA:
                 self._damaged.update(self.context.honest.intersection(record.nodes))
         elif type(record) is Final and record.node in self.context.clients:
             self._on_final(record)
@@ -120,7 +120,7 @@ class Durability(Check):
             self.fail(record.at_us, "", 0, Text(what, record.number, party), NEVER_EXECUTED)
             return
         answer = (party, record.number, outcome.code)
-        if record.number in self._executed[party] and self._is_false(outcome, answer):
+        if record.number in self._executed[party] and self._matches_no_receipt(outcome, answer):
             return  # the request ran; the check of client histories reports the wrong reply
         self._count += 1
         self._acknowledged.setdefault(outcome.height, {})[outcome.index] = answer
@@ -131,7 +131,7 @@ class Durability(Check):
                 node for node, height in self._heights.items() if height >= outcome.height
             )
 
-    def _is_false(self, outcome: Outcome, answer: _Acknowledged) -> bool:
+    def _matches_no_receipt(self, outcome: Outcome, answer: _Acknowledged) -> bool:
         """Whether the acknowledged result matches no receipt of any validator. If the receipts of
         that height have been dropped from memory, the result is assumed to be true."""
         blocks = self._receipts.get(outcome.height)

@@ -8,7 +8,7 @@ or reports the milestone ``leader-elected``.
 
 from __future__ import annotations
 
-from chainsim.checks.base import Check, Text, moment
+from chainsim.checks.base import Check, Text, format_exact_time
 from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Reached, Record
 from consensus.declaration import LEADER_ELECTED
@@ -38,7 +38,7 @@ class OneLeader(Check):
         first = self._first.setdefault((height, record.view), record)
         if first.node != record.node:
             what = Text("was elected in term {}, which {} had won at ", record.view, first.node)
-            self.fail_at(record, what + moment(self.context.clock, first.at_us))
+            self.fail_at(record, what + format_exact_time(self.context.clock, first.at_us))
 
     def empty(self) -> str:
         """The reason why there was nothing to check, or an empty string."""

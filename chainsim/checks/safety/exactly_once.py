@@ -10,13 +10,13 @@ from typing import Final
 
 from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
-from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, Numbers, body_in
+from chainsim.checks.results import ENVELOPE_CODES, ChainProperty, Numbers, transaction_body_of
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.block import Block
-from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister, types_with
+from nodes.ledger.transactions import KeyRecover, KeyRotate, PartyRegister, types_with_trait
 
-KEYS_CHANGE: Final = types_with("sets key")
+KEYS_CHANGE: Final = types_with_trait("sets key")
 """The transaction types that give a party a new key."""
 
 
@@ -56,7 +56,7 @@ class ExactlyOnce(ChainProperty):
 
     def _track_key(self, request: Request) -> None:
         """Track a party's key change, and the request numbers used under the new key."""
-        match body_in(request):
+        match transaction_body_of(request):
             case PartyRegister(id=party, public_key=key):
                 self._keys[party] = key
             # A rotation keeps the party's used numbers. A recovery starts afresh, unless it

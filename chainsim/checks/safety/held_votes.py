@@ -32,7 +32,7 @@ def subscribe_to_held_votes(
         # ``shipped`` is what the inherited ``handle`` did; ``effects`` is what the variant let out.
         for message in _messages_in(record.shipped):
             if message.sender == record.node and message.TYPE in types and message not in sent:
-                on_vote(_signed(record.at_us, message))
+                on_vote(_signed_record(record.at_us, message))
 
     if not context.fails_harmless_omissions:  # set only to reproduce the verdicts of 0.17.0
         recorder.subscribe(VariantHandled, on_handled)
@@ -42,7 +42,7 @@ def _messages_in(steps: Iterable[Event | Effect]) -> list[Message]:
     return [step.message for step in steps if isinstance(step, Send | Broadcast)]
 
 
-def _signed(at_us: int, message: Message) -> Signed:
+def _signed_record(at_us: int, message: Message) -> Signed:
     """The record that a message gets when it leaves."""
     view, sequence = message.slot()
     if isinstance(message, Proposal | Vote | Checkpoint):

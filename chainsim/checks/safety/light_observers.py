@@ -26,7 +26,7 @@ from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import PARTITIONS, BalanceKey
-from nodes.observer import blamed
+from nodes.observer import blamed_node
 
 
 class _Round:
@@ -117,11 +117,11 @@ class LightObservers(Check):
         round_, settings = self._rounds.pop(node, None), self.context.watching.get(node)
         if round_ is not None and settings is not None and self.context.lossless:
             for name in dict.fromkeys(settings.names):
-                if problem := self._gap(round_, name, settings.names.count(name)):
+                if problem := self._receipt_gap_problem(round_, name, settings.names.count(name)):
                     self.fail_at(round_.record, problem, "incomplete")
         return round_
 
-    def _gap(self, round_: _Round, name: str, copies: int) -> str:
+    def _receipt_gap_problem(self, round_: _Round, name: str, copies: int) -> str:
         """Describe a receipt of the account ``name`` that an observer missed or repeated; else "".
         ``copies`` is how often the observer's settings list that account."""
         last, missing = round_.record.sequence, list[Receipt]()
@@ -132,7 +132,7 @@ class LightObservers(Check):
                 count = round_.receipts[name, receipt.digest]
                 if count > copies:
                     return f"reported receipt {short(receipt.digest)} of {name} {count} times"
-                if not count and name in _concerned(receipt):
+                if not count and name in _concerned_names(receipt):
                     missing.append(receipt)
         # A Byzantine validator can hide receipts unnoticed. So a missing receipt is a violation
         # only if all validators are honest, or if the observer could have noticed: it has proofs of
@@ -154,7 +154,7 @@ class LightObservers(Check):
         if len(self._validators - context.honest) > self._tolerated:
             return ""
         if record.event == "liar-caught":
-            is_wrong = blamed(record.cause) in context.honest - self._diverged
+            is_wrong = blamed_node(record.cause) in context.honest - self._diverged
             return Text("blamed an honest validator: {}", record.cause) if is_wrong else ""
         settings, block = context.watching.get(record.node), self._blocks.get(record.sequence)
         age_us = record.at_us + context.clock_error_us - block.header.time_us if block else 0
@@ -209,7 +209,7 @@ class LightObservers(Check):
         receipt = self._receipts.get(record.digest)
         if receipt is None or receipt.height != record.sequence:
             return Text("accepted receipt {}, which no honest validator made", short(record.digest))
-        if record.account not in _concerned(receipt):
+        if record.account not in _concerned_names(receipt):
             return Text("accepted that receipt {} is of {}", short(record.digest), record.account)
         return ""
 
@@ -232,6 +232,6 @@ class LightObservers(Check):
         )
 
 
-def _concerned(receipt: Receipt) -> list[str]:
+def _concerned_names(receipt: Receipt) -> list[str]:
     """The names that a receipt concerns: its sender, and each account whose balance it changes."""
     return [receipt.client, *(posting.account for posting in receipt.postings)]

@@ -31,7 +31,7 @@ class SafetyProfile(NamedTuple):
     """Whether the protocol follows PBFT's rules 3, 8 and 32 on valid requests and block times."""
 
 
-def profile_of(context: CheckContext) -> SafetyProfile:
+def safety_profile_of(context: CheckContext) -> SafetyProfile:
     """The profile of the run's protocol: QBFT's, PBFT's, or that of any other."""
     protocol, parameters = context.protocol, context.parameters
     if protocol.qbft_rules:

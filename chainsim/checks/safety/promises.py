@@ -39,10 +39,10 @@ def broken(before: Promises, after: Promises, *, has_blocks: bool) -> Iterator[W
         is_needed = after.stable < sequence <= after.executed
         if is_needed and after.checkpoints.get(sequence) != digest:
             yield f"its signed CHECKPOINT {sequence}"
-    yield from _broken_agreement(before, after)
+    yield from _lost_agreement_state(before, after)
 
 
-def _broken_agreement(before: Promises, after: Promises) -> Iterator[Words]:
+def _lost_agreement_state(before: Promises, after: Promises) -> Iterator[Words]:
     """Describe the lost locks, views and votes. The replica will never again vote at heights up to
     ``after.settled``, so it may forget those."""
     for sequence, lock in before.locks.items():

@@ -30,11 +30,11 @@ from chainsim.trace.records import (
     Signed,
     VotesLost,
 )
-from consensus.causes import Cause, cause_of
+from consensus.causes import Cause, parse_cause
 from consensus.certificates import in_mask
 from consensus.messages import Checkpoint, Status
 from consensus.types import Digest, NodeId, Sequence, View
-from scenarios.faults import traits_of
+from scenarios.faults import fault_class
 
 _Round = tuple[int, Sequence, View]
 """(epoch, height, round)"""
@@ -77,7 +77,7 @@ class RecoveryRules(SafetyRules):
     def _on_fault(self, record: FaultChanged) -> None:
         if record.kind == "byzantine":
             self._byzantine.update(record.nodes)
-        elif traits_of(record.kind).DAMAGES_DATA:
+        elif fault_class(record.kind).DAMAGES_DATA:
             self._damaged.update(record.nodes)
 
     def _on_loss(self, record: VotesLost) -> None:
@@ -145,9 +145,10 @@ class DurableState(RecoveryRules):
                 self._check.fail(record.at_us, node, status.executed, text, "lost-progress")
 
     def _on_halt(self, record: Reached) -> None:
-        if cause_of(record.cause) is not Cause.AMNESIA:  # without a log, the halt can't be stored
+        # Without a log, the halt can't be stored.
+        if parse_cause(record.cause) is not Cause.AMNESIA:
             self._halted.add(record.node)
-        if cause_of(record.cause) is Cause.DIVERGED:
+        if parse_cause(record.cause) is Cause.DIVERGED:
             self._diverged.add(record.node)
 
     def _on_recovery(self, record: Recovered) -> None:
@@ -204,7 +205,7 @@ class DurableRounds(DurableState):
     def signed(self, record: Signed) -> None:
         super().signed(record)
         if record.node in self._context.honest and record.type != Checkpoint.TYPE:
-            self._in_order(record)
+            self._check_round_order(record)
 
     def forget_votes(self, node: NodeId) -> None:
         self._latest.pop(node, None)
@@ -219,7 +220,7 @@ class DurableRounds(DurableState):
         if record.node not in self._latest or now >= self._latest[record.node][0]:
             self._held.add((record.node, record.type, now))
 
-    def _in_order(self, record: Signed) -> None:
+    def _check_round_order(self, record: Signed) -> None:
         """Track a validator's highest round, and report a message signed for an earlier one."""
         now = (record.epoch, record.sequence, record.view)
         latest, types = self._latest.get(record.node, (now, set()))

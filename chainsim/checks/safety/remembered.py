@@ -16,7 +16,7 @@ from typing import Final, cast
 
 from chainsim.checks.base import Check, Text, Words, one
 from chainsim.checks.context import CheckContext
-from chainsim.checks.safety.profiles import profile_of
+from chainsim.checks.safety.profiles import safety_profile_of
 from chainsim.checks.safety.rules import SafetyRules, one_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import CertificatesShown, NodeChanged, Reached, Record, Sent, Signed
@@ -51,7 +51,7 @@ class RememberedCommits(Check):
         protocol numbers its views anew at each height, as QBFT does with its rounds."""
         self._commits = 0
         self._justifications: Final = Justifications(self)
-        self._proposals: Final = profile_of(context).proposals(self)
+        self._proposals: Final = safety_profile_of(context).proposals(self)
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
@@ -95,7 +95,7 @@ class RememberedCommits(Check):
             if prepared_views.get(sequence, -1) < view:
                 what = Text("sent {} in view {}, ", one(self._vote), view)
                 what += Text("but its {} for view {} ", self._change.upper(), record.view)
-                what += _instead(prepared_views.get(sequence))
+                what += _prepared_instead_clause(prepared_views.get(sequence))
                 # Messages don't show whether the certificate was lost, or only left out.
                 what += Text(" (PBFT rule 13)")
                 self.fail(record.at_us, record.node, sequence, what)
@@ -118,7 +118,7 @@ class RememberedCommits(Check):
         )
 
 
-def _instead(view: View | None) -> Words:
+def _prepared_instead_clause(view: View | None) -> Words:
     if view is None:
         return "says that nothing was prepared there"
     return Text("holds a certificate of view {} only", view)

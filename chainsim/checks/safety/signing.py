@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from chainsim.checks.base import Check, CheckResult, Text, short
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.forgotten_votes import ForgottenVotes
-from chainsim.checks.safety.profiles import profile_of
+from chainsim.checks.safety.profiles import safety_profile_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Record, Signed
 from consensus.messages import Checkpoint, Message
@@ -50,7 +50,7 @@ class OneSigned(Check):
         """The number of entries dropped from ``_signed``, which the final count still includes."""
         self._pruned: Sequence = 0
         """The height up to which entries were dropped to save memory."""
-        self._recovery: Final = profile_of(context).recovery(self)
+        self._recovery: Final = safety_profile_of(context).recovery(self)
         """The protocol's rules for what a validator must restore, and may sign, after a restart."""
         self._forgetful: Final = ForgottenVotes(self)
         """Finds heights at which more than f validators lost their votes, for a note."""

@@ -20,7 +20,7 @@ from chainsim.trace.records import (
     Record,
     Signed,
 )
-from consensus.causes import Cause, cause_of
+from consensus.causes import Cause, parse_cause
 from consensus.types import Digest, NodeId, Sequence
 
 
@@ -83,7 +83,7 @@ class StateRoots(Check):
         # can appear just after the stop, with the same time.
         if type(record) is Signed and record.at_us <= self._stopped_at_us.get(node, record.at_us):
             self._voted[node] = max(self._voted[node], record.sequence)
-        if type(record) is Reached and cause_of(record.cause) is Cause.DIVERGED:
+        if type(record) is Reached and parse_cause(record.cause) is Cause.DIVERGED:
             self._stopped_at_us.setdefault(node, record.at_us)
         elif type(record) is Signed and record.sequence > self._voted[node]:  # not just sent again
             self.fail_at(record, Text("signed {} after it had found its state wrong", one(step)))

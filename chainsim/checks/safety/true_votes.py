@@ -12,7 +12,7 @@ from typing import Final
 from chainsim.checks.base import Check, Text, one, short
 from chainsim.checks.context import CheckContext
 from chainsim.checks.safety.held_votes import subscribe_to_held_votes
-from chainsim.checks.safety.profiles import profile_of
+from chainsim.checks.safety.profiles import safety_profile_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Agreed, Executed, NodeChanged, Record, Signed
 from consensus.types import NodeId, Sequence
@@ -51,7 +51,7 @@ class TrueVotes(Check):
         self._unsimulated = 0
         self._forgotten: Sequence = 0
         """The height up to which ``_sent`` has been pruned."""
-        self._quorums: Final = profile_of(context).quorums(self)
+        self._quorums: Final = safety_profile_of(context).quorums(self)
         """The protocol's own checks that no step is taken before a quorum could have voted."""
 
     def listen(self, recorder: Recorder) -> None:

@@ -12,7 +12,7 @@ from collections import defaultdict
 from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ENVELOPE_CODES, BlockProperty, Numbers
-from chainsim.checks.safety.profiles import profile_of
+from chainsim.checks.safety.profiles import safety_profile_of
 from chainsim.trace.records import Executed, Reached, Record, Submitted
 from consensus.declaring.external import INVALID_DECISION
 from consensus.limits import request_is_bounded
@@ -42,7 +42,7 @@ class Validity(BlockProperty):
         """Client -> the numbers of its requests that took effect."""
         self._honest_parties = context.roster.parties
         self._requests = 0
-        self._has_rules = profile_of(context).vets_requests
+        self._has_rules = safety_profile_of(context).vets_requests
         """Whether the protocol, like PBFT, must check co-signatures, sizes and block times."""
 
     def on_record(self, record: Record) -> None:

@@ -30,7 +30,7 @@ def disk_full_message(error: Exception) -> str:
     return f"Error: no space is left on the disk{which}.{saved} {remedy}"
 
 
-def internal_error(error: Exception) -> str:
+def save_internal_error(error: Exception) -> str:
     """Saves the traceback of a bug in chainsim or a user's code; returns a short message."""
     from concurrent.futures import BrokenExecutor
 
@@ -44,15 +44,15 @@ def internal_error(error: Exception) -> str:
         error = error.__cause__
     if folder is None:
         folder = Path(tempfile.mkdtemp(prefix="chainsim-"))
-    where = keep_traceback(folder, "".join(traceback.format_exception(error)))
+    where = save_traceback(folder, "".join(traceback.format_exception(error)))
     if (folder / TIMELINE).exists():
         command = f"{output.invocation()} replay {shell.quote(folder.as_posix())} --timeline"
         where += f"\nThe events before it: {command}"
     chainsim_bug = f"Internal error, a bug in chainsim: {type(error).__name__}: {error}"
-    return f"{own_protocol.error_message(error) or chainsim_bug}\n{where}"
+    return f"{own_protocol.user_code_error_message(error) or chainsim_bug}\n{where}"
 
 
-def keep_traceback(folder: Path, trace: str) -> str:
+def save_traceback(folder: Path, trace: str) -> str:
     """Writes a traceback into ``folder``; returns a message with the file's path."""
     target = folder / "traceback.txt"
     try:

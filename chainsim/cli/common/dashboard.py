@@ -57,7 +57,7 @@ def has_terminal() -> bool:
     return terminal.usable()
 
 
-def possible(*, as_json: bool) -> bool:
+def can_show_dashboard(*, as_json: bool) -> bool:
     """Whether the dashboard can be shown: there is a usable terminal and no ``--json``."""
     if as_json:
         return False
@@ -67,7 +67,7 @@ def possible(*, as_json: bool) -> bool:
     return False
 
 
-def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
+def dashboard_player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     """Returns a ``Player`` that runs a scenario in the dashboard. Quitting saves the run; if it was
     unfinished, it counts as interrupted, which gives exit code 130.
 
@@ -92,7 +92,7 @@ def player(speed: int | None, *, is_lengthened: bool = False) -> Player:
     return play
 
 
-def watch_real(network: RealNetwork) -> Scenario:
+def watch_real_network(network: RealNetwork) -> Scenario:
     """Shows a real network until the user quits; returns its scenario, including live faults."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.playback.pacing import NORMAL
@@ -111,11 +111,11 @@ def _watch(app: App) -> None:
 
 def print_events(simulation: Simulation) -> None:
     """Subscribes to the simulation and prints each dashboard event to standard error."""
-    from chainsim.dashboard.model.facts import run_info, stamp
+    from chainsim.dashboard.model.facts import column_time, run_info
     from chainsim.dashboard.model.notices import Business
     from chainsim.dashboard.model.view_model import ViewModel
-    from chainsim.dashboard.panels.deals import refusal_of
-    from chainsim.dashboard.sentences.wording import describe, sentence
+    from chainsim.dashboard.panels.deals import line_for_refusal
+    from chainsim.dashboard.sentences.wording import describe_record, sentence
     from chainsim.trace.records import Record
 
     info = run_info(simulation, len(simulation.scenario.faults))
@@ -125,16 +125,16 @@ def print_events(simulation: Simulation) -> None:
         model.on_record(record)
         while model.news:
             event = model.news.popleft()
-            time, day = stamp(info.clock, event.at_us), info.clock.date(event.at_us)
+            time, day = column_time(info.clock, event.at_us), info.clock.date(event.at_us)
             if info.clock.is_real:  # days last 24 virtual hours, so there is a time of day
                 time = f"{day} {time}"
             else:
                 time = f"{time:>10} s" + (f" ({day})" if day else "")
             # The only business events among the news are transactions that the ledger refused.
             if isinstance(event, Business):
-                text = f"✗ refused {refusal_of(event, info, model.subjects).wordings[0]}"
+                text = f"✗ refused {line_for_refusal(event, info, model.subjects).wordings[0]}"
             else:
-                text = f"{describe(event, info)[0]} {sentence(event, info)}"
+                text = f"{describe_record(event, info)[0]} {sentence(event, info)}"
             output.note(f"{time} {text}")
 
     for kind in model.readers:

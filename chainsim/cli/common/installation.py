@@ -15,14 +15,14 @@ from chainsim import _packages
 from chainsim.support.exit_codes import Refused
 
 
-def problem() -> str:
+def installation_problem() -> str:
     """The reason why chainsim can't run in this interpreter; empty if it can."""
     if not __debug__:
         return (
             "chainsim relies on its assertions, and python -O (or PYTHONOPTIMIZE) strips them: "
             "run it without that option."
         )
-    return _packages.problem()
+    return _packages.import_problem()
 
 
 def run_from_checkout(command: str, module: str, options: dict[str, Any]) -> int:

@@ -13,7 +13,7 @@ from chainsim.support.output_files import write_file, write_or_refuse
 
 
 @contextmanager
-def collecting(target: Path | None, name: str) -> Iterator[list[junit.Suite]]:
+def collect_junit_suites(target: Path | None, name: str) -> Iterator[list[junit.Suite]]:
     """Yields a list to fill with JUnit suites, and afterwards writes them to ``target``, if given.
 
     An exception is added as an error of ``name``, so that CI never reads a stale or green report.

@@ -18,7 +18,7 @@ from chainsim.cli.common.crash_messages import disk_full_message
 from chainsim.cli.common.scenario_argument import offered
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused
-from chainsim.support.output_files import require_writable_folder, valid_unicode
+from chainsim.support.output_files import require_writable_folder, to_valid_unicode
 from chainsim.support.system.files import require_unlocked, require_valid_name
 from scenarios.values.units import UnitError, parse_duration
 
@@ -41,7 +41,7 @@ def complete_run(_: click.Context, __: click.Parameter, typed: str) -> list[Comp
     """Shell completion for RUN: recorded runs, falling back to paths."""
     names = [run_folder.LAST]
     with suppress(OSError):  # the command itself reports the error
-        names += run_folder.finished()
+        names += run_folder.finished_run_names()
     return offered(names, typed)
 
 
@@ -80,13 +80,13 @@ external: Final[Decorator] = click.option(
 )
 
 
-def jobs_per_core(help_text: str) -> Decorator:
+def jobs_per_core_option(help_text: str) -> Decorator:
     """The ``--jobs`` option of a command that uses all cores unless it is given."""
     help_text += "  [default: one per core]"
     return click.option("--jobs", type=click.IntRange(1, 1024), help=help_text)
 
 
-def overrides(help_text: str) -> Decorator:
+def overrides_option(help_text: str) -> Decorator:
     """The repeatable ``--set PATH=VALUE`` option."""
     return click.option("--set", "overrides", metavar="PATH=VALUE", multiple=True, help=help_text)
 
@@ -104,7 +104,7 @@ def out(help_text: str) -> Decorator:
 
 
 def _warn_of_undecodable_name(_: click.Context, __: click.Parameter, folder: Path) -> Path:
-    if valid_unicode(str(folder)) != str(folder):
+    if to_valid_unicode(str(folder)) != str(folder):
         output.note(
             "warning: the name of --out is not in the encoding of your locale, so printed paths "
             "may differ from it. Rename the folder before you use them."
@@ -182,7 +182,7 @@ def refuse_other_format(target: Path, suffix: str) -> None:
 
 
 @contextmanager
-def refusing(remedy: str = "Free some space, or write elsewhere") -> Iterator[None]:
+def refuse_file_errors(remedy: str = "Free some space, or write elsewhere") -> Iterator[None]:
     """Context for deployment commands: turns file errors and a full disk into ``Refused``.
 
     ``remedy`` is the advice for a full disk. Also makes a custom protocol in the current folder

@@ -2,7 +2,7 @@
 
 rich honours NO_COLOR, FORCE_COLOR and TERM=dumb. No information is conveyed by colour alone.
 No write fails, because the entry point has called ``standard_streams.protect``. Text may come from
-untrusted files, so ``harmless`` strips the control characters that could steer a terminal.
+untrusted files, so ``sanitise_text`` strips the control characters that could steer a terminal.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Final
 
 from chainsim.cli.common import own_protocol
 from chainsim.support.exit_codes import writing as writing  # noqa: PLC0414
-from chainsim.support.output_files import valid_unicode
-from chainsim.support.text.foreign import harmless
+from chainsim.support.output_files import to_valid_unicode
+from chainsim.support.text.foreign import sanitise_text
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -52,7 +52,7 @@ def _console_class() -> type[Console]:
         ) -> Iterable[Segment]:
             """Strips control characters from all rendered text."""
             for segment in super().render(renderable, options):
-                text = segment.text if segment.control else harmless(segment.text)
+                text = segment.text if segment.control else sanitise_text(segment.text)
                 yield segment if text is segment.text else Segment(text, segment.style)
 
     return SafeConsole
@@ -73,18 +73,18 @@ def on_terminal() -> bool:
     return sys.stdout.isatty()
 
 
-def animated() -> bool:
+def can_redraw_progress() -> bool:
     """Whether standard error is a terminal that can redraw a progress line."""
     return sys.stderr.isatty() and os.environ.get("TERM") not in ("dumb", "unknown")
 
 
 def write(text: str) -> None:
     """Writes and flushes plain text to standard output."""
-    sys.stdout.write(harmless(text) if sys.stdout.isatty() else text)
+    sys.stdout.write(sanitise_text(text) if sys.stdout.isatty() else text)
     sys.stdout.flush()
 
 
-def write_file(text: str) -> None:
+def write_utf8_to_stdout(text: str) -> None:
     """Writes the content of a file to standard output, in UTF-8 whatever the locale says."""
     reconfigure = getattr(sys.stdout, "reconfigure", None)
     if reconfigure is not None:
@@ -97,7 +97,7 @@ def line(text: str) -> None:
     write(text + "\n")
 
 
-def name_run(folder: Path, argument: str) -> None:
+def print_resolved_run(folder: Path, argument: str) -> None:
     """Prints the run's name if ``argument`` was @last or a prefix, as the user may mean another."""
     path = Path(argument)
     if folder not in (path, path.parent) and folder.name != argument:
@@ -112,13 +112,13 @@ def write_json(value: object) -> None:
         encoded = msgspec.json.encode(value)
     except UnicodeEncodeError:  # a path or an argument has bytes that the locale can't decode
         encoded = msgspec.json.encode(_with_valid_strings(msgspec.to_builtins(value)))
-    write_file(encoded.decode() + "\n")
+    write_utf8_to_stdout(encoded.decode() + "\n")
 
 
 def _with_valid_strings(value: object) -> object:
-    """Applies ``valid_unicode`` to all strings in nested lists and dictionaries."""
+    """Applies ``to_valid_unicode`` to all strings in nested lists and dictionaries."""
     if isinstance(value, str):
-        return valid_unicode(value)
+        return to_valid_unicode(value)
     if isinstance(value, dict):
         return {_with_valid_strings(key): _with_valid_strings(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
@@ -128,15 +128,15 @@ def _with_valid_strings(value: object) -> object:
 
 def note(text: str) -> None:
     """Writes a diagnostic line to standard error."""
-    sys.stderr.write(harmless(text) + "\n")
+    sys.stderr.write(sanitise_text(text) + "\n")
     sys.stderr.flush()
 
 
 def drawing() -> AbstractContextManager[None]:
     """Context for drawing charts: notes once which characters no installed font has."""
-    from chainsim.report.drawing.chart_fonts import reporting_missing
+    from chainsim.report.drawing.chart_fonts import reporting_missing_glyphs
 
-    return reporting_missing(note)
+    return reporting_missing_glyphs(note)
 
 
 def invocation() -> str:
@@ -162,7 +162,7 @@ def _local_program(program: str) -> str | None:
     return None if path.startswith(os.pardir) else shell.program(path)
 
 
-def plain_lines(interval_ns: int) -> Callable[[int, str], None]:
+def throttled_progress_lines(interval_ns: int) -> Callable[[int, str], None]:
     """A progress callback that prints at most one line per interval, and none in the first one."""
     # This module must load even if a user's file hides one of chainsim's packages.
     from chainsim.support import wall_clock
@@ -178,7 +178,7 @@ def plain_lines(interval_ns: int) -> Callable[[int, str], None]:
     return show
 
 
-def verified_blocks() -> Callable[[int, int], None]:
+def verification_progress() -> Callable[[int, int], None]:
     """A progress callback for the verification of a chain."""
-    show = plain_lines(PROGRESS_NS)
+    show = throttled_progress_lines(PROGRESS_NS)
     return lambda height, last: show(height, f"verified {height:,} of {last:,} blocks")

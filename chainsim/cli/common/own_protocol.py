@@ -49,8 +49,9 @@ def allow_local_imports() -> None:
             sys.path.append(here)
 
 
-def note_loaded(scenario: Scenario) -> None:
-    """Remember the user's code in a scenario, to which ``error_message`` attributes exceptions."""
+def remember_user_code(scenario: Scenario) -> None:
+    """Remember the user's code in a scenario, to which ``user_code_error_message`` attributes
+    exceptions."""
     from chainsim.users_protocols.external import hash_seed
     from scenarios.user_code.users_code import users_code
 
@@ -58,9 +59,9 @@ def note_loaded(scenario: Scenario) -> None:
     PREFIX.set(PREFIX.get() or hash_seed.prefix(scenario.consensus.protocol))
 
 
-def error_message(error: Exception) -> str:
+def user_code_error_message(error: Exception) -> str:
     """A message attributing ``error`` to the user's loaded code; empty if that had no part."""
-    from chainsim.runs.users_code.users_errors import origin_of
+    from chainsim.runs.users_code.users_errors import error_origin
     from chainsim.users_protocols.external import ChildFailure
     from consensus.declaring.external import command_of
     from consensus.errors import IncomparableClaims, ReturnedValue
@@ -70,7 +71,7 @@ def error_message(error: Exception) -> str:
     # An external protocol runs in another process, so it can't be in the traceback.
     code = {name: kind for name, kind in LOADED.get({}).items() if command_of(name) is None}
     what = f"{type(error).__name__}: {error}"
-    if origin := origin_of(error, code):
+    if origin := error_origin(error, code):
         place = _location(origin.function, origin.file, origin.line)
         return f"The {origin.culprit} raised {what}\n  {place}"
     # The user's code is not in the traceback, but may have returned something invalid.
@@ -85,7 +86,7 @@ def error_message(error: Exception) -> str:
     )
 
 
-def name_running_code() -> None:
+def print_user_line_on_signal() -> None:
     """On a signal such as Ctrl-C, print which line of the user's code was running, if any. This
     shows where a protocol hangs."""
     if code := LOADED.get({}):

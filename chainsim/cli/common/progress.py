@@ -43,7 +43,7 @@ Show = Callable[[int, str], None]
 
 
 @contextmanager
-def watching(
+def run_progress_callback(
     scenario: Scenario, busy_us: int | None = None
 ) -> Iterator[Callable[[Progress], None]]:
     """Yields a run's progress callback, which raises ``Interrupted`` after Ctrl-C. The bar is full
@@ -54,10 +54,10 @@ def watching(
     """
     # `say` translates PBFT's terms, such as "view", into those of the scenario's protocol.
     in_protocol_terms, clock = known(scenario.consensus.protocol).say, clock_of(scenario)
-    interval_ns = REDRAW_NS if output.animated() else LINE_NS
+    interval_ns = REDRAW_NS if output.can_redraw_progress() else LINE_NS
     shown_ns, messages = wall_clock.now_ns(), 0
     counted_ns = shown_ns  # the time at which the count ``messages`` was taken
-    if output.animated():
+    if output.can_redraw_progress():
         shown_ns -= REDRAW_NS  # a bar is drawn at once
     has_begun = is_interrupted = shows_baseline = False
     total_us = busy_us or scenario.duration
@@ -68,7 +68,7 @@ def watching(
             raise KeyboardInterrupt
         is_interrupted = True
 
-    with _handling(SIGINT, on_sigint), display(total_us) as (show, _):
+    with _with_signal_handler(SIGINT, on_sigint), progress_display(total_us) as (show, _):
 
         def watch(progress: Progress) -> None:
             nonlocal shown_ns, counted_ns, messages, has_begun, shows_baseline
@@ -85,13 +85,13 @@ def watching(
                 shown_ns = counted_ns = now_ns
                 messages = progress.messages
                 text = in_protocol_terms(_progress_text(progress, rate, clock))
-                show(_completed(progress, total_us), text)
+                show(_bar_position_us(progress, total_us), text)
 
         yield watch
 
 
 def estimating(watch: Callable[[Progress], None], run: Simulation) -> Callable[[Progress], None]:
-    """Extends the callback of ``watching`` to name a violation as soon as a check finds it, and to
+    """Extends ``run_progress_callback`` to name a violation as soon as a check finds it, and to
     say once how long a long run will take, and why."""
     forecast, warning, violated = Forecast(run), "", ""
 
@@ -131,13 +131,13 @@ def interruptible() -> Iterator[None]:
             raise KeyboardInterrupt
 
     try:
-        with stopping.interruption(), _handling(SIGINT, on_sigint):
+        with stopping.interrupt_scope(), _with_signal_handler(SIGINT, on_sigint):
             yield
     except stopping.Abandoned:
         raise KeyboardInterrupt from None
 
 
-def until_stopped(work: Callable[[], None], jobs: int) -> int:
+def run_until_stopped(work: Callable[[], None], jobs: int) -> int:
     """Calls ``work``, which keeps its partial results, until it ends, a signal stops it, or one of
     its ``jobs`` worker processes dies. Returns the exit code: 0 only if the work ended."""
     from concurrent.futures import BrokenExecutor
@@ -153,7 +153,7 @@ def until_stopped(work: Callable[[], None], jobs: int) -> int:
 
     with interruptible(), ExitStack() as handlers:
         for number in stopping.termination_signals():
-            handlers.enter_context(_handling(number, partial(stop_like_ctrl_c, number)))
+            handlers.enter_context(_with_signal_handler(number, partial(stop_like_ctrl_c, number)))
         try:
             work()
         except stopping.Abandoned:
@@ -161,14 +161,14 @@ def until_stopped(work: Callable[[], None], jobs: int) -> int:
         except BrokenExecutor as error:
             # A signal to the whole process group also ends the workers; that is no error.
             if not stopping.is_interrupted():
-                output.note(_lost_worker(error, jobs))
+                output.note(_lost_worker_message(error, jobs))
                 return ExitCode.INTERNAL
         else:
             return ExitCode.OK
     return 128 + stopped_by  # the shell's convention for an exit caused by a signal
 
 
-def _lost_worker(error: BrokenExecutor, jobs: int) -> str:
+def _lost_worker_message(error: BrokenExecutor, jobs: int) -> str:
     from concurrent.futures import BrokenExecutor
 
     if type(error) is BrokenExecutor:  # from remote workers, with a message of its own
@@ -178,11 +178,11 @@ def _lost_worker(error: BrokenExecutor, jobs: int) -> str:
 
 
 @contextmanager
-def _handling(number: int, handler: Callable[[], None]) -> Iterator[None]:
+def _with_signal_handler(number: int, handler: Callable[[], None]) -> Iterator[None]:
     """Calls ``handler`` for the signal ``number`` while the block runs."""
 
     def on_signal(*_: object) -> None:
-        own_protocol.name_running_code()  # shows where a user's protocol hangs
+        own_protocol.print_user_line_on_signal()  # shows where a user's protocol hangs
         handler()
 
     try:
@@ -197,15 +197,15 @@ def _handling(number: int, handler: Callable[[], None]) -> Iterator[None]:
 
 
 @contextmanager
-def display(
+def progress_display(
     total: int, line_ns: int = 0, *, estimate: bool = False
 ) -> Iterator[tuple[Show, Callable[[str], None]]]:
     """Yields two callbacks: one updates a progress bar, the other prints a line above it.
 
     Without a terminal, progress is a line every ``line_ns``. ``estimate`` adds the remaining time.
     """
-    if not output.animated():
-        yield output.plain_lines(line_ns), output.note
+    if not output.can_redraw_progress():
+        yield output.throttled_progress_lines(line_ns), output.note
         return
     from rich.progress import BarColumn, SpinnerColumn, TextColumn, TimeRemainingColumn
     from rich.progress import Progress as Bar
@@ -228,7 +228,7 @@ def _is_of_baseline(progress: Progress) -> bool:
     return progress.baseline is not None and progress.baseline.turn == "last"
 
 
-def _completed(progress: Progress, duration_us: int) -> int:
+def _bar_position_us(progress: Progress, duration_us: int) -> int:
     """The position of the bar, from 0 to ``duration_us``, counting the run and its baseline."""
     baseline = progress.baseline
     if baseline is None:

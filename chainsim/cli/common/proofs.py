@@ -16,8 +16,8 @@ from chainsim.chain.later_genesis import hint_for_files
 from chainsim.chain.proofs import wording
 from chainsim.chain.proofs.checking import SignedFact, check_proof
 from chainsim.chain.proofs.facts import Unproven
-from chainsim.chain.proofs.file import encoded, is_proof, read_proof
-from chainsim.chain.verdict import paragraph
+from chainsim.chain.proofs.file import encode_proof, is_proof, read_proof
+from chainsim.chain.verdict import wrap_paragraph
 from chainsim.cli.common import options, output
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
@@ -34,12 +34,12 @@ def write_proof(folder: Path, argument: str, shown: Shown, target: Path, *, as_j
     """
     from chainsim.api.proofs import prove
 
-    with options.refusing():
+    with options.refuse_file_errors():
         if target.is_file() and target.stat().st_size and not is_proof(target):
             raise Refused(f"{target} exists and is no proof, so it was not overwritten")
-        made, notes = prove(folder, shown, output.verified_blocks())
-    write_or_refuse(target, encoded(made.proof))
-    _show(target, made.signed, notes, as_json=as_json)
+        made, notes = prove(folder, shown, output.verification_progress())
+    write_or_refuse(target, encode_proof(made.proof))
+    _print_proven_fact(target, made.signed, notes, as_json=as_json)
     if not as_json:
         program = output.invocation()
         output.line(f"\nWrote {target}. To check it:")
@@ -70,18 +70,18 @@ def verify_proof(path: Path, genesis: Path | None, *, as_json: bool) -> int:
         if as_json:
             output.write_json({"file": path.as_posix(), "proven": False, "problem": problem})
         else:
-            output.line(paragraph(f"✗ {path} proves nothing: {problem}."))
+            output.line(wrap_paragraph(f"✗ {path} proves nothing: {problem}."))
         return ExitCode.EXPECTATION
     # A genesis doesn't say where its keys come from, and a proof's word on that can't be trusted.
-    _show(path, signed, [wording.ASSUMPTION, wording.ORIGIN_UNKNOWN], as_json=as_json)
+    _print_proven_fact(path, signed, [wording.ASSUMPTION, wording.ORIGIN_UNKNOWN], as_json=as_json)
     return ExitCode.OK
 
 
-def _show(path: Path, signed: SignedFact, notes: list[str], *, as_json: bool) -> None:
+def _print_proven_fact(path: Path, signed: SignedFact, notes: list[str], *, as_json: bool) -> None:
     sentence, details = wording.sentence(signed), list(wording.details(signed))
     if as_json:
         head = {"file": path.as_posix(), "proven": True, "problem": None, "sentence": sentence}
         output.write_json({**head, "details": details, **asdict(signed), "notes": notes})
         return
     for text in (f"✓ {sentence}", *details, "", *notes):
-        output.line(paragraph(text))
+        output.line(wrap_paragraph(text))

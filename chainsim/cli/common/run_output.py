@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from chainsim.cli.common import options, output
 from chainsim.support.exit_codes import ExitCode
-from chainsim.users_protocols.external.commands import flag
+from chainsim.users_protocols.external.commands import exec_flag
 from scenarios.support import shell
 
 if TYPE_CHECKING:
@@ -22,9 +22,9 @@ MAX_COMMANDS: Final = 3
 def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool) -> None:
     """Prints the summary to standard output, as JSON or as text."""
     if as_json:
-        from chainsim.results.values.summary import fork_first
+        from chainsim.results.values.summary import summary_with_fork_first
 
-        output.write_json(fork_first(summary))
+        output.write_json(summary_with_fork_first(summary))
         return
     from chainsim.report.terminal.summary import print_summary
     from chainsim.report.wording.network.quorum import has_only_short_certificates
@@ -36,14 +36,14 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
         # Hide those that the run met anyway: only they have an empty ``missed_keys``.
         lines = tuple(line for line in summary.expectations if line.missed_keys != ())
         summary = replace(summary, expectations=lines)
-    steps = _steps(summary, MAX_COMMANDS if brief else 0)
+    steps = _suggested_commands(summary, MAX_COMMANDS if brief else 0)
     if has_only_short_certificates(summary):
         # Validators decided with too few votes, but did not fork: suggest a run in which they do.
         steps.append(("see a fork", f"{output.invocation()} {FORKING_RUN}"))
     print_summary(output.console(), summary, steps, brief=brief, scenario=scenario)
 
 
-def _steps(summary: RunSummary, limit: int) -> list[tuple[str, str]]:
+def _suggested_commands(summary: RunSummary, limit: int) -> list[tuple[str, str]]:
     """The commands to suggest: ``show``, then the ``limit`` most important others (0 means all)."""
     steps = next_steps(summary)
     # A run with a ``schedule`` is one of the protocol alone, which has no chain to browse.
@@ -65,7 +65,7 @@ def next_steps(summary: RunSummary) -> list[tuple[str, str]]:
     if summary.world == "processes":  # only simulated runs can be replayed
         return [("report", f"{output.invocation()} report {folder}")]
     timeline = f"{output.invocation()} replay {folder} --timeline"
-    folder += flag(summary.protocol)  # an external protocol needs its ``--exec`` again
+    folder += exec_flag(summary.protocol)  # an external protocol needs its ``--exec`` again
     steps = [("replay", f"{output.invocation()} replay {folder} --verify")]
     if summary.fork and summary.fork.proofs:
         proof = shell.quote(f"{summary.run_dir}/{summary.fork.proofs[0].evidence}")

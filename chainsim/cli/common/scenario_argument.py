@@ -17,7 +17,7 @@ import rich_click as click
 
 from chainsim.cli.common import output, own_protocol
 from chainsim.results.storage import run_folder
-from chainsim.results.storage.run_folder import as_argument as as_argument  # noqa: PLC0414
+from chainsim.results.storage.run_folder import as_path_argument as as_path_argument  # noqa: PLC0414
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -79,17 +79,17 @@ def load(
     if ":" in scenario.consensus.protocol:  # a user's own, such as "module:Class"
         from chainsim.explore.generate.budget import Usage
         from chainsim.runs.users_code.lost_checks import lost_checks_note
-        from scenarios.derived_facts import declared
+        from scenarios.derived_facts import protocol_declaration
 
         for index, fault in enumerate(scenario.faults):
-            if not declared(scenario).has_disk and Usage(scenario).revives(fault):
+            if not protocol_declaration(scenario).has_disk and Usage(scenario).revives(fault):
                 _warn_once(
                     f"warning: faults[{index}] restarts a validator, but the protocol declares "
                     "that it has no disk. The validator forgets its votes, which may break safety."
                 )
         if note := lost_checks_note(scenario.consensus.protocol):
             _warn_once(f"warning: {note}")
-    own_protocol.note_loaded(scenario)
+    own_protocol.remember_user_code(scenario)
     return scenario
 
 
@@ -121,21 +121,21 @@ def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
     own_protocol.allow_local_imports()
     _adopt_hash_seed(folder / run_folder.SCENARIO, replaces_fixed=True)
     scenario = loading.load_recorded(folder, command=own_protocol.COMMAND.get(), to_run=to_run)
-    own_protocol.note_loaded(scenario)
+    own_protocol.remember_user_code(scenario)
     return scenario
 
 
 @contextmanager
-def reading_recorded(folder: Path) -> Iterator[tuple[Scenario, str]]:
+def open_recorded_scenario(folder: Path) -> Iterator[tuple[Scenario, str]]:
     """Yields a recorded run's scenario, and a text that lists the user's code that is missing or
     has changed since the run. Such code prevents a replay, and isn't imported inside the block."""
-    from chainsim.runs.replay import recorded_of
+    from chainsim.runs.replay import read_recorded_summary
     from chainsim.runs.users_code.recorded_code import compare_code
     from consensus.declaring.lookup import without_users_code
 
     with without_users_code():
         scenario = load_recorded(folder)
-    recorded = recorded_of(folder)
+    recorded = read_recorded_summary(folder)
     compared = compare_code(scenario, recorded.code if recorded else {})
     lost = [code for code in compared if code.state in ("changed", "missing")]
     # A changed protocol is imported all the same: it describes the run's messages and leaders
@@ -173,7 +173,7 @@ def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:
 def load_run_or_file(run: str) -> tuple[Path, Scenario]:
     """Loads a ``.toml`` file or a recorded run's scenario; returns the path and the scenario."""
     if run.endswith(".toml"):
-        return Path(run), load(as_argument(Path(run)), to_run=True)
+        return Path(run), load(as_path_argument(Path(run)), to_run=True)
     folder = run_folder.find(run)
     return folder / run_folder.SCENARIO, load_recorded(folder, to_run=True)
 

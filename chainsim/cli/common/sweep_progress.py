@@ -12,14 +12,14 @@ from functools import partial
 
 from chainsim.api.findings import Observer
 from chainsim.cli.common import output
-from chainsim.cli.common.progress import LINE_NS, display
+from chainsim.cli.common.progress import LINE_NS, progress_display
 from chainsim.explore.shrink.shrinker import ShrinkStep
 from chainsim.explore.sweep.failures import Group
 from chainsim.explore.sweep.outcome import ALONE
 from chainsim.explore.sweep.runner import Sweep, rounded_rate
 from chainsim.support.text.quantities import plural
 
-_display = partial(display, line_ns=LINE_NS, estimate=True)
+_display = partial(progress_display, line_ns=LINE_NS, estimate=True)
 
 
 @contextmanager
@@ -58,7 +58,7 @@ def _progress_text(sweep: Sweep, total: int) -> str:
 
 
 @contextmanager
-def watching(what: str) -> Iterator[Callable[[int, int], None]]:
+def count_progress_callback(what: str) -> Iterator[Callable[[int, int], None]]:
     """Yields a progress callback that takes (completed, total) counts of ``what``."""
     with _display(100) as (show, _say):
 

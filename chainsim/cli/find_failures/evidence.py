@@ -28,41 +28,41 @@ MAX_ROTATIONS: Final = 64
 
 def verify_evidence(evidence: Path, run: str | None, *, as_json: bool) -> int:
     """Prints whether an evidence file proves misbehaviour, and returns the exit code."""
-    scenario = _scenario(evidence, run)
+    scenario = _scenario_for_evidence(evidence, run)
     protocol = [scenario.consensus.protocol] if scenario is not None else []
     content = read_evidence(evidence, *protocol)
     verdict, key_source = judged(content, scenario)
-    _show(evidence, content, verdict, key_source, as_json=as_json)
+    _print_verdict(evidence, content, verdict, key_source, as_json=as_json)
     if run is not None and not as_json:
-        output.name_run(run_folder.find(run), run)
+        output.print_resolved_run(run_folder.find(run), run)
     return ExitCode.OK if verdict.holds else ExitCode.EXPECTATION
 
 
 def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
     """Verifies evidence, against ``scenario`` if given; returns (verdict, origin of the keys)."""
-    scheme, key_source = _scheme(content, scenario)
+    scheme, key_source = _signature_scheme(content, scenario)
     verdict = _run_mismatch(content, scenario) if scenario is not None else None
     return verdict or judge(content, scheme), key_source
 
 
-def _scenario(evidence: Path, run: str | None) -> Scenario | None:
+def _scenario_for_evidence(evidence: Path, run: str | None) -> Scenario | None:
     """The scenario of ``run``, or else of the run folder that holds the evidence file, if any."""
     if run is not None:
-        return source_of_keys(run_folder.find(run))
+        return key_source_scenario(run_folder.find(run))
     place = evidence.absolute().parent
     if place.name == run_folder.EVIDENCE and (place.parent / run_folder.SCENARIO).is_file():
-        return source_of_keys(place.parent)
+        return key_source_scenario(place.parent)
     return None
 
 
-def source_of_keys(folder: Path) -> Scenario | None:
+def key_source_scenario(folder: Path) -> Scenario | None:
     """The scenario whose seed generates a run's keys; None for a deployed network."""
     if (folder / run_folder.GENESIS).exists():
         return None
     return load_recorded(folder)
 
 
-def _scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, str]:
+def _signature_scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, str]:
     """The signature scheme to verify with, and a description of where its keys come from."""
     if scenario is None:
         if content.quorum:  # under a false quorum, an honest leader's NEW-VIEW would look bogus
@@ -118,7 +118,7 @@ def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
     return None
 
 
-def _show(
+def _print_verdict(
     path: Path, content: EvidenceFile, verdict: Verdict, key_source: str, *, as_json: bool
 ) -> None:
     if as_json:

@@ -52,7 +52,7 @@ UNITS: Final = {"MB": 10**6, "GB": 10**9}
     default=True,
     help="Merge states that differ only in the names of replicas.",
 )
-@options.overrides("Override a scenario value.")
+@options.overrides_option("Override a scenario value.")
 @click.option("--time", "limit", metavar="5m", help="Stop after this time.")
 @click.option("--memory", default="4GB", show_default=True, help="Stop at this memory use.")
 @options.as_json
@@ -74,7 +74,7 @@ def command(
     counterexample no longer violates any.
     """
     if file.endswith(".json"):
-        return _replay(Path(file))
+        return _replay_counterexample(Path(file))
     from chainsim.explore.exhaust.bound import NotExplorable, bound_of, setting_of
     from chainsim.explore.exhaust.schedule import schedule_of, write
     from chainsim.explore.exhaust.search import Search, Stop
@@ -92,9 +92,9 @@ def command(
     unreduced = replace(bound, plain=True, symmetry=False)
     while True:
         search = Search(bound, setting_of(scenario, bound))
-        with _watching() as on_progress:
+        with _coverage_progress_callback() as on_progress:
             coverage = search.run(
-                limit_s=limit_s, memory_bytes=memory_bytes(memory), tell=on_progress
+                limit_s=limit_s, memory_bytes=parse_memory_bytes(memory), tell=on_progress
             )
         is_sound = scenario.consensus.protocol in PROTOCOLS or bound == unreduced
         if is_sound or coverage.stop is not Stop.COMPLETE:
@@ -107,17 +107,17 @@ def command(
         schedule = schedule_of(search, scenario, coverage.found)
         with output.writing(f"to {out}"):
             schedule_file = write(out, scenario.name, schedule).as_posix()
-    code = ExitCode.OK if schedule is None else _code(schedule)
+    code = ExitCode.OK if schedule is None else _exit_code_for(schedule)
     code = ExitCode.INTERRUPTED if coverage.stop is Stop.INTERRUPTED else code
-    _show(search, coverage, schedule, schedule_file, code, as_json=as_json)
+    _print_search_result(search, coverage, schedule, schedule_file, code, as_json=as_json)
     return code
 
 
-def _code(schedule: SavedSchedule) -> ExitCode:
+def _exit_code_for(schedule: SavedSchedule) -> ExitCode:
     return ExitCode.LIVENESS if schedule.kind == "liveness" else ExitCode.SAFETY
 
 
-def memory_bytes(text: str) -> int:
+def parse_memory_bytes(text: str) -> int:
     """Parses a size such as ``2GB`` or ``500MB``. Raises ``Refused``."""
     size = re.fullmatch(r"([0-9]{1,6}) ?(MB|GB)", text)
     if size is None or not int(size[1]):
@@ -126,15 +126,15 @@ def memory_bytes(text: str) -> int:
 
 
 @contextmanager
-def _watching() -> Iterator[Callable[[StatesCovered], None]]:
+def _coverage_progress_callback() -> Iterator[Callable[[StatesCovered], None]]:
     """Yields a progress callback: a status line on a terminal, otherwise periodic plain lines."""
     from chainsim.cli.common.progress import LINE_NS
 
-    if output.animated():
+    if output.can_redraw_progress():
         with output.console(stderr=True).status("exploring") as status:
             yield lambda coverage: status.update(_progress_text(coverage))
         return
-    show = output.plain_lines(LINE_NS)
+    show = output.throttled_progress_lines(LINE_NS)
     yield lambda coverage: show(coverage.explored, _progress_text(coverage))
 
 
@@ -145,7 +145,7 @@ def _progress_text(coverage: StatesCovered) -> str:
     )
 
 
-def _show(
+def _print_search_result(
     search: Search,
     coverage: StatesCovered,
     schedule: SavedSchedule | None,
@@ -203,17 +203,17 @@ def _show(
     output.write("\n".join(lines) + "\n")
 
 
-def _replay(path: Path) -> ExitCode:
+def _replay_counterexample(path: Path) -> ExitCode:
     """Replays a saved counterexample, and prints its steps up to the violation."""
-    from chainsim.explore.exhaust.schedule import play, read
+    from chainsim.explore.exhaust.schedule import read, replay_schedule
 
     schedule = read(path)
     output.write(f"Bound: {schedule.bound.words()}\n")
-    for step, violation in play(schedule):
+    for step, violation in replay_schedule(schedule):
         output.write(f"  {step.to}  <-  {' · '.join(step.events)}\n")
         if violation:
             output.write(f"VIOLATED: {violation}\n")
-            return _code(schedule)
+            return _exit_code_for(schedule)
     output.write(
         f"No property is violated any more; {schedule.check} was when the file was written.\n"
     )

@@ -16,8 +16,8 @@ import rich_click as click
 
 from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import load
-from chainsim.support.exit_codes import ExitCode, Refused, decisive
-from chainsim.users_protocols.external.commands import flag
+from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
+from chainsim.users_protocols.external.commands import exec_flag
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values
 
@@ -62,7 +62,7 @@ def _require_scenario(context: click.Context, _: click.Parameter, name: str | No
     default="1000",
     help="Seeds 0 to N-1, or N to M-1.  [default: 1000]",
 )
-@options.jobs_per_core("Worker processes; --twice doubles them, so it halves the default.")
+@options.jobs_per_core_option("Worker processes; --twice doubles them, so it halves the default.")
 @options.executor("seeds")
 @click.option("--twice", is_flag=True, help="Run each seed again in another process, and compare.")
 @click.option(
@@ -87,7 +87,7 @@ def _require_scenario(context: click.Context, _: click.Parameter, name: str | No
     multiple=True,
     help="Sweep once for each value, or for each combination.",
 )
-@options.overrides("Change a value of the base.")
+@options.overrides_option("Change a value of the base.")
 @click.option("--sizes", metavar="4,5,7", help="Draw the number of validators from these.")
 @click.option("--kinds", metavar="A,B", help="Only these kinds of faults.")
 @click.option(
@@ -145,13 +145,13 @@ def command(
     from chainsim.api import junit as xml
     from chainsim.api.exploring import explore
     from chainsim.api.sweep_plan import Plan
-    from chainsim.cli.common.junit_file import collecting
+    from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.common.progress import interruptible
     from chainsim.cli.common.sweep_progress import Terminal
 
-    with collecting(junit, scenario) as suites:
-        first, last = seed_range(seeds)
-        rows = combinations(vary)
+    with collect_junit_suites(junit, scenario) as suites:
+        first, last = parse_seed_range(seeds)
+        rows = vary_combinations(vary)
         plan = Plan(
             first=first,
             last=last,
@@ -169,21 +169,21 @@ def command(
             ", ".join((scenario, f"worst {plan.worst}" if plan.worst else plan.strategy, *texts))
             for texts in varied
         ]
-        suites.extend(map(xml.of_sweep, names, reports))
+        suites.extend(map(xml.suite_of_sweep, names, reports))
         for name in names[len(reports) :]:
             suites.append(xml.unfinished(name, "skipped", "not run: an earlier sweep stopped"))
-    _show(reports, [job for job, _ in done], as_json=as_json)
-    return decisive(ExitCode(report.exit_code) for report in reports)
+    _print_reports(reports, [job for job, _ in done], as_json=as_json)
+    return decisive_exit_code(ExitCode(report.exit_code) for report in reports)
 
 
-def _show(reports: list[SweepReport], jobs: list[Job], *, as_json: bool) -> None:
+def _print_reports(reports: list[SweepReport], jobs: list[Job], *, as_json: bool) -> None:
     if as_json:
         output.write_json({"sweeps": reports})
         return
     from chainsim.explore.sweep.terminal import render
 
     # The report suggests commands, which need ``--exec`` for an external protocol.
-    flags = [flag(job.base.consensus.protocol) for job in jobs]
+    flags = [exec_flag(job.base.consensus.protocol) for job in jobs]
     context = click.get_current_context(silent=True)
     arguments = shell.join(context.meta.get("chainsim.arguments", ())) if context else ""
     output.console().print(render(reports, output.invocation(), flags, arguments), crop=False)
@@ -192,7 +192,7 @@ def _show(reports: list[SweepReport], jobs: list[Job], *, as_json: bool) -> None
 # -- options ---------------------------------------------------------------------------
 
 
-def seed_range(text: str) -> tuple[int, int]:
+def parse_seed_range(text: str) -> tuple[int, int]:
     """Parse ``N`` (from 0) or ``N:M`` into a half-open range of seeds."""
     match = re.fullmatch(r"([0-9]{1,19})(?::([0-9]{1,19}))?", text)
     if match is None:
@@ -203,7 +203,7 @@ def seed_range(text: str) -> tuple[int, int]:
     return first, last
 
 
-def combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
+def vary_combinations(vary: tuple[str, ...]) -> list[dict[str, str]]:
     """Expand ``--vary`` options into every combination of values, the last changing fastest."""
     from chainsim.studies.planning.variation import require_small_grid
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli.common import options, output
-from chainsim.cli.common.scenario_argument import reading_recorded
+from chainsim.cli.common.scenario_argument import open_recorded_scenario
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.users_protocols.external.commands import require_internal
@@ -44,18 +44,18 @@ def command(run: str, as_json: bool) -> int:
     milestones and proofs are used instead; if there are none, exits with 5.
     """
     folder = run_folder.find(run)
-    with reading_recorded(folder) as (scenario, lost_code):
-        exit_code = _investigate(folder, scenario, lost_code, as_json=as_json)
+    with open_recorded_scenario(folder) as (scenario, lost_code):
+        exit_code = _investigate_forks(folder, scenario, lost_code, as_json=as_json)
     # Without a result, standard output stays empty.
     if exit_code == ExitCode.OK and not as_json:
-        output.name_run(folder, run)
+        output.print_resolved_run(folder, run)
     return exit_code
 
 
-def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: bool) -> int:
+def _investigate_forks(folder: Path, scenario: Scenario, lost_code: str, *, as_json: bool) -> int:
     """Finds the forks and proofs, saves and prints them, and returns the exit code. ``lost_code``
     describes user code that is missing or has changed since the run; usually it is empty."""
-    from chainsim.cli.common.progress import watching
+    from chainsim.cli.common.progress import run_progress_callback
     from chainsim.results.history.evidence import write_found
     from chainsim.runs.forensics import NotReproducible, investigate_run
     from consensus.declaring.lookup import known
@@ -68,11 +68,11 @@ def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: b
         raise Refused(f'can\'t analyse the logs: the protocol "{name}" declares no forensics')
 
     try:
-        with watching(scenario) as progress:
+        with run_progress_callback(scenario) as progress:
             investigation = investigate_run(scenario, folder, progress, lost_code)
     except NotReproducible as error:
         output.note(f"{folder}: {error}")
-        return _show_recorded(folder, scenario, as_json=as_json)
+        return _print_recorded_evidence(folder, scenario, as_json=as_json)
     if investigation.interrupted:
         output.note("Interrupted before the end of the run: there is no result.")
         return ExitCode.INTERRUPTED
@@ -80,13 +80,13 @@ def _investigate(folder: Path, scenario: Scenario, lost_code: str, *, as_json: b
         files = write_found(folder, investigation.findings.proofs, investigation.origin)
     if investigation.divergence:
         output.note(f"{folder}: {investigation.divergence}\n{AFTER_DIVERGENCE}")
-    _show(folder, investigation, files, protocol, as_json=as_json)
+    _print_investigation(folder, investigation, files, protocol, as_json=as_json)
     return ExitCode.OK
 
 
-def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCode:
+def _print_recorded_evidence(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCode:
     """Verifies and prints the run folder's evidence, for a run whose logs can't be reproduced."""
-    from chainsim.cli.find_failures.evidence import judged, source_of_keys
+    from chainsim.cli.find_failures.evidence import judged, key_source_scenario
     from chainsim.results.history.evidence import Malformed, read_evidence
     from consensus.declaring.lookup import DEFAULT, is_withheld
 
@@ -98,7 +98,7 @@ def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCo
         except Malformed as error:
             output.note(str(error))
             continue
-        if judged(content, source_of_keys(folder))[0].holds:
+        if judged(content, key_source_scenario(folder))[0].holds:
             proofs.append(
                 {"node": content.culprit, "kind": content.kind, "evidence": path.as_posix()}
             )
@@ -123,7 +123,7 @@ def _show_recorded(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCo
     return ExitCode.OK
 
 
-def _show(
+def _print_investigation(
     folder: Path,
     investigation: Investigation,
     files: tuple[Path, ...],

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 import rich_click as click
 
 from chainsim.cli.common import options, output
-from chainsim.cli.common.scenario_argument import as_argument, load_run_or_file
+from chainsim.cli.common.scenario_argument import as_path_argument, load_run_or_file
 from chainsim.results.storage.run_folder import RUNS
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import Abandoned, is_interrupted, time_limit
-from chainsim.users_protocols.external.commands import flag
+from chainsim.users_protocols.external.commands import exec_flag
 from scenarios.support import shell
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ def command(
     The kind of failure stays the same, too: a livelock stays a livelock. The result is a scenario
     file that needs no strategy.
     """
-    from chainsim.api.findings import SMALLEST, keep_regression, run_folder, write_shrunk
+    from chainsim.api.findings import SMALLEST, keep_regression, run_into_folder, write_shrunk
     from chainsim.cli.common.progress import interruptible
     from chainsim.cli.common.sweep_progress import Terminal, watching_shrink
     from chainsim.explore.shrink.budget import MAX_EVENTS
@@ -78,21 +78,21 @@ def command(
             raise Refused(f"--limit: one run of {source} takes over {limit}; allow more") from None
         write_shrunk(small, target, Terminal())
         if save_regressions:
-            origin = f"shrink {source.as_posix()}: {_detail(small)}"
+            origin = f"shrink {source.as_posix()}: {_violation_detail(small)}"
             keep_regression(Terminal(), small.described(), small.check, origin)
         before = len(scenario.faults), len(scenario.validators)
         _show(small, target, before, as_json=as_json)
-        # ``flag`` is the option that selects a user's own protocol; built-in ones have none. For
-        # such a protocol, also save a run, so that the user can replay its timeline.
-        if flag(scenario.consensus.protocol):
+        # For a user's own protocol, which an option such as --exec selects, also save a run,
+        # so that the user can replay its timeline.
+        if exec_flag(scenario.consensus.protocol):
             out = RUNS if run.endswith(".toml") else source.parent
             with suppress(Abandoned):
-                folder = shell.quote(run_folder(small.described(), out))
+                folder = shell.quote(run_into_folder(small.described(), out))
                 output.note(f"Its timeline: {output.invocation()} replay {folder} --timeline")
         return ExitCode.INTERRUPTED if is_interrupted() else ExitCode.OK
 
 
-def _detail(small: Shrunk) -> str:
+def _violation_detail(small: Shrunk) -> str:
     """The description of the violation in the shrunk scenario."""
     from chainsim.explore.shrink.listing import as_told
 
@@ -125,7 +125,7 @@ def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
     ended = "" if small.complete else "; unfinished; a longer --limit may find a smaller one"
     if not small.complete and is_interrupted():
         ended = "; interrupted; shrinking it again may find a smaller one"
-    shown = shell.quote(as_argument(target)) + flag(small.scenario.consensus.protocol)
+    shown = shell.quote(as_path_argument(target)) + exec_flag(small.scenario.consensus.protocol)
     if small.check == SPECIFICATION:
         shown += " --spec"
     remaining = "".join(f"{line}\n" for line in remaining_lines(small.scenario))
@@ -136,7 +136,7 @@ def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
     else:
         sizes += ", steps"
     output.write(
-        f"{small.check} stays violated: {_detail(small)}\n"
+        f"{small.check} stays violated: {_violation_detail(small)}\n"
         f"{sizes} {small.size_before} -> {small.size_after} "
         f"({small.runs} runs in {small.wall_s:.1f} s{ended})\n"
         f"{remaining}Run it: {output.invocation()} run {shown}\n"

@@ -39,14 +39,14 @@ def command(evidence: str, genesis: Path | None, run: str | None, as_json: bool)
     """
     from chainsim.chain.proofs.file import is_proof
 
-    folder = _folder(evidence)
+    folder = _chain_folder(evidence)
     has_proof = folder is None and is_proof(Path(evidence))
     if run is not None and (folder is not None or has_proof):
         raise Refused("--run is for evidence files; to pin a chain's keys, use --genesis FILE")
     if folder is not None:
         exit_code = _verify_chain(folder, genesis, as_json=as_json)
         if not as_json:
-            output.name_run(folder, evidence)
+            output.print_resolved_run(folder, evidence)
         return exit_code
     if has_proof or genesis is not None:
         from chainsim.cli.common.proofs import verify_proof
@@ -57,7 +57,7 @@ def command(evidence: str, genesis: Path | None, run: str | None, as_json: bool)
     return verify_evidence(Path(evidence), run, as_json=as_json)
 
 
-def _folder(argument: str) -> Path | None:
+def _chain_folder(argument: str) -> Path | None:
     """The run or validator that the argument names; None if it names a file."""
     path = Path(argument)
     if path.name == run_folder.CHAIN:
@@ -66,10 +66,10 @@ def _folder(argument: str) -> Path | None:
     if not os.path.isdir(path):  # noqa: PTH112
         is_file = os.path.lexists(path) or path.suffix == ".json"
         return None if is_file else run_folder.find(argument)
-    with options.refusing():
+    with options.refuse_file_errors():
         if (path / run_folder.SUMMARY).is_file() and (path / run_folder.SCENARIO).is_file():
             return run_folder.find(argument)  # this refuses a folder from a newer chainsim
-        if run_folder.is_validator(path) or (path / run_folder.CHAIN).is_file():
+        if run_folder.is_node_folder(path) or (path / run_folder.CHAIN).is_file():
             return path
         for inner in sorted(path.iterdir()):
             if (inner / "archive").is_dir() or (inner / run_folder.CHAIN).is_file():
@@ -83,9 +83,9 @@ def _verify_chain(folder: Path, genesis: Path | None, *, as_json: bool) -> int:
     from chainsim.api.chains import read_genesis, verify_folder
     from chainsim.chain.later_genesis import hint_for_files
 
-    with options.refusing():
+    with options.refuse_file_errors():
         trusted = None if genesis is None else read_genesis(genesis)
-        result = verify_folder(folder, trusted, output.verified_blocks())
+        result = verify_folder(folder, trusted, output.verification_progress())
     if genesis and trusted and result.problem and result.chain not in ("", trusted.hash.hex()):
         # The chain has another genesis than the trusted one; the files may show why.
         message = result.problem.message + hint_for_files(genesis)

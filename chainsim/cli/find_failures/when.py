@@ -53,24 +53,28 @@ def command(
     network, disks and Byzantine nodes. The share of runs that fail rises at the decisive event.
     """
     from chainsim.cli.common.progress import interruptible
-    from chainsim.cli.common.sweep_progress import watching
-    from chainsim.explore.shrink.likelihood import likelihood
+    from chainsim.cli.common.sweep_progress import count_progress_callback
+    from chainsim.explore.shrink.likelihood import failure_likelihood
     from chainsim.explore.sweep.outcome import NothingFails
     from chainsim.explore.sweep.pools import executor_for
 
     source, scenario = load_run_or_file(run)
     try:
-        with interruptible(), watching("moments") as on_progress, executor_for(jobs) as executor:
-            estimate = likelihood(
+        with (
+            interruptible(),
+            count_progress_callback("moments") as on_progress,
+            executor_for(jobs) as executor,
+        ):
+            estimate = failure_likelihood(
                 scenario, check, executor, points=points, tries=tries, tell=on_progress
             )
     except NothingFails as error:
         raise Refused(f"{source} doesn't fail: {error}") from None
-    _show(estimate, source, as_json=as_json)
+    _print_estimate(estimate, source, as_json=as_json)
     return ExitCode.INTERRUPTED if estimate.interrupted else ExitCode.OK
 
 
-def _show(estimate: Likelihood, source: Path, *, as_json: bool) -> None:
+def _print_estimate(estimate: Likelihood, source: Path, *, as_json: bool) -> None:
     if as_json:
         result = {
             "run": source.as_posix(),

@@ -9,7 +9,7 @@ import rich_click as click
 from click.exceptions import Exit
 
 from chainsim.cli.common import options, output
-from chainsim.cli.common.options import refusing
+from chainsim.cli.common.options import refuse_file_errors
 from chainsim.cli.common.scenario_argument import complete, load
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.users_protocols.external.commands import require_internal
@@ -32,7 +32,7 @@ latency = {{ kind = "constant", value = "{0.one_way_us}us" }}
 
 @click.command("calibrate")
 @click.argument("scenario", metavar="[NAME|FILE]", required=False, shell_complete=complete)
-@options.overrides("Override a scenario value.")
+@options.overrides_option("Override a scenario value.")
 @click.option(
     "--disk",
     metavar="DIR",
@@ -51,7 +51,7 @@ def command(
     """
 
     from chainsim.cli.write_and_run import real_run
-    from chainsim.processes.calibration import calibrated, measure
+    from chainsim.processes.calibration import calibrate_scenario, measure_costs
     from chainsim.processes.local.child import ProcessFailed
     from scenarios.loader import resolved_toml
 
@@ -63,11 +63,11 @@ def command(
         require_internal(loaded.consensus.protocol, "calibrate")
         # Refuse, before measuring, a scenario that real processes can't run.
         real_run.possible(msgspec.structs.replace(loaded, faults=()), skip_faults=False)
-    with refusing():
-        costs = measure(disk)
+    with refuse_file_errors():
+        costs = measure_costs(disk)
     if loaded is not None:
         try:
-            output.write_file(resolved_toml(calibrated(loaded, costs)))
+            output.write_utf8_to_stdout(resolved_toml(calibrate_scenario(loaded, costs)))
         except ProcessFailed as error:
             output.note(f"Error: {error}")
             raise Exit(ExitCode.INTERNAL) from None

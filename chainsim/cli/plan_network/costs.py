@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     metavar="N",
     help="Business days in a year, instead of those of the scenario's calendar.",
 )
-@options.overrides("Override a scenario value.")
+@options.overrides_option("Override a scenario value.")
 @options.as_json
 @options.external
 def command(
@@ -62,15 +62,15 @@ def command(
     of a validator's own files, an archive of every block, and the ledger's state, which a new node
     fetches.
     """
-    argument, source = _resolve(scenario, has_trades=trades is not None)
+    argument, source = _resolve_scenario(scenario, has_trades=trades is not None)
     loaded = load(argument, overrides, to_run=True)
     from chainsim.api.costs import price
-    from chainsim.api.loading import for_full_runs
-    from chainsim.cli.common.progress import estimating, watching
+    from chainsim.api.loading import adapt_for_full_runs
+    from chainsim.cli.common.progress import estimating, run_progress_callback
     from chainsim.cli.plan_network.costs_report import show
 
-    loaded = for_full_runs(loaded, lambda text: output.note(f"note: {text}"))
-    with watching(loaded) as progress:
+    loaded = adapt_for_full_runs(loaded, lambda text: output.note(f"note: {text}"))
+    with run_progress_callback(loaded) as progress:
         watch = partial(estimating, progress)
         costs = price(loaded, source, trades, kind, years, market_hours, business_days, watch)
     if as_json:
@@ -80,7 +80,7 @@ def command(
     return costs.exit_code
 
 
-def _resolve(argument: str, *, has_trades: bool) -> tuple[str, str]:
+def _resolve_scenario(argument: str, *, has_trades: bool) -> tuple[str, str]:
     """Resolves the argument to (scenario to load, description). A shipped scenario takes precedence
     over recorded runs whose names begin with the argument."""
     from scenarios.loader import shipped
@@ -90,9 +90,9 @@ def _resolve(argument: str, *, has_trades: bool) -> tuple[str, str]:
     try:
         folder = run_folder.find(argument)
     except run_folder.RunNotFound as error:
-        if argument.startswith("@") or run_folder.means_last(argument):
+        if argument.startswith("@") or run_folder.means_last_run(argument):
             raise Refused(f"run {argument} was not found") from None
-        if any(name.startswith(argument) for name in run_folder.finished()):
+        if any(name.startswith(argument) for name in run_folder.finished_run_names()):
             raise Refused(str(error)) from None
         return argument, f"the file {argument}"
     # Only the run of a deployed network has its genesis as a file.

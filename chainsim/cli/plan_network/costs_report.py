@@ -14,7 +14,7 @@ from rich.table import Table
 
 from chainsim.api.costs import Costs as Priced
 from chainsim.cli.common import output
-from chainsim.report.terminal.layout import grid, section
+from chainsim.report.terminal.layout import borderless_table, section
 from chainsim.studies.planning.cost_figures import Costs, is_between_cities
 from chainsim.studies.planning.horizon import ALWAYS_OPEN
 from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
@@ -42,11 +42,11 @@ def show(result: Priced, overrides: Sequence[str]) -> None:
     )
     if result.overload:
         console.print(f"\n{result.overload}", style="bold yellow")
-    years = [] if costs.horizon == ALWAYS_OPEN else [_years(result)]
-    for table in (_traffic(costs), _own_traffic(costs), _work(costs), _disk(costs), *years):
+    years = [] if costs.horizon == ALWAYS_OPEN else [_years_table(result)]
+    for table in (_traffic(costs), _own_traffic(costs), _work(costs), _disk_table(costs), *years):
         console.print()
         console.print(table)
-    assumptions = grid("", "", header=False)
+    assumptions = borderless_table("", "", header=False)
     assumptions.add_row(
         "settings", ", ".join((costs.source, *(f"--set {setting}" for setting in overrides)))
     )
@@ -66,7 +66,7 @@ def _traffic(costs: Costs) -> Table:
     within = [link for link in day if not is_between_cities(link)]
     rows |= {"all between cities": between, "within cities": within, "all": list(day)}
     total = [] if horizon == ALWAYS_OPEN else [f">in {plural(len(horizon.years), 'year')}"]
-    table = grid("traffic", ">per day", ">per transaction", *total)
+    table = borderless_table("traffic", ">per day", ">per transaction", *total)
     for label, links in rows.items():
         measured = sum(costs.lines.get(link, 0) for link in links)
         per_transaction = byte_count(round(measured / costs.final)) if costs.final else "-"
@@ -79,7 +79,9 @@ def _traffic(costs: Costs) -> Table:
 
 def _own_traffic(costs: Costs) -> Table:
     """A table of each validator's bytes per business day, and its mean rate in market hours."""
-    table = grid("validator", ">sent/day", ">received/day", ">mean sent", ">mean received")
+    table = borderless_table(
+        "validator", ">sent/day", ">received/day", ">mean sent", ">mean received"
+    )
     for id_, day in costs.work_in(costs.horizon.business_day).items():
         measured = costs.work[id_].sent_bytes, costs.work[id_].received_bytes
         means = (byte_count(size * 1_000_000 // max(1, costs.virtual_time_us)) for size in measured)
@@ -89,17 +91,17 @@ def _own_traffic(costs: Costs) -> Table:
 
 
 def _work(costs: Costs) -> Table:
-    work = grid("validator", ">signatures/day", ">verifications/day", ">CPU busy")
+    work = borderless_table("validator", ">signatures/day", ">verifications/day", ">CPU busy")
     for id_, done in costs.work_in(costs.horizon.business_day).items():
         busy = percent(min(costs.work[id_].busy_us, costs.virtual_time_us), costs.virtual_time_us)
         work.add_row(id_, f"{done.signatures:,}", f"{done.verifications:,}", busy)
     return work
 
 
-def _years(result: Priced) -> Table:
+def _years_table(result: Priced) -> Table:
     """A table of each year's traffic and final disk space, and a total for all years."""
     sizes = (">traffic", ">between cities", ">validator disk", ">archive")
-    table = grid("year", ">transactions", *sizes)
+    table = borderless_table("year", ">transactions", *sizes)
     for label, year in (*enumerate(result.report.years, 1), ("all", result.total)):
         counts = (year.traffic_bytes, year.between_cities_bytes, year.validator_disk_bytes)
         cells = map(byte_count, (*counts, year.archive_bytes))
@@ -107,8 +109,8 @@ def _years(result: Priced) -> Table:
     return table
 
 
-def _disk(costs: Costs) -> Table:
-    disk = grid("disk", ">now", ">after a year")
+def _disk_table(costs: Costs) -> Table:
+    disk = borderless_table("disk", ">now", ">after a year")
     uses = (costs.validator_disk, costs.validator_disk_after_a_year)
     for label, part in DISK_PARTS.items():
         disk.add_row(label, *(byte_count(getattr(use, part)) for use in uses))

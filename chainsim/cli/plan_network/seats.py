@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 @click.option("--add", multiple=True, metavar="ROLE:CITY", help="Add a validator.")
 @click.option("--remove", multiple=True, metavar="ID", help="Remove a validator.")
 @click.option("--move", multiple=True, metavar="ID:CITY", help="Move a validator to another city.")
-@options.overrides("Override a scenario value.")
+@options.overrides_option("Override a scenario value.")
 @options.as_json
 @options.external
 def command(
@@ -48,11 +48,11 @@ def command(
     if as_json:
         output.write_json(seats.report)
     else:
-        _show(loaded, seats)
+        _print_seats(loaded, seats)
         output.line("To see what a group could do to a market, use the command attack.")
 
 
-def _show(scenario: Scenario, seats: Seats) -> None:
+def _print_seats(scenario: Scenario, seats: Seats) -> None:
     from chainsim.report.terminal.downtime import assumptions_view, downtime_view
     from chainsim.report.terminal.seats import committee_view, placement_warning
     from chainsim.results.figures.validators.coalitions import leaders_among

@@ -11,7 +11,7 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli.common import options, output
-from chainsim.cli.common.options import FOLDER, duration, refusing
+from chainsim.cli.common.options import FOLDER, duration, refuse_file_errors
 from chainsim.cli.common.run_output import show
 from chainsim.results.storage.run_folder import GENESIS
 from chainsim.support.output_files import write_file
@@ -40,7 +40,7 @@ def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) 
     from chainsim.processes.deployed.collect import Collection
     from chainsim.runs.folder_writing.recorded import run_recorded
 
-    with refusing():
+    with refuse_file_errors():
         traces = Collection(folders, error_us)
         summary = run_recorded(traces.scenario, out, "milestones", player=traces.play)
         write_file(Path(summary.run_dir) / GENESIS, (traces.folder.path / GENESIS).read_bytes())

@@ -11,10 +11,10 @@ from pathlib import Path
 import rich_click as click
 
 from chainsim.cli.common import options, output
-from chainsim.cli.common.options import FOLDER, refusing
+from chainsim.cli.common.options import FOLDER, refuse_file_errors
 from chainsim.cli.common.scenario_argument import complete, load
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.columns import aligned
+from chainsim.support.text.columns import align_columns
 from chainsim.users_protocols.external.commands import require_internal
 from scenarios.support import shell
 
@@ -65,7 +65,7 @@ from scenarios.support import shell
     type=click.Path(dir_okay=False, path_type=Path),
     help="Move the folder --out to the successor that FILE defines.",
 )
-@options.overrides("Override a scenario value.")
+@options.overrides_option("Override a scenario value.")
 def command(
     scenario: str | None,
     out: Path,
@@ -90,7 +90,7 @@ def command(
     """
     from chainsim.cli.real_nodes import recovery
     from chainsim.processes.deployed.deploy import deploy
-    from chainsim.processes.local.feasibility import ignored_hardware
+    from chainsim.processes.local.feasibility import ignored_hardware_note
     from nodes.ledger.versions import LATEST_RULES
     from scenarios.market.genesis import rules_version
 
@@ -101,7 +101,7 @@ def command(
                 "use one of --recover, --replace and --apply, without a scenario, --join or --set; "
                 "repeat --recover for each path"
             )
-        with refusing():
+        with refuse_file_errors():
             if survivors:
                 recovery.recover(survivors, out, machines, port)
             elif lost:
@@ -114,19 +114,19 @@ def command(
     if join is not None:
         if overrides:
             raise Refused("--join takes the network's settings as they are: leave out --set")
-        _join(Path(scenario), join, out, machines, port)
+        _create_joiner_folder(Path(scenario), join, out, machines, port)
         return
     loaded = load(scenario, overrides)
     require_internal(loaded.consensus.protocol, "deploy")
-    with refusing():
+    with refuse_file_errors():
         sites = deploy(loaded, out, machines, port)
     rows = []
     for name, site in sites.items():
         # A site has a validator's addresses. A party that only sends transactions has none.
         what = "party" if site is None else f"validator on {site.peers}, metrics on {site.metrics}"
         rows.append((str(out / name), what))
-    output.write("".join(f"{line}\n" for line in aligned(rows)))
-    if note := ignored_hardware(loaded, models_links=False):
+    output.write("".join(f"{line}\n" for line in align_columns(rows)))
+    if note := ignored_hardware_note(loaded, models_links=False):
         output.note(note)
     recovery.warn_of_old_rules(
         rules_version(loaded),
@@ -141,12 +141,12 @@ def command(
     )
 
 
-def _join(public: Path, name: str, out: Path, hosts: list[str], port: int) -> None:
+def _create_joiner_folder(public: Path, name: str, out: Path, hosts: list[str], port: int) -> None:
     """Creates a new institution's folder, and prints the transactions that will admit it."""
     from chainsim.processes.deployed.folder import OBSERVER
     from chainsim.processes.deployed.join import join
 
-    with refusing():
+    with refuse_file_errors():
         new = join(public, name, out, hosts, port)
     site = new.site
     what = "party" if site is None else f"validator on {site.peers}, metrics on {site.metrics}"

@@ -9,7 +9,7 @@ import rich_click as click
 from click.exceptions import Exit
 
 from chainsim.cli.common import output
-from chainsim.cli.common.options import FOLDER, refusing
+from chainsim.cli.common.options import FOLDER, refuse_file_errors
 from chainsim.support.exit_codes import DISK_FULL, ExitCode
 
 
@@ -36,15 +36,15 @@ def command(folder: Path, log_level: str, log_json: bool, new_key: bool) -> None
     from chainsim.processes import log
     from chainsim.processes.deployed.diagnosis import WITHOUT_QUORUM, checked_records
     from chainsim.processes.deployed.folder import validator_folder
-    from chainsim.processes.deployed.keys import renew
-    from chainsim.processes.deployed.service import Service, role_of
+    from chainsim.processes.deployed.keys import renew_node_key
+    from chainsim.processes.deployed.service import Service, validator_role
     from chainsim.support import event_loop
 
-    with refusing(f"Free some space for {folder}, and run the command again"):
+    with refuse_file_errors(f"Free some space for {folder}, and run the command again"):
         node = validator_folder(folder)
         if new_key:
             checked_records(node)  # refuse an edited folder before its key is replaced
-            key, is_lost = renew(node)
+            key, is_lost = renew_node_key(node)
             what = "an empty disk and a new key in place of the old" if is_lost else "a further key"
             output.note(f"{WITHOUT_QUORUM}.")
             output.note(
@@ -56,7 +56,7 @@ def command(folder: Path, log_level: str, log_json: bool, new_key: bool) -> None
             )
             return
         log.write_to(sys.stderr, node.id, log_level, as_json=log_json)
-        with Service.opened(node, role_of(node)) as service:
+        with Service.opened(node, validator_role(node)) as service:
             try:
                 event_loop.run(service.live)
             except OSError as error:

@@ -31,20 +31,20 @@ WITHOUT_CHECKS: Final = "expect.checks is not applied to a deployed network, nor
 def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -> None:
     """Defines the successor network of a deployment or run, and prints what was not recovered."""
     first = paths[0]
-    is_run = run_folder.means_last(str(first)) or (first / run_folder.SUMMARY).exists()
+    is_run = run_folder.means_last_run(str(first)) or (first / run_folder.SUMMARY).exists()
     if len(paths) == 1 and is_run:
         # A rehearsal: replay a simulated run, and recover from its survivors' disks.
         run = run_folder.find(str(first))
         scenario = load_recorded(run, to_run=True)
         require_internal(scenario.consensus.protocol, "deploy")
-        _describe(rehearse(scenario, run, out, hosts, port))
+        _print_successor(rehearse(scenario, run, out, hosts, port))
         if scenario.expect.checks:
             output.note(WITHOUT_CHECKS)
         output.note(f"Start each validator: {output.invocation()} node {out}/NAME")
         return
     if hosts:
         raise Refused("--hosts: survivors keep their addresses; give a new one with --replace")
-    _describe(definition.recover(paths, out))
+    _print_successor(definition.recover(paths, out))
     output.note(
         "Send the file to every institution, which then runs:\n"
         f"  {output.invocation()} deploy --apply {out / SUCCESSOR} --out FOLDER"
@@ -70,7 +70,7 @@ def apply(file: Path, folder: Path) -> None:
     ):
         raise Refused(f"the successor's genesis doesn't have the hash that is stated for it{hint}")
     answers = move.apply(successor, folder)
-    _describe(successor)
+    _print_successor(successor)
     output.write("".join(f"{line}\n" for line in answers))
     output.note(f"{folder} now belongs to chain {successor.chain[:16]}.")
 
@@ -93,7 +93,7 @@ def warn_of_old_rules(version: int, remedy: str) -> None:
         )
 
 
-def _describe(successor: Definition) -> None:
+def _print_successor(successor: Definition) -> None:
     """Prints where the successor continues, and the blocks that may or may not have committed."""
     old = successor.genesis.predecessor
     assert old

@@ -35,7 +35,7 @@ send: Final[Decorator] = click.option(
 )
 
 
-def write_or_show(folder: Folder, path: Path, operation: bytes | None) -> int:
+def write_or_show_request(folder: Folder, path: Path, operation: bytes | None) -> int:
     """Writes a request file for ``operation``, or reads one if that is None; then shows it."""
     from chainsim.processes.deployed.cosigning.request_file import RequestFile
 
@@ -58,7 +58,7 @@ def write_or_show(folder: Folder, path: Path, operation: bytes | None) -> int:
     return ExitCode.OK
 
 
-def show_and_sign(folder: Folder, path: Path, *, ask: bool) -> int:
+def show_and_sign_request(folder: Folder, path: Path, *, ask: bool) -> int:
     """Shows a request file, and signs what was shown."""
     from chainsim.processes.deployed.cosigning.request_file import RequestFile
 

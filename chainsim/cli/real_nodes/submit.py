@@ -20,7 +20,7 @@ import msgspec
 import rich_click as click
 
 from chainsim.cli.common import options, output
-from chainsim.cli.common.options import FOLDER, duration, refusing
+from chainsim.cli.common.options import FOLDER, duration, refuse_file_errors
 from chainsim.cli.real_nodes import due, request_file
 from chainsim.support import standard_streams
 from chainsim.support.exit_codes import DISK_FULL, ExitCode, Refused
@@ -28,7 +28,7 @@ from chainsim.support.text.amounts import genesis_units
 from chainsim.support.text.quantities import seconds
 from chainsim.support.text.receipts import readable
 from nodes.ledger.conventions.currencies import PKR, commodity_unit
-from nodes.ledger.outcomes.later_rules import advice
+from nodes.ledger.outcomes.later_rules import upgrade_advice
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.records import PARTITIONS
 
@@ -149,7 +149,7 @@ def command(
     from chainsim.processes.deployed.cosigning.request_file import RequestFile
     from chainsim.processes.deployed.folder import Folder
     from chainsim.processes.deployed.orders import Order, read_orders
-    from chainsim.processes.deployed.submit import OperatorClient, client_of, submit
+    from chainsim.processes.deployed.submit import OperatorClient, client_role, submit
 
     # Refuse options that contradict each other.
     if transaction is None and (body or reference is not None or (cosigners and not file)):
@@ -188,13 +188,13 @@ def command(
             output.line(_list_line(sender, client.result_of(intent)))
             shown.add(intent.ticket)
 
-    with refusing("Nothing was sent: free some space, and run the command again"):
+    with refuse_file_errors("Nothing was sent: free some space, and run the command again"):
         sender, cosigner_folders = Folder(folder), [Folder(other) for other in cosigners]
         orders = None if file is None else read_orders(sender, file)
         if orders == []:
             return _report_empty_file(sender, file, as_json)
         if sign is not None:
-            return request_file.show_and_sign(sender, sign, ask=not yes)
+            return request_file.show_and_sign_request(sender, sign, ask=not yes)
         if transaction is not None:
             orders = [_typed_order(sender, transaction, body, reference)]
         for order in orders or ():
@@ -202,11 +202,11 @@ def command(
                 output.note(f"Warning: {warning}.")
         if request is not None:
             operation = orders[0].operation if orders else None
-            return request_file.write_or_show(sender, request, operation)
+            return request_file.write_or_show_request(sender, request, operation)
         if send:
             orders = [Order(RequestFile.read(sender, send).operation())]
         if abandon:
-            with OperatorClient.opened(sender, client_of(sender, ())) as client:
+            with OperatorClient.opened(sender, client_role(sender, ())) as client:
                 client.abandon()
         else:
             client = submit(
@@ -219,7 +219,7 @@ def command(
                 on_warning=_warn_of_validators,
             )
     is_list = file is not None or len(client.call) > 1
-    code = _report(client, shown, is_list=is_list, abandoned=abandon, as_json=as_json)
+    code = _report_results(client, shown, is_list=is_list, abandoned=abandon, as_json=as_json)
     # A failure to print must not change the exit code. A script would take that for a failed
     # payment, and pay again.
     if lost := standard_streams.take_output_error():
@@ -251,7 +251,7 @@ def _warn_of_validators(warning: str) -> None:
     output.note(f"Warning: {warning}.\nSending in a few seconds; press Ctrl-C to send nothing.")
 
 
-def _report(
+def _report_results(
     client: OperatorClient, shown: set[int], *, is_list: bool, abandoned: bool, as_json: bool
 ) -> int:
     """Prints a submission's results, except the tickets in ``shown``; returns the exit code.
@@ -293,7 +293,7 @@ def _report(
         output.write(_list_text(client, results, shown))
     else:
         text = f"{_result_text(client, results[0])}\n{_describe(sender, results[0])}"
-        output.write(text.rstrip() + _first_text(sender, results[0], "\n") + "\n")
+        output.write(text.rstrip() + _earlier_transaction_text(sender, results[0], "\n") + "\n")
         paid = results[0].first or results[0]
         output.write(_payment_text(paid, client.payments.get(paid.number)))
     # If a result is missing, say why the client couldn't connect (its `obstacle`), unless the text
@@ -328,7 +328,7 @@ def _remedy(client: OperatorClient, intent: Intent) -> str:
         return (
             f"The refusal of {sent.type} is the result of an earlier call; {again} sends it again."
         )
-    needed = advice(folder.spec.genesis, folder.id, sent, result.detail)
+    needed = upgrade_advice(folder.spec.genesis, folder.id, sent, result.detail)
     return needed and f"{sent.type}: {needed}, signed by a quorum of validators."
 
 
@@ -350,10 +350,10 @@ def _list_line(folder: Folder, result: Result) -> str:
         text = f"No effect: request {result.number} was sent, but {result.detail}"
     else:
         text = "Not sent" if result.number is None else f"No result for request {result.number}"
-    return f"{text}; {_describe(folder, result)}{_first_text(folder, result, '. ')}"
+    return f"{text}; {_describe(folder, result)}{_earlier_transaction_text(folder, result, '. ')}"
 
 
-def _first_text(folder: Folder, result: Result, separator: str) -> str:
+def _earlier_transaction_text(folder: Folder, result: Result, separator: str) -> str:
     """Describes the earlier transaction that used the same reference; empty if there is none."""
     if (first := result.first) is None:
         return ""
@@ -476,7 +476,7 @@ def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) ->
     from chainsim.processes.deployed import reading
     from chainsim.processes.deployed.folder import Folder
 
-    with refusing():
+    with refuse_file_errors():
         party = Folder(folder)
         balance = reading.once(party, lambda client: reading.balance(client, account, timeout_us))
     if as_json:
@@ -497,7 +497,7 @@ def _show_receipt(folder: Path, key: str, timeout_us: int, as_json: bool) -> int
     from chainsim.processes.deployed import reading
     from chainsim.processes.deployed.folder import Folder
 
-    with refusing():
+    with refuse_file_errors():
         party = Folder(folder)
         lookup = reading.once(
             party, lambda client: reading.receipt(client, key, timeout_us, or_number=True)

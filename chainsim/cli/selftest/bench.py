@@ -100,11 +100,11 @@ def _measure_and_print(
             return ExitCode.EXPECTATION
         measured.append(row)
         if not as_json:
-            output.write(table.line(row, before.get(name)) + "\n")
+            output.write(table.format_bench_row(row, before.get(name)) + "\n")
         if save is not None:  # Save after each row, so that an interrupt loses only one.
-            write_or_refuse(save, runner.encoded(tuple(measured)))
+            write_or_refuse(save, runner.encode_bench_rows(tuple(measured)))
     if as_json:
-        output.write_file(runner.encoded(tuple(measured)).decode())
+        output.write_utf8_to_stdout(runner.encode_bench_rows(tuple(measured)).decode())
     elif before:
         for text in (*table.differences(tuple(measured), before), table.NOISE):
             output.write(text + "\n")

@@ -40,7 +40,7 @@ BEST: Final = "swarm"
 )
 @click.option("--without", metavar="A,B", help="Count as if these properties were switched off.")
 @click.option("--module", default="", help="The module with the mutants.  [default: tests.mutants]")
-@options.overrides("Change a value of the scenarios in which bugs are looked for.")
+@options.overrides_option("Change a value of the scenarios in which bugs are looked for.")
 @click.option(
     "--shrink/--no-shrink",
     default=None,

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Final
 import rich_click as click
 
 from chainsim.cli.common import options, output
-from chainsim.cli.study_run.report import needs_extra
+from chainsim.cli.study_run.report import require_report_extra
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
-from chainsim.support.text.columns import aligned, column_widths
+from chainsim.support.text.columns import align_columns, column_widths
 
 if TYPE_CHECKING:
     from rich.console import RenderableType
@@ -70,29 +70,29 @@ def command(
         raise Refused("two runs have the same --label")
     if target is not None:
         options.refuse_other_format(target, ".html")
-        needs_extra("HTML")
-        needs_extra("HTML", "Matplotlib")
+        require_report_extra("HTML")
+        require_report_extra("HTML", "Matplotlib")
     from chainsim.report.comparison.differences import compare
     from consensus.declaring.lookup import without_users_code
 
-    last = [run_folder.find(run) for run in runs if run_folder.means_last(run)]
+    last = [run_folder.find(run) for run in runs if run_folder.means_last_run(run)]
     folders = [run_folder.find(run, taken=last) for run in runs]
     with without_users_code():
         compared = compare(folders, labels)
         if len(set(folders)) < len(folders):
             output.note(f"The same run is given more than once: {', '.join(map(str, folders))}")
         if target is not None:
-            _write(compared, folders, target)
+            _write_html_page(compared, folders, target)
     if as_json:
-        output.write_json(_fields(compared))
+        output.write_json(_comparison_json(compared))
     else:
-        _show(compared, everything=everything)
+        _print_comparison(compared, everything=everything)
     if target is not None and not as_json:
         output.write(f"{target}\n")
     return ExitCode.OK if compared.equal else ExitCode.EXPECTATION
 
 
-def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
+def _write_html_page(compared: Comparison, folders: list[Path], target: Path) -> None:
     """Writes the HTML page. If the charts can't be drawn, the page says why."""
     from chainsim.report.drawing.figure_files import svg
     from chainsim.report.exports.slides import charts, read_run
@@ -110,7 +110,7 @@ def _write(compared: Comparison, folders: list[Path], target: Path) -> None:
     write_or_refuse(target, comparison(compared, drawn, missing))
 
 
-def _fields(compared: Comparison) -> dict[str, object]:
+def _comparison_json(compared: Comparison) -> dict[str, object]:
     """Returns the JSON output. A row that was renamed keeps its old name here, for scripts."""
     fields = ("section", "name", "values", "change", "equal")
     rows = [
@@ -168,7 +168,7 @@ def _sections(
         yield table([cells(row, room) for row in group])
 
 
-def _show(compared: Comparison, *, everything: bool) -> None:
+def _print_comparison(compared: Comparison, *, everything: bool) -> None:
     from rich.text import Text
 
     from chainsim.report.comparison.differences import MONEY, verdict
@@ -206,6 +206,6 @@ def _show(compared: Comparison, *, everything: bool) -> None:
                 (f"  {parting.run}:", parting.difference.replayed or "nothing more"),
             )
             title = f"{parting.run} differs from {first} at milestone {parting.difference.index:,}"
-            lines = (title, *aligned(sides, " "))
+            lines = (title, *align_columns(sides, " "))
             console.print(Text("\n".join(lines)), soft_wrap=True)
     console.print(Text(verdict(compared), style="bold"))

@@ -19,7 +19,7 @@ import rich_click as click
 from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import load_recorded
 from chainsim.results.storage import run_folder
-from chainsim.results.storage.run_folder import is_validator
+from chainsim.results.storage.run_folder import is_node_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_file
 from chainsim.support.system.files import require_valid_name
@@ -73,7 +73,7 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
             require_valid_name(target)
     if format_ == "genesis":
         return _export_genesis(run, target)
-    opened = _of_validator(Path(run), format_) if is_validator(Path(run)) else _of_run(run)
+    opened = _of_validator(Path(run), format_) if is_node_folder(Path(run)) else _of_run(run)
     try:
         with opened as source, output.writing(target or source.folder):
             written = _write(format_, source, target, settings)
@@ -97,7 +97,7 @@ def _export_genesis(run: str, target: Path | None) -> int:
     from chainsim.chain.source import Damage
 
     folder = Path(run)
-    if is_validator(folder):  # it has a genesis before it has any block
+    if is_node_folder(folder):  # it has a genesis before it has any block
         genesis = read_genesis(folder / run_folder.GENESIS)
         hint = hint_for_files(folder / run_folder.GENESIS)
     else:
@@ -112,7 +112,7 @@ def _export_genesis(run: str, target: Path | None) -> int:
     with output.writing(path):
         # Other commands give a file of this name a meaning: in a run's folder it marks a deployed
         # network, and a validator boots from it. So never write it into such a folder.
-        has_chain = is_validator(path.parent) or (path.parent / run_folder.CHAIN).exists()
+        has_chain = is_node_folder(path.parent) or (path.parent / run_folder.CHAIN).exists()
         if has_chain and path.name == run_folder.GENESIS:
             raise Refused(f"{path} would change the run or node in that folder; write it elsewhere")
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -167,13 +167,13 @@ def _of_run(run: str) -> Iterator[_Source]:
 def _warn_of_fork(folder: Path) -> None:
     """Warns if the run forked, because its database has only one of the branches."""
     from chainsim.api.chains import stored_summary
-    from chainsim.results.wording.branches import headline, scope_with_holders
+    from chainsim.results.wording.branches import fork_headline, scope_with_holders
 
     summary = stored_summary(folder)
     if summary is None:  # the ledger can be exported without it
         return
     if fork := summary.fork:
-        output.note(f"{headline(fork)}. The export shows it {scope_with_holders(fork)}.")
+        output.note(f"{fork_headline(fork)}. The export shows it {scope_with_holders(fork)}.")
     elif summary.has_unrecorded_fork:
         output.note("the ledger forked, so validators may hold other balances than the export")
 
@@ -185,7 +185,7 @@ def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
     from chainsim.processes.deployed.folder import validator_folder
     from chainsim.processes.deployed.stored_chain import StoredChain
 
-    with options.refusing(), tempfile.TemporaryDirectory(prefix="chainsim-") as scratch:
+    with options.refuse_file_errors(), tempfile.TemporaryDirectory(prefix="chainsim-") as scratch:
         stored = StoredChain(validator_folder(path))
         database = Path(scratch, run_folder.CHAIN)
         gap = write_database(stored, database)

@@ -14,7 +14,7 @@ from chainsim.cli.common import dashboard, options, output
 from chainsim.cli.common.run_output import show
 from chainsim.cli.common.scenario_argument import load_recorded
 from chainsim.results.storage import run_folder
-from chainsim.support.exit_codes import ExitCode, Refused, decisive
+from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 
 if TYPE_CHECKING:
     from chainsim.results.values.summary import RunSummary
@@ -64,12 +64,12 @@ def command(
     long timeline keeps only the period before the violation; for an earlier one, add --until, and
     --exec for an external protocol.
     """
-    from chainsim.cli.common.progress import watching
-    from chainsim.runs.replay import REAL, recorded_of, replay
+    from chainsim.cli.common.progress import run_progress_callback
+    from chainsim.runs.replay import REAL, read_recorded_summary, replay
 
     folder = run_folder.find(run)
 
-    recorded = recorded_of(folder)
+    recorded = read_recorded_summary(folder)
     if recorded is not None and recorded.real:
         raise Refused(f"{folder}: {REAL}. Its summary and its trace are in the folder.")
     if timeline or node or index or since or until or everything:
@@ -80,7 +80,7 @@ def command(
         return show_timeline(folder, node, index, (since, until), everything=everything)
     scenario = load_recorded(folder, to_run=True)
     pace, at_us = dashboard.speed_of(speed, live=live), dashboard.time_of(at, scenario, live=live)
-    if live and not verify and dashboard.possible(as_json=as_json):
+    if live and not verify and dashboard.can_show_dashboard(as_json=as_json):
         exit_code, message = dashboard.replay_live(scenario, folder, at_us, pace)
         output.note(f"{folder}: {message}")
         return exit_code
@@ -89,7 +89,7 @@ def command(
     # stored tables. --verify prints no summary, and skips the tables that another version of
     # chainsim wrote. In that case, the baseline need not run ("unread").
     needs_baseline = not verify or (recorded is not None and not recorded.by_another)
-    with watching(scenario) as progress:
+    with run_progress_callback(scenario) as progress:
         replayed = replay(
             scenario,
             folder,
@@ -115,10 +115,10 @@ def command(
         output.write(f"{folder}: {replayed}\n")
     if not replayed.equal:
         return ExitCode.DIVERGED
-    return ExitCode.OK if verify else _verdict_code(replayed.summary)
+    return ExitCode.OK if verify else _replay_exit_code(replayed.summary)
 
 
-def _verdict_code(summary: RunSummary) -> int:
+def _replay_exit_code(summary: RunSummary) -> int:
     """The exit code of a complete replay: usually that of the recorded run.
 
     If that run was interrupted, the code reflects only the violations in its recorded part.
@@ -127,4 +127,6 @@ def _verdict_code(summary: RunSummary) -> int:
     if summary.exit_code != ExitCode.INTERRUPTED or outcome is None:
         return summary.exit_code
     codes = {"safety": ExitCode.SAFETY, "liveness": ExitCode.LIVENESS}
-    return decisive(codes[kind] for kind in outcome.violated if kind not in outcome.ignored)
+    return decisive_exit_code(
+        codes[kind] for kind in outcome.violated if kind not in outcome.ignored
+    )

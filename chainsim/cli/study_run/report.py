@@ -15,7 +15,7 @@ import rich_click as click
 from click.exceptions import Exit
 
 from chainsim.cli.common import options, output
-from chainsim.cli.common.scenario_argument import reading_recorded
+from chainsim.cli.common.scenario_argument import open_recorded_scenario
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_files import write_or_refuse
@@ -30,7 +30,7 @@ FORMATS = {"html": run_folder.REPORT, "perfetto": run_folder.PERFETTO, **SLIDES}
 """Format -> default file name in the run folder."""
 
 
-def needs_extra(purpose: str, library: str = "Bokeh") -> None:
+def require_report_extra(purpose: str, library: str = "Bokeh") -> None:
     """Raises ``Refused``, with install advice, if a library of the ``report`` extra is missing."""
     if find_spec(library.lower()) is not None:
         return
@@ -67,14 +67,14 @@ def command(run: str, target: Path | None, format_: str | None) -> None:
         _write_account_page(folder, target)
         return
     if format_ in SLIDES:
-        needs_extra("A chart", "Matplotlib")
+        require_report_extra("A chart", "Matplotlib")
     if format_ != "perfetto":
-        needs_extra("A report")
+        require_report_extra("A report")
     options.refuse_unwritable(target)
     if format_ in SLIDES:
         _write_charts(folder, target)
         return
-    with reading_recorded(folder) as (scenario, lost_code):
+    with open_recorded_scenario(folder) as (scenario, lost_code):
         observed = _observed(scenario, folder, lost_code, slices=format_ == "perfetto")
         text = _render(observed, format_)
     write_or_refuse(target, text)
@@ -100,9 +100,9 @@ def _format_of(target: Path | None, stated: str | None) -> str:
 
 
 def _is_protocol_alone(folder: Path) -> bool:
-    from chainsim.runs.replay import recorded_of
+    from chainsim.runs.replay import read_recorded_summary
 
-    recorded = recorded_of(folder)
+    recorded = read_recorded_summary(folder)
     return recorded is not None and recorded.schedule is not None
 
 
@@ -132,11 +132,11 @@ def _write_charts(folder: Path, target: Path) -> None:
 def _observed(scenario: Scenario, folder: Path, lost_code: str, *, slices: bool) -> Observed:
     """Replays a run to collect the data for its report. ``lost_code`` says which of the user's code
     is missing or has changed, and ``slices`` asks for the spans of a Perfetto trace."""
-    from chainsim.cli.common.progress import watching
+    from chainsim.cli.common.progress import run_progress_callback
     from chainsim.report.replay.observed import Diverged, Stopped, observe
 
     try:
-        with watching(scenario) as progress:
+        with run_progress_callback(scenario) as progress:
             return observe(scenario, folder, progress, slices=slices, lost_code=lost_code)
     except Stopped:
         output.note("Interrupted: no report was written.")

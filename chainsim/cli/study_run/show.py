@@ -23,7 +23,7 @@ from scenarios.support.data_files import shipped
 @options.file(
     "--proof", "Write a proof of the transaction or holdings WHAT, which verify checks offline."
 )
-@options.overrides("Override a scenario value.")
+@options.overrides_option("Override a scenario value.")
 @click.option("--toml", is_flag=True, help="Print the scenario file instead, with all defaults.")
 @options.external
 def command(
@@ -51,7 +51,7 @@ def command(
     For a scenario's NAME or FILE, it shows the participants, load and faults, and who can halt or
     fork the network.
     """
-    folder = _folder(scenario, wants_chain=bool(what or proof) or as_json or is_whole)
+    folder = _chain_folder(scenario, wants_chain=bool(what or proof) or as_json or is_whole)
     if folder is None:
         _show_scenario(scenario, overrides, toml=toml)
     elif overrides or toml or own_protocol.COMMAND.get():
@@ -64,13 +64,13 @@ def command(
             _browse(folder, scenario, " ".join(what), proof, as_json=as_json, is_whole=is_whole)
         except Damage as damage:
             output.note(f"The chain in {folder} fails verification:")
-            other = "validator's folder" if run_folder.is_validator(folder) else "copy of the run"
+            other = "validator's folder" if run_folder.is_node_folder(folder) else "copy of the run"
             output.note(f"{damage}. Use another {other}.")
             return ExitCode.EXPECTATION
     return ExitCode.OK
 
 
-def _folder(argument: str, *, wants_chain: bool) -> Path | None:
+def _chain_folder(argument: str, *, wants_chain: bool) -> Path | None:
     """The run or validator that an argument names; None if it stands for a scenario.
 
     A name can be both a scenario and the prefix of a run. It then means the run only if
@@ -78,12 +78,12 @@ def _folder(argument: str, *, wants_chain: bool) -> Path | None:
     """
     path = Path(argument)
     if path.name == run_folder.CHAIN:
-        return run_folder.find(run_folder.as_argument(path.parent))
+        return run_folder.find(run_folder.as_path_argument(path.parent))
     try:
         is_folder = path.is_dir()
         is_file = not is_folder and (path.suffix == ".toml" or path.exists())
-        is_deployed = run_folder.is_validator(path)
-        has_runs = any(name.startswith(argument) for name in run_folder.finished())
+        is_deployed = run_folder.is_node_folder(path)
+        has_runs = any(name.startswith(argument) for name in run_folder.finished_run_names())
     except OSError:  # whatever opens the path next reports this
         is_folder = is_file = is_deployed = has_runs = False
     is_scenario = is_file or argument in shipped()
@@ -102,7 +102,7 @@ def _folder(argument: str, *, wants_chain: bool) -> Path | None:
                 f"{argument} is a scenario, but WHAT, --json, --all and --proof need a run. "
                 f"Run it, and then use: {output.invocation()} show {shell.quote(run_folder.LAST)}"
             ) from None
-        if wants_chain or has_runs or run_folder.means_last(argument) or is_folder:
+        if wants_chain or has_runs or run_folder.means_last_run(argument) or is_folder:
             raise
     return None  # loading it as a scenario will fail, and suggest a similar name
 
@@ -117,8 +117,8 @@ def _browse(
     from chainsim.simulation.scheduler import gc_disabled
 
     with ExitStack() as stack:
-        if run_folder.is_validator(folder):
-            with options.refusing():
+        if run_folder.is_node_folder(folder):
+            with options.refuse_file_errors():
                 chain = stack.enter_context(chain_of_validator(folder))
         else:
             chain = chain_of_run(folder)
@@ -129,14 +129,14 @@ def _browse(
 
             write_proof(folder, argument, value, proof, as_json=as_json)
             if not as_json:
-                output.name_run(folder, argument)
+                output.print_resolved_run(folder, argument)
             return
         if as_json:
             output.write_json(value)
             return
         screen = value.screen(None if is_whole else ROWS)
     output.console().print(ScreenView(screen))
-    output.name_run(folder, argument)
+    output.print_resolved_run(folder, argument)
     if isinstance(value, Blocks) and value.blocks:
         output.line(f"\nOpen one with:\n  {output.invocation()} show {shell.quote(argument)} NAME")
 
@@ -146,7 +146,7 @@ def _show_scenario(scenario: str, overrides: tuple[str, ...], *, toml: bool) -> 
     if toml:
         from scenarios.loader import resolved_toml
 
-        output.write_file(resolved_toml(loaded))
+        output.write_utf8_to_stdout(resolved_toml(loaded))
         return
     from chainsim.processes.local.feasibility import simulated_only
     from chainsim.report.terminal.scenario import ScenarioView

@@ -28,7 +28,7 @@ from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import RunSummary, from_json
 from chainsim.runs.replay import UNREADABLE, replay
 from chainsim.support.exit_codes import ExitCode, Refused
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.moments import parse_time
 from chainsim.users_protocols.external import ChildFailure
 from chainsim.users_protocols.timeline import selection, stored, view
@@ -80,7 +80,7 @@ def show_timeline(
             fault.text = labels.get(fault.index, fault.text)
     width = output.console().width
     if (first or ends) and wanted == selection.Filter():
-        shown, what, body = _brief(steps, ends, summary, width)
+        shown, what, body = _shorten_timeline(steps, ends, summary, width)
     else:
         shown, what = selection.select(steps, ends, first, wanted)
         length = view.COMPLETE if everything else view.FILTERED
@@ -97,16 +97,16 @@ def show_timeline(
         f"{len(shown):,} of {len(steps):,} events: {what}. Times are in seconds; ⋮ marks a gap, "
         "… a cut. See more with --node, --index, --since and --until, or everything with --all."
     )
-    head = [line for note in notes for line in textwrap.wrap(harmless(note), width)]
+    head = [line for note in notes for line in textwrap.wrap(sanitise_text(note), width)]
     # Show the stored block only if any replay matched the run. Otherwise the steps may have decided
     # a different block.
     if index and code == ExitCode.OK and scenario.schedule is None:
-        head = [*_transactions(folder, index, width, everything=everything), "", *head]
+        head = [*_transaction_lines(folder, index, width, everything=everything), "", *head]
     output.write("".join(f"{line}\n" for line in (*head, "", *body)))
     return code
 
 
-def _transactions(folder: Path, height: int, width: int, *, everything: bool) -> list[str]:
+def _transaction_lines(folder: Path, height: int, width: int, *, everything: bool) -> list[str]:
     """The lines that name the transactions of a stored block, and the branch after a fork."""
     try:
         block = chain_of_run(folder).block(height)
@@ -130,13 +130,13 @@ def _show_account(folder: Path) -> int:
     if first := summary.first_violation:
         lines += [
             "",
-            *textwrap.wrap(harmless(f"✗ {first.check}: {first.node} {first.meaning}"), width),
+            *textwrap.wrap(sanitise_text(f"✗ {first.check}: {first.node} {first.meaning}"), width),
         ]
     output.write("".join(f"{line}\n" for line in lines))
     return ExitCode.OK
 
 
-def _brief(
+def _shorten_timeline(
     steps: list[TimelineStep], ends: list[TimelineStep], summary: RunSummary | None, width: int
 ) -> tuple[list[TimelineStep], str, list[str]]:
     """Shortens a timeline to one screen; returns (selected steps, their description, lines)."""
@@ -146,9 +146,9 @@ def _brief(
     footer = []
     if summary and first and not ends:
         honest = selection.honest_steps(steps, summary) or steps
-        footer = ["", *view.waiting(selection.until_stall(honest, first), width)]
+        footer = ["", *view.waiting(selection.steps_until_stall(honest, first), width)]
     room = LINES - min(len(footer), LINES // 3)
-    shown, what = selection.brief(
+    shown, what = selection.brief_timeline(
         steps, ends, summary, lambda chosen: len([*lines(chosen)]) <= room
     )
     return shown, what, [*lines(shown), *footer]

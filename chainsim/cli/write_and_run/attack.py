@@ -17,7 +17,7 @@ from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import complete, load
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.system.cores import available_cores
-from chainsim.support.text.columns import aligned
+from chainsim.support.text.columns import align_columns
 from scenarios.support import shell
 
 if TYPE_CHECKING:
@@ -28,9 +28,9 @@ if TYPE_CHECKING:
 @click.command("attack")
 @click.argument("scenario", metavar="NAME|FILE", shell_complete=complete)
 @click.argument("who", nargs=-1)
-@options.overrides("Override a scenario value, such as clients.replies=quorum. Repeatable.")
+@options.overrides_option("Override a scenario value, such as clients.replies=quorum. Repeatable.")
 @options.out("Parent directory of the test's folder.")
-@options.jobs_per_core("Worker processes.")
+@options.jobs_per_core_option("Worker processes.")
 @options.as_json
 @click.option(
     "--strict",
@@ -53,8 +53,8 @@ def command(
     """
     from chainsim.api import loading
     from chainsim.api.attack import AttackJob, AttackTest
-    from chainsim.cli.common.progress import until_stopped
-    from chainsim.cli.common.sweep_progress import watching
+    from chainsim.cli.common.progress import run_until_stopped
+    from chainsim.cli.common.sweep_progress import count_progress_callback
 
     loaded = load(scenario, overrides)
     if not who:
@@ -68,15 +68,15 @@ def command(
         output.note(f"warning: {scenario}: {warning}")
     on_fallback = None if jobs else output.note
     jobs = jobs or available_cores()
-    with watching("attacks") as show:
-        stop_code = until_stopped(partial(job.run, jobs, show, on_fallback), jobs)
+    with count_progress_callback("attacks") as show:
+        stop_code = run_until_stopped(partial(job.run, jobs, show, on_fallback), jobs)
     wording = job.save()
     test = AttackTest(wording, job.folder)
     if as_json:
         head = {"interrupted": bool(stop_code), "page": str(job.page), "verdict": test.verdict}
         output.write_json(head | {"notes": test.notes, "findings": test.findings})
     else:
-        _show(wording, job.page)
+        _print_goals(wording, job.page)
     if strict or test.exit_code == ExitCode.INTERNAL:
         return stop_code or test.exit_code
     return stop_code
@@ -98,13 +98,13 @@ def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
         (selector, f"{len(seated)} of {len(validators)}  {', '.join(seated)}")
         for selector, seated in groups.items()
     ]
-    for line in aligned(rows):
+    for line in align_columns(rows):
         output.line(line)
     example = shell.join((argument, max(groups, key=lambda selector: len(groups[selector]))))
     output.line(f"Name groups or validators, as in: {output.invocation()} attack {example}")
 
 
-def _show(wording: AttackWording, page: Path) -> None:
+def _print_goals(wording: AttackWording, page: Path) -> None:
     """Prints a table of the goals and whether the group reaches them, and the suggested remedy. The
     notes on method and assumptions follow only if they fit on the screen."""
     from rich.console import Group

@@ -9,17 +9,17 @@ from rich.text import Text
 
 from chainsim.api import junit
 from chainsim.cli.common import options, output, own_protocol
-from chainsim.cli.common.crash_messages import disk_full_message, internal_error
+from chainsim.cli.common.crash_messages import disk_full_message, save_internal_error
 from chainsim.cli.common.run_output import next_steps, show
 from chainsim.cli.write_and_run.run_request import Request
 from chainsim.report.terminal.layout import ASCII, COLOURS, UNICODE
 from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.report.wording.outcome.verdict import notes, verdict
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.storage.run_folder import as_argument
+from chainsim.results.storage.run_folder import as_path_argument
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.folder_writing.recorded import RunFailed
-from chainsim.support.exit_codes import ExitCode, Refused, decisive
+from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.support.text.quantities import plural
 from scenarios.loader import shipped
 from scenarios.schema import Scenario
@@ -40,7 +40,7 @@ def _expand_folders(arguments: Sequence[str]) -> list[str]:
         files = sorted(path for path in Path(argument).glob("[!.]*.toml") if not path.is_dir())
         if not files:
             raise Refused(f"{argument} has no .toml files; name subfolders separately")
-        sources += map(as_argument, files)
+        sources += map(as_path_argument, files)
     return list(dict.fromkeys(sources))
 
 
@@ -63,12 +63,12 @@ def command(
         if ExitCode.INTERRUPTED in codes:
             suites.append(junit.unfinished(name, "skipped", "not run, because of an interruption"))
             continue
-        own_protocol.note_loaded(scenario)
+        own_protocol.remember_user_code(scenario)
         try:
             summary = run(source, scenario)
         except (RunFailed, KeyboardInterrupt) as error:
             if isinstance(error, RunFailed):
-                message = disk_full_message(error) or internal_error(error)
+                message = disk_full_message(error) or save_internal_error(error)
                 codes.append(ExitCode.INTERNAL)
             else:
                 message = "Interrupted."
@@ -79,10 +79,10 @@ def command(
             continue
         summaries.append(summary)
         codes.append(ExitCode(summary.exit_code))
-        suites.append(junit.of_run(name, summary, scenario.expect))
+        suites.append(junit.suite_of_run(name, summary, scenario.expect))
         if not request.as_json:
-            _print(name, summary, scenario, shows_load=request.tests_load)
-    code = decisive(codes)
+            _print_verdict(name, summary, scenario, shows_load=request.tests_load)
+    code = decisive_exit_code(codes)
     if request.as_json:
         output.write_json({"runs": summaries, "errors": errors, "exit_code": int(code)})
     else:
@@ -113,7 +113,7 @@ def _load_all(
     return loaded
 
 
-def _print(name: str, summary: RunSummary, scenario: Scenario, *, shows_load: bool) -> None:
+def _print_verdict(name: str, summary: RunSummary, scenario: Scenario, *, shows_load: bool) -> None:
     """Prints a run's verdict on one line and, if it failed, why and how to look into it."""
     if options.is_verbose():
         show(summary, scenario, as_json=False)

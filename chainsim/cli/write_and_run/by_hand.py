@@ -19,9 +19,9 @@ from scenarios.derived_facts import ledger_nodes
 from scenarios.loader import shipped
 from scenarios.loading.stage1_read.by_hand import DEFAULT_AT, FAULT, LIVE, VALIDATORS, example
 from scenarios.loading.stage1_read.fault_line import EXAMPLES
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.support import shell
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.overrides import parse_setting
 from scenarios.syntax.shorthands import MAX_VALIDATORS
 
@@ -34,7 +34,7 @@ _SYNTAX: Final = (
 )
 
 
-def for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
+def lengthen_for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
     """Adds overrides that lengthen the scenario to 45 minutes, so that a user has time to try
     things in the dashboard. Adds none without a terminal, or if the user has set the duration."""
     from chainsim.dashboard.drawing import terminal
@@ -45,7 +45,7 @@ def for_dashboard(overrides: tuple[str, ...]) -> tuple[str, ...]:
     return (f"{LIVE}=45m", "workload[0].stop=40m", *overrides)
 
 
-def sizes_of(text: str) -> list[str]:
+def parse_validator_counts(text: str) -> list[str]:
     """Splits the value of ``--validators``, such as "4,7,10". Raises ``Refused`` if it is
     invalid."""
     sizes = [size.strip() for size in text.split(",")]
@@ -57,7 +57,7 @@ def sizes_of(text: str) -> list[str]:
     return sizes
 
 
-def refuse_unquoted(arguments: Sequence[str], faults: Sequence[str]) -> None:
+def refuse_unquoted_fault(arguments: Sequence[str], faults: Sequence[str]) -> None:
     """Raises ``Refused`` for a fault without quotes, as in ``--fault crash v1``. The shell splits
     that, so ``v1`` arrives among the ``arguments``, where it would be taken for a scenario."""
     strays = [word for word in arguments if word not in shipped() and not os.path.lexists(word)]
@@ -89,13 +89,16 @@ def print_fault_help(source: str, overrides: Sequence[str]) -> None:
     """Prints an example of each kind of fault, and the names that a scenario's faults can use."""
     scenario = load(source, overrides)
     nodes = [node.id for node in ledger_nodes(scenario)]
-    clients = [party.id for party in merged(scenario).parties if party.id not in nodes]
+    clients = [party.id for party in merged_genesis(scenario).parties if party.id not in nodes]
     output.write("Kinds of faults, with examples for the scenario sandbox:\n")
     for kind in EXAMPLES:
         output.write(f"  {example(kind)}\n")
     for paragraph in (
         f"Byzantine behaviours: {', '.join(sorted(BEHAVIOURS))}.",
-        f"Nodes of {scenario.name}: {listed(nodes, 30)}. Clients: {listed(clients, 30) or 'none'}.",
+        (
+            f"Nodes of {scenario.name}: {join_capped(nodes, 30)}. Clients: "
+            f"{join_capped(clients, 30) or 'none'}."
+        ),
         _SYNTAX,
     ):
         output.write(f"\n{textwrap.fill(paragraph, 79, break_on_hyphens=False)}\n")

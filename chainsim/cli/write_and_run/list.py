@@ -58,7 +58,7 @@ def _sort_key(scenario: Heading) -> tuple[int, str]:
     return (len(has_tag) if "explore" in scenario.tags else first), scenario.name
 
 
-def _subject(scenario: Heading) -> str:
+def _subject_heading(scenario: Heading) -> str:
     tags = set(scenario.tags)
     for heading, required, alternatives in reversed(_SUBJECTS):
         if required in tags and (not alternatives or tags.intersection(alternatives)):
@@ -66,14 +66,14 @@ def _subject(scenario: Heading) -> str:
     return _OTHER
 
 
-def _grouped(scenarios: list[Heading]) -> dict[str, dict[str, str]]:
+def _descriptions_by_heading(scenarios: list[Heading]) -> dict[str, dict[str, str]]:
     """The description of each scenario by heading and name, in the order of display."""
     names = {scenario.name for scenario in scenarios}
     groups = {_START: {name: purpose for name, purpose in _STARTERS.items() if name in names}}
     groups |= {heading: {} for heading, _, _ in _SUBJECTS}
     for scenario in scenarios:
         if scenario.name not in _STARTERS:
-            groups.setdefault(_subject(scenario), {})[scenario.name] = scenario.title
+            groups.setdefault(_subject_heading(scenario), {})[scenario.name] = scenario.title
     return {heading: rows for heading, rows in groups.items() if rows}
 
 
@@ -106,7 +106,7 @@ def command(tag: str | None, as_json: bool) -> None:
         output.write_json(rows)
         return
     console = output.console()
-    for heading, descriptions in _grouped(chosen).items():
+    for heading, descriptions in _descriptions_by_heading(chosen).items():
         _print_group(console, heading, descriptions)
     if tag is None:
         console.print(f"Tags for --tag: {', '.join(sorted(tags))}.\n", style="dim")

@@ -15,7 +15,7 @@ from chainsim.cli.common import output
 from chainsim.cli.common.scenario_argument import load
 from chainsim.cli.write_and_run.by_hand import with_options
 from chainsim.cli.write_and_run.run_request import Request
-from chainsim.runs.assembly.memory_limit import require_memory, steady_transactions
+from chainsim.runs.assembly.memory_limit import require_memory, steady_transaction_count
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import plural
 from scenarios.loading.stage1_read.by_hand import DURATION, FAULT, RATE
@@ -33,7 +33,7 @@ _MAYBE_THOUSANDS: Final = re.compile(r"(?<![0-9.])[0-9]{1,3}(,[0-9]{3})+(?![0-9]
 """Matches a list such as 2,500, which could also be one number."""
 
 
-def applied(
+def with_load_options(
     request: Request, rate: str | None, duration: str | None, sizes: Sequence[str]
 ) -> Request:
     """Add ``--rate`` and ``--duration`` to the overrides of a run request. Several rates, or a
@@ -87,13 +87,13 @@ def _rates(text: str | None) -> tuple[list[str], str]:
     return [rate_with_unit(value, unit if slash else "s") for value in values], separator
 
 
-def announce(scenarios: Iterable[Scenario], seeds: int = 1) -> bool:
+def announce_large_load(scenarios: Iterable[Scenario], seeds: int = 1) -> bool:
     """Says how many transactions the runs have, if they are many; returns whether it did. Raises
     ``Refused`` if one of the runs can't fit into memory."""
     counts = []
     for scenario in scenarios:
         require_memory(scenario)
-        counts += [steady_transactions(scenario)] * seeds
+        counts += [steady_transaction_count(scenario)] * seeds
     if sum(counts) < LONG_RUN:
         return False
     runs = f" in {plural(len(counts), 'run')}" if len(counts) > 1 else ""

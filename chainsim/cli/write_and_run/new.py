@@ -8,7 +8,7 @@ from string import Template
 import rich_click as click
 
 from chainsim.cli.common import output
-from chainsim.cli.common.scenario_argument import as_argument
+from chainsim.cli.common.scenario_argument import as_path_argument
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_new
 from scenarios.support import shell
@@ -25,14 +25,14 @@ def command(name: str) -> None:
     from scenarios.support.data_files import data_text
 
     target = Path(name if name.endswith(".toml") else f"{name}.toml")
-    shown = shell.quote(as_argument(target))
+    shown = shell.quote(as_path_argument(target))
     text = Template(data_text("new-scenario.toml")).substitute(name=target.stem, file=shown)
     try:
         loader.load_text(text, str(target))
     except loader.ScenarioErrors as errors:
-        from chainsim.api.loading import listed
+        from chainsim.api.loading import format_scenario_errors
 
-        raise Refused(listed(errors)) from None
+        raise Refused(format_scenario_errors(errors)) from None
     try:
         write_new(target, text)
     except FileExistsError:

@@ -39,7 +39,7 @@ def ranking_view(
         tables = StressTables(ranking, asset)
         worst = tables.worst()
         for grid in filter(None, (tables.alternatives(), worst, tables.targets())):
-            yield from _section(grid, width, is_numbered=grid is worst)
+            yield from _render_section(grid, width, is_numbered=grid is worst)
         yield Text("To repeat a row", "bold")
         for rank, row in enumerate(worst.rows, 1):
             yield Text(f"{rank:2} {command(row)}", no_wrap=True, overflow="ignore")
@@ -56,7 +56,7 @@ def ranking_view(
             yield Text(f"   {command(note.example)}", no_wrap=True, overflow="ignore")
 
 
-def _section(grid: Grid, width: int, *, is_numbered: bool) -> Iterator[RenderableType]:
+def _render_section(grid: Grid, width: int, *, is_numbered: bool) -> Iterator[RenderableType]:
     """Yield a table, fitted into ``width``, with its title and notes."""
     ranks = [("", *map(str, range(1, len(grid.rows) + 1)))] if is_numbered else []
     labels, omitted = grid.labels, list[Column]()

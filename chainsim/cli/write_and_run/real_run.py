@@ -16,10 +16,10 @@ from click.exceptions import Exit
 
 from chainsim.api import loading
 from chainsim.cli.common import dashboard, output
-from chainsim.cli.common.crash_messages import keep_traceback
-from chainsim.cli.common.progress import watching
+from chainsim.cli.common.crash_messages import save_traceback
+from chainsim.cli.common.progress import run_progress_callback
 from chainsim.processes.local.child import ProcessFailed
-from chainsim.processes.local.feasibility import ignored_hardware, simulated_only
+from chainsim.processes.local.feasibility import ignored_hardware_note, simulated_only
 from chainsim.processes.local.feasibility import possible as playable
 from chainsim.processes.local.run import started
 from chainsim.results.values.summary import RunSummary
@@ -44,7 +44,7 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     real = playable(scenario, skip_faults=skip_faults)
     if left_out := simulated_only(scenario):
         output.note(f"Left out: {'; '.join(left_out)}; and the expectations that depend on faults.")
-    if note := ignored_hardware(scenario, models_links=True):
+    if note := ignored_hardware_note(scenario, models_links=True):
         output.note(note)
     return real
 
@@ -69,12 +69,12 @@ def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> st
                 return (
                     f"{note}\nTo shorten it to {long_duration(shorter_us)}, add {flags}. Rates, "
                     'time-outs and the "for" of faults are not scaled, so results may differ.'
-                    f"{_unscaled_fault(shorter)}"
+                    f"{_unscaled_fault_warning(shorter)}"
                 )
     return f"{note}\nTo shorten it, lower duration, and move the workloads and faults before it."
 
 
-def _unscaled_fault(shorter: Scenario) -> str:
+def _unscaled_fault_warning(shorter: Scenario) -> str:
     """Warns if a fault would span whole days of the scenario once these are shortened, since its
     length stays the same. Returns "" otherwise."""
     longest_us = max((fault.for_ or 0 for fault in shorter.faults), default=0)
@@ -92,7 +92,7 @@ def _length_us(scenario: Scenario) -> int:
     return scenario.duration if scenario.expect.beside is None else 2 * scenario.duration
 
 
-def business_note(simulation: Simulation) -> str:
+def first_transaction_note(simulation: Simulation) -> str:
     """Says when the first transaction is due, apart from the daily openings and exchange rates."""
     scenario = simulation.scenario
     times_us = (step.at_us for step in simulation.plan if step.type not in ("DAY_OPEN", "FX_FIX"))
@@ -111,14 +111,14 @@ def recorded(
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         with started(scenario, new_recorder()) as run:
-            output.note(business_note(run.simulation))
-            if live and dashboard.possible(as_json=as_json):
-                scenario = dashboard.watch_real(run)
+            output.note(first_transaction_note(run.simulation))
+            if live and dashboard.can_show_dashboard(as_json=as_json):
+                scenario = dashboard.watch_real_network(run)
                 result = run.leave()
             else:
                 if live:
                     dashboard.print_events(run.simulation)
-                with watching(scenario) as progress:
+                with run_progress_callback(scenario) as progress:
                     result = run.finish(progress)
         if stalled_us := run.world.processes.stood_us:
             output.note(
@@ -135,5 +135,5 @@ def recorded(
             raise
         output.note(f"Error: {failure}\nPartial output is in {error.folder}.")
         if failure.trace:
-            output.note(keep_traceback(error.folder, failure.trace))
+            output.note(save_traceback(error.folder, failure.trace))
         raise Exit(ExitCode.INTERNAL) from None

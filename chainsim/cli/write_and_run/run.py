@@ -20,7 +20,7 @@ from chainsim.cli.common import dashboard, options, output
 from chainsim.cli.common.run_output import show
 from chainsim.cli.common.scenario_argument import complete, load
 from chainsim.cli.write_and_run.run_request import Request
-from chainsim.runs.folder_writing.new_folder import removed_if_cut
+from chainsim.runs.folder_writing.new_folder import remove_if_interrupted
 from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external.commands import require_internal
 
@@ -87,7 +87,9 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
 )
 @click.option("--protocol", metavar="NAME", help="pbft, qbft or raft. pbft,raft compares them.")
 @click.option("--seed", type=int, metavar="N", help="Use this seed instead of the scenario's.")
-@options.overrides("Override a scenario value, such as faults[0].at=3s. Repeatable; the last wins.")
+@options.overrides_option(
+    "Override a scenario value, such as faults[0].at=3s. Repeatable; the last wins."
+)
 @options.out("Parent directory of the run folder.")
 @options.as_json
 @options.verbose
@@ -158,7 +160,7 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
 @click.option("--csv", "as_csv", is_flag=True, help="With --vary: print one CSV row per run.")
 @options.file("--chart", "With --vary: also draw a .svg, .png or .pdf, or a stress test's .html.")
 @click.option("--strict", is_flag=True, help="With --vary: fail if any run fails.")
-@options.jobs_per_core("With --vary: worker processes.")
+@options.jobs_per_core_option("With --vary: worker processes.")
 @options.junit
 @options.external
 def command(
@@ -191,17 +193,17 @@ def command(
     \b
     chainsim run programme --live
     """
-    from chainsim.api.junit import of_run
-    from chainsim.cli.common.junit_file import collecting
+    from chainsim.api.junit import suite_of_run
+    from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.write_and_run import batch, by_hand, load_options
     from scenarios.loading.stage1_read.by_hand import LIMIT, OPEN_ENDED, SANDBOX
 
     request = Request(sources=scenario or (SANDBOX,), **given)
     sources, overrides, vary = request.sources, request.overrides, request.vary
-    with collecting(request.junit, " ".join(scenario) or SANDBOX) as suites:
-        sizes = [] if validators is None else by_hand.sizes_of(validators)
+    with collect_junit_suites(request.junit, " ".join(scenario) or SANDBOX) as suites:
+        sizes = [] if validators is None else by_hand.parse_validator_counts(validators)
         sets_load = rate is not None or duration is not None
-        by_hand.refuse_unquoted(sources, faults)
+        by_hand.refuse_unquoted_fault(sources, faults)
         if {"help", "list"}.intersection(faults):
             by_hand.print_fault_help(sources[0], by_hand.with_options(overrides, sizes, ()))
             return 0
@@ -215,7 +217,7 @@ def command(
         # Some scenarios, such as the sandbox, get a longer duration in the dashboard, so that the
         # user has time to try things.
         if request.live and sources[0] in OPEN_ENDED and not (request.as_json or sets_load):
-            stated, overrides = overrides, by_hand.for_dashboard(overrides)
+            stated, overrides = overrides, by_hand.lengthen_for_dashboard(overrides)
             request = replace(request, is_lengthened=overrides != stated)
         elif request.real and sources == (SANDBOX,):
             # A simulation skips the idle time at the sandbox's end; real processes would sit it
@@ -223,16 +225,16 @@ def command(
             overrides = ("stop_early=true", *overrides)
         overrides = by_hand.with_options(overrides, sizes, faults)
         request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
-        request = load_options.applied(request, rate, duration, sizes)
+        request = load_options.with_load_options(request, rate, duration, sizes)
         several = len(sources) > 1 or batch.is_folder(sources[0])
         if (request.burst or request.time is not None) and not (request.limits and request.vary):
             raise Refused(f"{'--burst' if request.burst else '--time'} requires --limit and --vary")
         if request.vary:
             from chainsim.cli.write_and_run import vary as varying
 
-            _check_varied(request, several=several)
+            _check_vary_options(request, several=several)
             return varying.command(request, suites)
-        _check_single(request)
+        _check_single_run_options(request)
         limits = (f"{LIMIT}={text}" for text in request.limits)
         request = replace(request, overrides=(*request.overrides, *limits))
         if several or request.seeds > 1:
@@ -241,20 +243,20 @@ def command(
             return batch.command(request, partial(_load, request), partial(_run, request), suites)
         loaded = _load(request, sources[0])
         summary = _run(request, sources[0], loaded)
-        suites.append(of_run(batch.suite_name(sources[0], loaded), summary, loaded.expect))
+        suites.append(suite_of_run(batch.suite_name(sources[0], loaded), summary, loaded.expect))
     show(summary, loaded, as_json=request.as_json)
-    if _is_bare():
+    if _has_no_arguments():
         output.note("\n" + FIRST_STEPS.format(chainsim=output.invocation()))
     return summary.exit_code
 
 
-def _is_bare() -> bool:
+def _has_no_arguments() -> bool:
     """Whether the command line has neither a scenario nor an option."""
     context = get_current_context()
     return ParameterSource.COMMANDLINE not in map(context.get_parameter_source, context.params)
 
 
-def _check_varied(request: Request, *, several: bool) -> None:
+def _check_vary_options(request: Request, *, several: bool) -> None:
     """Raises ``Refused`` for options that don't go with ``--vary``."""
     if several:
         problem = f"--vary takes only one scenario, but got {' and '.join(request.sources)}"
@@ -270,7 +272,7 @@ def _check_varied(request: Request, *, several: bool) -> None:
         raise Refused("--json and --csv exclude each other")
 
 
-def _check_single(request: Request) -> None:
+def _check_single_run_options(request: Request) -> None:
     """Raises ``Refused`` for options that need ``--vary``, or that contradict each other."""
     if request.as_csv or request.chart is not None:
         raise Refused("--csv and --chart require --vary, or a list such as --rate 200,1000")
@@ -303,7 +305,7 @@ def _load(request: Request, source: str) -> Scenario:
 
 def _run(request: Request, source: str, loaded: Scenario) -> RunSummary:
     """Runs a scenario from ``_load``, and writes its run folder."""
-    from chainsim.api.loading import keep_inputs
+    from chainsim.api.loading import copy_input_files
 
     try:
         summary = _run_and_record(request, source, loaded)
@@ -312,8 +314,8 @@ def _run(request: Request, source: str, loaded: Scenario) -> RunSummary:
         raise
     folder = Path(summary.run_dir)
     try:
-        with removed_if_cut(folder):
-            keep_inputs(folder, source, request.overrides)
+        with remove_if_interrupted(folder):
+            copy_input_files(folder, source, request.overrides)
     except OSError as error:
         output.note(f"{error.filename} was not copied into the run folder: {error.strerror}")
     return summary
@@ -330,22 +332,23 @@ def _spec_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
 
 def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSummary:
     """Makes the run as real processes, in the dashboard, or with a progress bar."""
-    from chainsim.cli.common.progress import estimating, watching
+    from chainsim.cli.common.progress import estimating, run_progress_callback
     from chainsim.cli.write_and_run import load_options
     from chainsim.runs.folder_writing.recorded import record, run_recorded
     from scenarios.loading.stage2_convert.load_options import load_end_us
 
     out, level, live = request.out, request.level, request.live
     pace = dashboard.speed_of(request.speed, live=live)
-    # For a load test that will take long, ``announce`` tells the user so, and returns True.
-    is_long = request.tests_load and load_options.announce([loaded])
+    # For a load test that will take long, ``announce_large_load`` tells the user so, and returns
+    # True.
+    is_long = request.tests_load and load_options.announce_large_load([loaded])
     if request.real:
         from chainsim.cli.write_and_run import real_run
 
         output.note(real_run.length_note(loaded, source, request.overrides))
         return real_run.recorded(loaded, out, level, live=live, as_json=request.as_json)
-    if live and dashboard.possible(as_json=request.as_json):
-        player = dashboard.player(pace, is_lengthened=request.is_lengthened)
+    if live and dashboard.can_show_dashboard(as_json=request.as_json):
+        player = dashboard.dashboard_player(pace, is_lengthened=request.is_lengthened)
         return run_recorded(loaded, out, level, player=player)
     if loaded.schedule is not None:  # a fixed list of events for the protocol alone
         return run_recorded(loaded, out, level)
@@ -375,7 +378,7 @@ def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSumma
 
     # The idle time after a load takes no real time, so the bar leaves it out.
     busy_us = load_end_us(loaded) if request.tests_load else loaded.duration
-    with watching(loaded, busy_us) as watch:
+    with run_progress_callback(loaded, busy_us) as watch:
         summary, played = record(loaded, out, level, on_repetition, further=checks, run=run)
     played.simulation.discard()
     return summary

@@ -15,4 +15,4 @@ def command() -> None:
     from scenarios.json_schema import json_schema
 
     encoded = msgspec.json.encode(json_schema())
-    output.write_file(msgspec.json.format(encoded, indent=2).decode() + "\n")
+    output.write_utf8_to_stdout(msgspec.json.format(encoded, indent=2).decode() + "\n")

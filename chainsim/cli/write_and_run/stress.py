@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     "[default: cities, parties, entry nodes, a sole leader]",
 )
 @click.option("--full", is_flag=True, help="Simulate consensus in every outage, which is slower.")
-@options.overrides("Override a scenario value, such as calendar.extension=1h. Repeatable.")
+@options.overrides_option("Override a scenario value, such as calendar.extension=1h. Repeatable.")
 @click.option(
     "--vary",
     metavar="PATH=A,B,C",
@@ -74,7 +74,7 @@ if TYPE_CHECKING:
 )
 @options.out("Parent directory of the test's folder.")
 @click.option("--resume", is_flag=True, help="Continue an interrupted test with the same options.")
-@options.jobs_per_core("Worker processes.")
+@options.jobs_per_core_option("Worker processes.")
 @options.executor("outages")
 @options.as_json
 @click.option("--csv", "as_csv", is_flag=True, help="Print one CSV row per outage.")
@@ -115,14 +115,14 @@ def command(
     from chainsim.api import variation_export
     from chainsim.api.stress import PAGE, RESUME, Options, StressJob
     from chainsim.api.varying import rank_cells
-    from chainsim.cli.common.junit_file import collecting
-    from chainsim.cli.common.progress import until_stopped
-    from chainsim.cli.common.sweep_progress import watching
+    from chainsim.cli.common.junit_file import collect_junit_suites
+    from chainsim.cli.common.progress import run_until_stopped
+    from chainsim.cli.common.sweep_progress import count_progress_callback
     from chainsim.cli.write_and_run import vary as varying
     from chainsim.cli.write_and_run.stress_view import show_findings, show_provisional
     from chainsim.explore.sweep.executors import LOCAL
 
-    with collecting(junit, scenario) as suites:
+    with collect_junit_suites(junit, scenario) as suites:
         if as_json and as_csv:
             raise Refused("--json and --csv exclude each other")
         options.refuse_unwritable_folder(out)
@@ -133,8 +133,8 @@ def command(
         chosen = Options(
             scenario=scenario,
             overrides=overrides,
-            varied=varying.parsed(vary),
-            targets=_targets(targets),
+            varied=varying.parse_vary_options(vary),
+            targets=_parse_targets(targets),
             length_us=length_us,
             step_us=step_us,
             seeds=seeds,
@@ -143,7 +143,7 @@ def command(
         )
         if strict and not full:
             output.note(varying.STRICT_IN_FULL)
-        with watching("scenarios prepared") as show:
+        with count_progress_callback("scenarios prepared") as show:
             job = StressJob(
                 chosen,
                 partial(load, scenario, to_run=True),
@@ -157,12 +157,12 @@ def command(
             warning := job.variants.long_run_warning(seeds, jobs, may_screen=False)
         ):
             output.note(f"warning: {warning}")
-        with _resumable(job), watching("runs") as show:
+        with _suggest_resume_if_disk_full(job), count_progress_callback("runs") as show:
             work = partial(job.run, jobs, where, show, resume=resume, on_fallback=on_fallback)
-            stop_code = until_stopped(work, jobs)
+            stop_code = run_until_stopped(work, jobs)
 
         if job.runs.rows:
-            with _resumable(job):
+            with _suggest_resume_if_disk_full(job):
                 analysis = job.save()
             rows, extra_columns = rank_cells(analysis.ranking, job.command)
             if as_csv:
@@ -180,20 +180,20 @@ def command(
                 show_findings(output.console(), analysis, job.command, job.gaps)
             say = output.note if as_csv or as_json else output.line
             say(f"The page is {job.folder / PAGE}")
-        code = varying.conclude(job.runs, scenario, suites, stop_code, strict=strict)
+        code = varying.conclude_runs(job.runs, scenario, suites, stop_code, strict=strict)
         if not job.runs.is_complete:
             output.note(RESUME)
         return code
 
 
-def _targets(text: str) -> tuple[str, ...]:
+def _parse_targets(text: str) -> tuple[str, ...]:
     """The words of ``--targets``. A name may have an apostrophe or, in double quotes, a comma."""
     words = next(csv.reader([" ".join(text.split())], skipinitialspace=True))
     return tuple(word.strip() for word in words if word.strip())
 
 
 @contextmanager
-def _resumable(job: StressJob) -> Iterator[None]:
+def _suggest_resume_if_disk_full(job: StressJob) -> Iterator[None]:
     """If the disk fills up, tell the user to go on with ``--resume``, which keeps finished runs."""
     from chainsim.api.stress import RESUME
 

@@ -25,9 +25,9 @@ from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import notes
-from chainsim.studies.stress.findings.statements import statements
-from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
-from chainsim.studies.stress.findings.wording import Wording, wordings
+from chainsim.studies.stress.findings.statements import headline_statements
+from chainsim.studies.stress.findings.verdicts import baseline_loss_sentences, verdict_on
+from chainsim.studies.stress.findings.wording import Wording, section_wordings
 from chainsim.studies.stress.page.grid import TargetGrid
 from chainsim.studies.stress.page.method import limits
 from chainsim.support.text.prose import sentences
@@ -45,14 +45,14 @@ def show_findings(
     """Print the findings. ``command`` returns the command line that repeats a run, and ``gaps``
     are warnings about the outages that the test left out."""
     findings = analysis.findings
-    first, *others = wordings(analysis)
+    first, *others = section_wordings(analysis)
     if findings.remedies:
         _show_remedies(console, analysis, first)
         console.print(f"\nBefore the change: {first.title()}", style="bold")
     else:
         console.print(first.title(), style="bold")
-        console.print(f"{preamble.without_outage(findings, first.money)}\n")
-    for statement in statements(first):
+        console.print(f"{preamble.describe_baseline(findings, first.money)}\n")
+    for statement in headline_statements(first):
         head = f"{statement.heading}: {statement.amount}."
         # The verdicts on remedies fill much of the screen, so reasons for outages are left out.
         reason = "" if findings.remedies and statement.outage else statement.reason
@@ -79,7 +79,7 @@ def show_findings(
 def show_provisional(analysis: Analysis, page: Path) -> None:
     """Print a ranking from quick estimates to standard error, while the full runs are pending."""
     output.note(f"A provisional page is {page}")
-    first = wordings(analysis)[0]
+    first = section_wordings(analysis)[0]
     if not first.section.worst:
         return
     console = Console(
@@ -112,7 +112,7 @@ def _show_remedies(console: Console, analysis: Analysis, wording: Wording) -> No
         )
         console.print(Text.assemble((verdict, "bold"), " ", reasons))
     settings = [remedy.setting for remedy in (reference, *remedies)]
-    console.print(" ".join(losses_without_outage(settings, wording.money)))
+    console.print(" ".join(baseline_loss_sentences(settings, wording.money)))
 
 
 def _show_targets(console: Console, analysis: Analysis, wording: Wording) -> None:

@@ -26,8 +26,8 @@ from chainsim.cli.write_and_run.variation_table import (
     verdict_of,
 )
 from chainsim.report.terminal import layout
-from chainsim.report.wording.network.steady_load import limit_of
-from chainsim.studies.planning.medians import by_point
+from chainsim.report.wording.network.steady_load import load_limit_of
+from chainsim.studies.planning.medians import group_by_point
 from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.support.text.quantities import plural
@@ -65,7 +65,7 @@ def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_
 
 def _show_median_notes(rows: Sequence[RunRow], *, is_search: bool) -> None:
     """Prints how the table combines several seeds of one point, if it does."""
-    console, points = output.console(), by_point(rows)
+    console, points = output.console(), group_by_point(rows)
     if len(rows) == len(points):
         return
     seeds = "the seeds that tried a value" if is_search else f"{len(rows) // len(points)} seeds"
@@ -103,7 +103,7 @@ def _show_load_notes(rows: Sequence[RunRow]) -> None:
         console.print("rates are of trades, each of which takes several transactions", style="dim")
     details: dict[Point, str] = {}  # Each setting gets the note of its first seed that fell behind.
     for row in rows:
-        if row.load and (limit := limit_of(row.load)) and limit.detail:
+        if row.load and (limit := load_limit_of(row.load)) and limit.detail:
             details.setdefault(row.point, limit.detail)
     for point, detail in details.items():
         console.print(Text(f"{', '.join(point)}: {detail}", "dim"))
@@ -120,7 +120,7 @@ def show_conclusion(point: Point, answer: Capacity) -> None:
     console = output.console()
     settings = f"{', '.join(point)}: " if point else ""
     console.print(Text(f"\n{settings}{answer.verdict}", "bold"))
-    details = layout.grid("", "", header=False)
+    details = layout.borderless_table("", "", header=False)
     for label, text in answer.details:
         details.add_row(f"  {label}", text)
     console.print(details)

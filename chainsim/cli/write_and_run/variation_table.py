@@ -44,14 +44,14 @@ from chainsim.cli.write_and_run.column_widths import (
 from chainsim.report.wording.network.steady_load import keeps_up_cell, rate
 from chainsim.studies.planning.capacity import Trial
 from chainsim.studies.planning.medians import (
-    by_point,
+    any_run_fell_behind,
+    count_runs_with_outage,
+    group_by_point,
+    has_served_rate,
     in_business_currency,
-    is_behind,
     median,
     median_figure,
-    median_served,
-    seeds_down,
-    shows_served,
+    median_served_rate,
 )
 from chainsim.studies.planning.money import Harm
 from chainsim.studies.planning.setting_labels import headings, labels
@@ -95,7 +95,7 @@ def _per_block(total: Callable[[RunRow], int | None]) -> Callable[[RunRow], int 
     return figure
 
 
-def _tenths(count: int) -> str:
+def _format_tenths(count: int) -> str:
     """Formats a number of tenths, with one decimal below 100 and rounded from there on."""
     return f"{count // 10}.{count % 10}" if count < 1000 else f"{(count + 5) // 10:,}"
 
@@ -146,13 +146,13 @@ def search_columns(trials: Iterable[Trial]) -> list[ResultColumn]:
     results, lengths = [], []
     for _, group in groupby(trials, key=lambda trial: trial.row.point):
         alike = list(group)
-        results.append(_result(max(alike, key=lambda trial: trial.failure)))
+        results.append(_trial_result_text(max(alike, key=lambda trial: trial.failure)))
         length_us = max(trial.row.load_us or 0 for trial in alike)
         lengths.append(long_duration(length_us) if length_us else "-")
     return [ResultColumn("result", results), ResultColumn("load for", lengths)]
 
 
-def _result(trial: Trial) -> str:
+def _trial_result_text(trial: Trial) -> str:
     if trial.failure == "backlog":
         return "grows" if trial.is_behind else "unsure"
     return "misses" if trial.failure else "passes"
@@ -162,7 +162,7 @@ def brief_table(rows: Sequence[RunRow], width: int, extra: Iterable[ResultColumn
     """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for."""
     settings, figures = _columns(rows, width, extra)
     ranked = [column for name in BRIEF for column in figures if column.name == name]
-    shown = _that_fit(settings, ranked, width)
+    shown = _figures_that_fit(settings, ranked, width)
     return _table(settings, [column for column in figures if column in shown])
 
 
@@ -178,7 +178,7 @@ def load_tables(
 ) -> Iterator[Table]:
     """The tables of a load test (``--rate``): one with throughput and latency and, unless
     ``is_brief``, one with the other figures. Any ``extra`` columns replace "keeps up"."""
-    groups = list(by_point(rows).values())
+    groups = list(group_by_point(rows).values())
     settings, others = _columns(rows, width, ())
     paths = (parse_setting(setting).path for setting in rows[0].point)
     # The column of a varied rate is replaced by the rate that was offered.
@@ -188,16 +188,16 @@ def load_tables(
     loads = [[run.load for run in runs if run.load] for runs in groups]
     offered = (rate(group[0].offered_per_hour) if group else "-" for group in loads)
     settings.append(("offered", *offered))
-    main = [*extra, _served(groups)]
+    main = [*extra, _throughput_column(groups)]
     for heading, name in LOAD_PERCENTILES.items():
-        main.append(ResultColumn(heading, _medians(name, groups)))
+        main.append(ResultColumn(heading, _median_cells(name, groups)))
     refused = [max((load.refused for load in group), default=0) for group in loads]
     if any(refused):
         main.append(ResultColumn("refused", [f"{count:,}" for count in refused]))
     if any(verdict_of(row) != VERDICTS[0] for row in rows):
-        main.append(ResultColumn("verdict", [_verdict(runs) for runs in groups]))
+        main.append(ResultColumn("verdict", [_worst_verdict_cell(runs) for runs in groups]))
     if not extra:
-        main.append(_keeps_up(groups)._replace(is_left_aligned=True))
+        main.append(_keeps_up_column(groups)._replace(is_left_aligned=True))
     yield from _split(settings, main, width)
     if not is_brief:
         shown = {"finality_p50", "finality_p99", *(column.name for column in main)}
@@ -208,12 +208,12 @@ def load_tables(
 
 def _split(settings: list[Column], figures: list[ResultColumn], width: int) -> Iterator[Table]:
     while figures:
-        leading = _that_fit(settings, figures, width)
+        leading = _figures_that_fit(settings, figures, width)
         yield _table(settings, leading)
         figures = figures[len(leading) :]
 
 
-def _that_fit(
+def _figures_that_fit(
     settings: list[Column], figures: list[ResultColumn], width: int
 ) -> list[ResultColumn]:
     """The first figures that fit beside the settings; at least one."""
@@ -226,7 +226,7 @@ def _table(settings: list[Column], figures: list[ResultColumn]) -> Table:
     return table_of([*settings, *(column.text for column in figures)], left)
 
 
-def _medians(name: str, groups: Iterable[Sequence[RunRow]]) -> list[str]:
+def _median_cells(name: str, groups: Iterable[Sequence[RunRow]]) -> list[str]:
     cells = []
     for runs in groups:
         # If the figure is only a bound in any seed, so is the median, which gets that note.
@@ -236,16 +236,16 @@ def _medians(name: str, groups: Iterable[Sequence[RunRow]]) -> list[str]:
     return cells
 
 
-def _served(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
+def _throughput_column(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
     cells = []
     for runs in groups:
-        per_hour = median_served(runs)
+        per_hour = median_served_rate(runs)
         is_exact = per_hour is None or all(run.load and run.load.keeps_up for run in runs)
         cells.append(("" if is_exact else "~") + rate(per_hour))
     return ResultColumn(LOAD_THROUGHPUT, cells)
 
 
-def _keeps_up(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
+def _keeps_up_column(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:
     """The column "keeps up". Of each setting's runs with the worst result (behind, else undecided),
     it shows the most frequent text."""
     cells = []
@@ -263,43 +263,43 @@ def _columns(
     rows: Sequence[RunRow], width: int, extra: Iterable[ResultColumn]
 ) -> tuple[list[Column], list[ResultColumn]]:
     """The setting columns, and the result columns: verdict, ``extra``, money and medians."""
-    points = by_point(in_business_currency(rows))
+    points = group_by_point(in_business_currency(rows))
     groups = points.values()
     settings = list(zip(headings(rows[0].point), *labels(list(points)), strict=True))
     figures = [
-        ResultColumn("verdict", [_verdict(runs) for runs in groups]),
+        ResultColumn("verdict", [_worst_verdict_cell(runs) for runs in groups]),
         *extra,
-        *_money(groups),
+        *_money_columns(groups),
     ]
     # Money that settled because a fault delayed a freeze or the like, and unpaid intraday credit.
     for name in (ESCAPED, OVERNIGHT):
-        for asset in _assets_with(name, groups):
+        for asset in _assets_with_figure(name, groups):
             figures.append(ResultColumn(name, [_highest(name, runs, asset) for runs in groups]))
-    figures += [*_hold_ups(groups), *_delays(groups), *_urgent(groups)]
-    if len(rows) > len(points) and seeds_down(rows):
-        counts = [f"{seeds_down(runs)} of {len(runs)}" for runs in groups]
+    figures += [*_hold_up_columns(groups), *_delay_columns(groups), *_urgent(groups)]
+    if len(rows) > len(points) and count_runs_with_outage(rows):
+        counts = [f"{count_runs_with_outage(runs)} of {len(runs)}" for runs in groups]
         figures.append(ResultColumn("outage in", counts))
-    has_served = shows_served(rows)
+    has_served = has_served_rate(rows)
     if has_served:
-        figures.append(_served(groups))
-    if is_behind(rows):
-        figures.append(_keeps_up(groups))
+        figures.append(_throughput_column(groups))
+    if any_run_fell_behind(rows):
+        figures.append(_keeps_up_column(groups))
     for name, metric in METRICS.items():
         if metric.has_column and not (has_served and name in WHOLE_RUN_RATES):
-            figures.append(ResultColumn(name, _medians(name, groups)))
+            figures.append(ResultColumn(name, _median_cells(name, groups)))
     for name, cost in COSTS.items():
-        figures.append(ResultColumn(name, [_cost(cost, runs) for runs in groups]))
+        figures.append(ResultColumn(name, [_median_cost_cell(cost, runs) for runs in groups]))
     figures = [column._replace(has_two_lines=True) for column in figures]
     widest = max(width_of(column.text) for column in figures)
     return shortened(settings, min(width // MAX_LABEL_SHARE, width - widest - 1)), figures
 
 
-def _cost(cost: Callable[[RunRow], int | None], runs: Iterable[RunRow]) -> str:
+def _median_cost_cell(cost: Callable[[RunRow], int | None], runs: Iterable[RunRow]) -> str:
     tenths = median(map(cost, runs))
-    return "-" if tenths is None else _tenths(tenths)
+    return "-" if tenths is None else _format_tenths(tenths)
 
 
-def _verdict(runs: Sequence[RunRow]) -> str:
+def _worst_verdict_cell(runs: Sequence[RunRow]) -> str:
     """The worst verdict among one setting's runs, as in "UNSAFE" or "UNSAFE in 2 of 5"."""
     verdicts = [verdict_of(row) for row in runs]
     count = verdicts.count(worst := max(verdicts, key=VERDICTS.index))
@@ -311,7 +311,7 @@ def verdict_of(row: RunRow) -> str:
     return max((row.verdict, *(HARMS[harm] for harm in row.money.harms)), key=VERDICTS.index)
 
 
-def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
+def _money_columns(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     """The value and count of failed, late and open money. Each cell has its setting's worst seed,
     because a median would hide a rare loss."""
     for outcome in MONEY:
@@ -321,10 +321,10 @@ def _money(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
             yield ResultColumn(outcome, [_worst(runs, outcome, asset) for runs in groups])
 
 
-def _hold_ups(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
+def _hold_up_columns(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     """For each asset, the most value that the faults kept waiting in any seed, and for how long."""
-    for asset in _assets_with(HELD_UP, groups):
-        yield ResultColumn(HELD_UP, [_hold_up(runs, asset) for runs in groups])
+    for asset in _assets_with_figure(HELD_UP, groups):
+        yield ResultColumn(HELD_UP, [_hold_up_cell(runs, asset) for runs in groups])
 
 
 def hold_up_note(rows: Sequence[RunRow]) -> str:
@@ -332,24 +332,24 @@ def hold_up_note(rows: Sequence[RunRow]) -> str:
     unless money also fails or is late without the faults."""
     baselines = (harm for row in rows for harm in row.money.baseline_harm)
     is_harmed = any(harm.value_unsettled or harm.value_settled_late for harm in baselines)
-    if is_harmed and _assets_with(HELD_UP, [rows]):
+    if is_harmed and _assets_with_figure(HELD_UP, [rows]):
         return "value held up is only what the faults add; some money fails or is late without them"
     return ""
 
 
-def _hold_up(runs: Sequence[RunRow], asset: str) -> str:
+def _hold_up_cell(runs: Sequence[RunRow], asset: str) -> str:
     money = max((row.money for row in runs), key=lambda money: money.amount(asset, HELD_UP) or 0)
     if not (minor := money.amount(asset, HELD_UP)):
         return "-" if minor is None else "0"
     return f"{money.spoken(minor, asset)} ({money.settled_within(asset)})"
 
 
-def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
+def _delay_columns(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     """The mean delay of payments, if any queue for cash or the settings vary the banks' cash. The
     transaction that queues a payment is final at once, so no other column shows that wait."""
     if not any(row.money.has_queue or row.varies_liquidity for runs in groups for row in runs):
         return
-    assets = _assets_with(DELAY, groups)
+    assets = _assets_with_figure(DELAY, groups)
     for asset in assets:
         suffix = f" ({asset})" if len(assets) > 1 else ""
         delays = (median_figure(DELAY, runs, asset) for runs in groups)
@@ -358,7 +358,7 @@ def _delays(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
 
 def _urgent(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     """The figures of urgent payments with the worst seed, in each asset that has such payments."""
-    for asset in _assets_with("urgent_delay", groups):
+    for asset in _assets_with_figure("urgent_delay", groups):
         for name in URGENT_FIGURES:
             yield ResultColumn(name, [_highest(name, runs, asset) for runs in groups])
 
@@ -368,7 +368,7 @@ def _highest(name: str, runs: Sequence[RunRow], asset: str) -> str:
     return str(max(figures, key=lambda figure: figure.value)) if figures else "-"
 
 
-def _assets_with(name: str, groups: Collection[Sequence[RunRow]]) -> list[str]:
+def _assets_with_figure(name: str, groups: Collection[Sequence[RunRow]]) -> list[str]:
     """The assets in which a figure of money is above zero in any run."""
     assets: list[str] = []
     for row in chain(*groups):

@@ -22,13 +22,13 @@ from msgspec.structs import replace
 from rich.text import Text
 
 from chainsim.api import junit, variation_export
-from chainsim.api.capacity import Capacity, SearchInterrupted, search
+from chainsim.api.capacity import Capacity, SearchInterrupted, search_capacity
 from chainsim.api.varying import rank_cells
 from chainsim.cli.common import options, output
-from chainsim.cli.common.progress import interruptible, until_stopped
+from chainsim.cli.common.progress import interruptible, run_until_stopped
 from chainsim.cli.common.scenario_argument import load
-from chainsim.cli.common.sweep_progress import watching
-from chainsim.cli.study_run.report import needs_extra
+from chainsim.cli.common.sweep_progress import count_progress_callback
+from chainsim.cli.study_run.report import require_report_extra
 from chainsim.cli.write_and_run import load_options
 from chainsim.cli.write_and_run.by_hand import with_options
 from chainsim.cli.write_and_run.load_options import RANGE
@@ -39,15 +39,15 @@ from chainsim.cli.write_and_run.variation_table import (
     search_columns,
 )
 from chainsim.runs.load_tests.joint_load import MAX_REQUESTS
-from chainsim.studies.planning.variation import Point, RunRow, grid
-from chainsim.studies.stress.confirmation import ScreenedRuns, confirming
+from chainsim.studies.planning.variation import Point, RunRow, setting_combinations
+from chainsim.studies.stress.confirmation import ScreenedRuns, confirmation_notice
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.outages.ranges import START_PATH, is_range
 from chainsim.studies.stress.outages.variants import Variants, Varied
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.runs import Runs
 from chainsim.studies.stress.selection import leading_rows, quoted_rows
-from chainsim.support.exit_codes import ExitCode, Refused, decisive
+from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.support.output_files import write_or_refuse
 from chainsim.support.system.cores import available_cores
 from scenarios.loading.stage1_read.by_hand import LIMIT
@@ -66,12 +66,12 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
     """Runs a scenario with each ``--vary`` value and prints the results, which it also adds
     to ``suites``. Raises ``Refused``."""
     limit_s = None if request.time is None else options.seconds("--time", request.time)
-    listed = parsed(request.vary)
-    varied = [_split(text) for text in request.vary]
+    listed = parse_vary_options(request.vary)
+    varied = [_split_path_and_values(text) for text in request.vary]
     has_range = any(is_range(path, value) for path, values in listed for value in values)
     if request.chart is not None:
         _check_chart(request.chart, is_ranked=has_range or request.rank is not None)
-    searched = [(path, values) for path, values in varied if _is_searched(path, values)]
+    searched = [(path, values) for path, values in varied if _is_search_range(path, values)]
     jobs = request.jobs or available_cores()
     if request.limits and (has_range or request.rank is not None or request.screen):
         raise Refused("--limit doesn't work with a stress test's ranges, --rank or --screen")
@@ -94,14 +94,18 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
         )
     if request.strict or request.junit:
         raise Refused("--limit searches for runs that fail: leave out --strict and --junit")
-    others = grid([(path, values) for path, values in listed if path != searched[0][0]])
-    answers = _searches(request, jobs, limit_s, others, *searched[0])
+    others = setting_combinations(
+        [(path, values) for path, values in listed if path != searched[0][0]]
+    )
+    answers = _run_capacity_searches(request, jobs, limit_s, others, *searched[0])
     _print_searches(request, answers, is_single=len(others) == 1 and not others[0])
     codes = [ExitCode(answer.exit_code) for answer in answers.values()]
-    return decisive(codes if len(answers) == len(others) else [*codes, ExitCode.INTERRUPTED])
+    return decisive_exit_code(
+        codes if len(answers) == len(others) else [*codes, ExitCode.INTERRUPTED]
+    )
 
 
-def _is_searched(path: str, values: str) -> bool:
+def _is_search_range(path: str, values: str) -> bool:
     """Whether a setting's values are a range to search: ``LOW..HIGH``, without a step."""
     return any(RANGE in value and not is_range(path, value) for value in values_of(values))
 
@@ -121,7 +125,7 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             output.note(f"warning: {warning}")
 
     limits = [f"{LIMIT}={text}" for text in request.limits]
-    with watching("scenarios prepared") as show:
+    with count_progress_callback("scenarios prepared") as show:
         variants = Variants(
             lambda point: _load(request, None, (*point, *limits)),
             varied,
@@ -131,36 +135,36 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             progress=show,
         )
     if request.tests_load and not screens:
-        load_options.announce(variants.scenarios.values(), request.seeds)
+        load_options.announce_large_load(variants.scenarios.values(), request.seeds)
     runs = Runs(variants, request.seeds)
     if screens:
         # Full runs confirm the worst rows and, for a page, the rows that it quotes.
-        confirms = [leading_rows, quoted_rows] if _is_page(request.chart) else [leading_rows]
+        confirms = [leading_rows, quoted_rows] if _is_html_target(request.chart) else [leading_rows]
         runs = ScreenedRuns(
             variants,
             request.seeds,
             output.note,
             confirms=confirms,
-            preview=lambda _ranking, count: output.note(confirming(count)),
+            preview=lambda _ranking, count: output.note(confirmation_notice(count)),
         )
     on_fallback = None if request.jobs else output.note
-    with watching("runs") as show:
-        stop_code = until_stopped(partial(runs.run, jobs, show, on_fallback=on_fallback), jobs)
+    with count_progress_callback("runs") as show:
+        stop_code = run_until_stopped(partial(runs.run, jobs, show, on_fallback=on_fallback), jobs)
     if runs.rows and variants.figure is None:
         _print_in_order(request, runs.rows, is_interrupted=not runs.is_complete)
     elif runs.rows:
         _print_ranked(request, variants, runs.ranking(asks_screening=request.screen))
     strict = request.strict or bool(limits)  # a missed limit fails, as it does in a single run
-    return conclude(runs, request.sources[0], suites, stop_code, strict=strict)
+    return conclude_runs(runs, request.sources[0], suites, stop_code, strict=strict)
 
 
-def conclude(
+def conclude_runs(
     runs: Runs, name: str, suites: list[junit.Suite], stop_code: int, *, strict: bool
 ) -> int:
     """Adds the runs to ``suites``, says what is missing or fails, and returns the exit code."""
     rows = runs.rows
     is_interrupted = not runs.is_complete
-    suites.append(junit.of_rows(name, rows, runs.total, is_interrupted=is_interrupted))
+    suites.append(junit.suite_of_rows(name, rows, runs.total, is_interrupted=is_interrupted))
     if strict and (failing := [row for row in rows if row.exit_code]):
         reason = "; ".join(failing[0].failures) or failing[0].verdict
         output.note(f"{len(failing):,} of {len(rows):,} runs fail, as {failing[0].title}: {reason}")
@@ -171,7 +175,7 @@ def conclude(
         output.note(f"Interrupted: only {len(rows):,} of {runs.total:,} runs are included.")
     elif is_interrupted:
         output.note("Interrupted: full runs have not confirmed the worst rows.")
-    return stop_code if is_interrupted else decisive(codes)
+    return stop_code if is_interrupted else decisive_exit_code(codes)
 
 
 def _print_in_order(request: Request, rows: Sequence[RunRow], *, is_interrupted: bool) -> None:
@@ -181,7 +185,7 @@ def _print_in_order(request: Request, rows: Sequence[RunRow], *, is_interrupted:
         output.write_json({"interrupted": is_interrupted} | variation_export.as_json(rows, None))
     else:
         show_rows(rows, (), tests_load=request.tests_load)
-    _draw(request, rows)
+    _draw_chart(request, rows)
 
 
 def _print_searches(
@@ -210,10 +214,10 @@ def _print_searches(
         show_rows(rows, search_columns(trials), tests_load=request.tests_load)
         for point, answer in answers.items():
             show_conclusion(point, answer)
-    _draw(request, rows)
+    _draw_chart(request, rows)
 
 
-def _draw(request: Request, rows: Sequence[RunRow]) -> None:
+def _draw_chart(request: Request, rows: Sequence[RunRow]) -> None:
     if request.chart is not None:
         from chainsim.studies.planning.charts.variation_chart import draw
 
@@ -239,7 +243,7 @@ def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> Non
         for part in ranking_view(ranking, rerun_command, console.width):
             console.print(part, soft_wrap=isinstance(part, Text) and bool(part.no_wrap))
     if request.chart is not None:
-        if _is_page(request.chart):
+        if _is_html_target(request.chart):
             from chainsim.studies.stress.page.sheets import stress_page
 
             page = stress_page(Analysis(ranking, variants.scenarios), rerun_command)
@@ -252,14 +256,14 @@ def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> Non
         output.note(f"{request.chart}")
 
 
-def _is_page(chart: Path | None) -> bool:
+def _is_html_target(chart: Path | None) -> bool:
     return chart is not None and chart.suffix.lower() == PAGE
 
 
 def _check_chart(target: Path, *, is_ranked: bool) -> None:
     if target.suffix.lower() in (".svg", ".png", ".pdf"):
-        needs_extra("a chart", "Matplotlib")
-    elif not (_is_page(target) and is_ranked):
+        require_report_extra("a chart", "Matplotlib")
+    elif not (_is_html_target(target) and is_ranked):
         raise Refused(
             f"--chart {target}: expected a name that ends in .svg, .png or .pdf, "
             f"or in {PAGE} for a stress test or with --rank"
@@ -267,16 +271,16 @@ def _check_chart(target: Path, *, is_ranked: bool) -> None:
     options.refuse_unwritable(target)
 
 
-def parsed(texts: Sequence[str]) -> Varied:
+def parse_vary_options(texts: Sequence[str]) -> Varied:
     """The path and the values of each ``--vary``. Raises ``Refused``."""
-    varied = [(path, values_of(values)) for path, values in map(_split, texts)]
+    varied = [(path, values_of(values)) for path, values in map(_split_path_and_values, texts)]
     for path, count in Counter(path for path, _ in varied).items():
         if count > 1:
             raise Refused(f'--vary: "{path}" is varied twice')
     return varied
 
 
-def _split(text: str) -> tuple[str, str]:
+def _split_path_and_values(text: str) -> tuple[str, str]:
     setting = parse_setting(text)
     if not values_of(setting.value):
         raise Refused(f'--vary requires PATH=A,B,C, like "network.loss=0,0.05,0.1", got "{text}"')
@@ -288,7 +292,7 @@ def values_of(text: str) -> list[str]:
     return [value.strip() for value in split_values(text) if value.strip()]
 
 
-def _searches(
+def _run_capacity_searches(
     request: Request,
     jobs: int,
     limit_s: float | None,
@@ -316,7 +320,7 @@ def _searches(
             output.note(", ".join(other))
         try:
             with interruptible():
-                answers[other] = search(
+                answers[other] = search_capacity(
                     partial(load_with, other),
                     path,
                     (low, high),

@@ -17,7 +17,7 @@ from chainsim.chain.browse.values import ROWS
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.storage import run_folder
 from chainsim.results.values.fork import Fork
-from chainsim.runs.folder_writing.run_database import write_present
+from chainsim.runs.folder_writing.run_database import write_database_so_far
 from chainsim.support.exit_codes import Refused
 from scenarios.syntax.typed_line import unquoted
 
@@ -32,7 +32,7 @@ def page_of(run: LiveRun, fork: Fork | None, typed: list[str]) -> Screen:
         # The pages read a database. It is written only now, so that a frame costs nothing more.
         with TemporaryDirectory(prefix="chainsim-") as scratch:
             path = Path(scratch, run_folder.CHAIN)
-            write_present(path, run.simulation)
+            write_database_so_far(path, run.simulation)
             source = Source(path, "this run", lambda: run.simulation.genesis, present=present)
             return Chain(source).find(name).screen(None if "--all" in typed else ROWS)
     except NotFound as error:  # the prompt cuts a long message, but not its further lines

@@ -15,7 +15,7 @@ from chainsim.dashboard.actions.command_syntax import COMMANDS, command_named, s
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.runs.assembly.setup import Setup
 from nodes.byzantine import BEHAVIOURS
-from scenarios.errors import MAX_LISTED, by_group
+from scenarios.errors import MAX_LISTED, lines_by_group
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.plan.newcomers import newcomers
@@ -37,7 +37,7 @@ def _placeholder(verb: VerbKind, key: str) -> str:
     return placeholder_of(FIELD_OF_KEY[key])
 
 
-def _values(run: LiveRun) -> dict[str, list[str]]:
+def _placeholder_values(run: LiveRun) -> dict[str, list[str]]:
     """Maps each placeholder to its possible values, including nodes and parties that join later."""
     genesis, entrants = run.simulation.genesis, newcomers(run.scenario)
     names = Names(genesis) if run.REAL else run.recording.live.planner.names
@@ -73,13 +73,13 @@ def _last_command(text: str) -> list[str]:
     return [VERB_OF.get(kind, kind), *typed[1:]]
 
 
-def words_after(run: LiveRun, text: str) -> list[str]:
+def next_word_completions(run: LiveRun, text: str) -> list[str]:
     """Return the completions for the next word after ``text``. Those that need more input end in
     their separator, a space or "="."""
     typed = _last_command(text)
     if not typed:
         return [f"{command} " for command in COMMANDS]
-    kind, last, values = typed[0], typed[-1], _values(run)
+    kind, last, values = typed[0], typed[-1], _placeholder_values(run)
     if verb := VERBS.get(kind):
         # A field that is named after a Python keyword ends in an underscore, as `from_` does.
         keys = [field.rstrip("_") for field in verb.fields]
@@ -117,13 +117,13 @@ def examples(run: LiveRun, text: str) -> list[str]:
     example_arguments["partition"] = f"{','.join(ids[:half])} {','.join(ids[half:])}"
     example_arguments["crash"] = f"node={ids[-1]} for=10s"
     kind, *_ = _last_command(text) or [""]
-    if not (form := _form(kind)):
+    if not (form := _command_syntax(kind)):
         useful = [name for name in ("pay", "partition", "crash") if name in example_arguments]
         return [*(f"{name} {example_arguments[name]}" for name in useful), "heal", "show parties"]
     lines = [form, f"{kind} {example_arguments[kind]}"] if kind in example_arguments else [form]
     values = {
         name: capped(dict.fromkeys(known), MAX_LISTED)
-        for name, known in _values(run).items()
+        for name, known in _placeholder_values(run).items()
         if name in form
     }
     # Long lists are cut, but no panel shows the Byzantine behaviours, so all are listed here.
@@ -131,10 +131,10 @@ def examples(run: LiveRun, text: str) -> list[str]:
         values["BEHAVIOUR"] = list(BEHAVIOURS)
     if kind == "admit":
         values["CANDIDATE"].insert(0, "a new name")
-    return lines + by_group(values)
+    return lines + lines_by_group(values)
 
 
-def _form(kind: str) -> str:
+def _command_syntax(kind: str) -> str:
     """The form of a command, with optional parts in brackets; empty for an unknown one."""
     if verb := VERBS.get(kind):
         parts = []

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
-from scenarios.errors import by_group, quoted, typing_hint
+from scenarios.errors import lines_by_group, quoted, typo_hint
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.loading.stage2_convert.stage import FAMILIES
@@ -30,7 +30,7 @@ _GROUPS: Final = {
     "other": ("show", "heal", "undo", "save", "help", "quit"),
 }
 COMMANDS: Final = tuple(chain(*_GROUPS.values()))
-COMMAND_LIST: Final = tuple(by_group(_GROUPS))
+COMMAND_LIST: Final = tuple(lines_by_group(_GROUPS))
 """The lines of help that list all commands by group."""
 SYNONYMS: Final = {
     "licence": "license",
@@ -54,10 +54,10 @@ def command_named(word: str) -> str:
     return SYNONYMS.get(word.lower(), word.lower())
 
 
-def unknown_command(word: str) -> Refused:
+def unknown_command_error(word: str) -> Refused:
     """The error for an unknown command. Its further lines list the valid ones."""
-    hint = for_kind(word, FAULTS) or typing_hint(word, COMMANDS)
-    hint = hint or typing_hint(word, [*SYNONYMS, *BEHAVIOURS, *VERB_OF])
+    hint = for_kind(word, FAULTS) or typo_hint(word, COMMANDS)
+    hint = hint or typo_hint(word, [*SYNONYMS, *BEHAVIOURS, *VERB_OF])
     return Refused("\n".join((f"unknown command {quoted(word)}{hint}", *COMMAND_LIST)))
 
 
@@ -90,10 +90,10 @@ def read_verb(kind: str, words: list[str]) -> Verb:
             raise Refused(f"expected one value after `{field}`")
         if not is_text(FIELD_OF_KEY[field]):
             table[field] = parse_value(value)
-    return verb_from(table)
+    return verb_from_fields(table)
 
 
-def verb_from(table: dict[str, Any]) -> Verb:
+def verb_from_fields(table: dict[str, Any]) -> Verb:
     """Converts the fields of a typed verb. Raises ``Refused``."""
     converter = Converter(FAMILIES)
     verb = converter.struct(Verb, table, "")

@@ -14,8 +14,8 @@ from chainsim.dashboard.actions.command_syntax import (
     COMMANDS,
     command_named,
     read_verb,
-    unknown_command,
-    verb_from,
+    unknown_command_error,
+    verb_from_fields,
 )
 from chainsim.dashboard.actions.live_faults import FaultSwitch, kind_of
 from chainsim.dashboard.model.facts import BlockRow
@@ -33,8 +33,8 @@ from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.loading.cross_field_rules.rules import problems
-from scenarios.loading.stage1_read.by_hand import changed_by_hand
-from scenarios.loading.stage1_read.fault_line import read_fault_line, stated_table
+from scenarios.loading.stage1_read.by_hand import with_advisory_expectations
+from scenarios.loading.stage1_read.fault_line import read_fault_line, stated_fault_table
 from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
@@ -65,28 +65,28 @@ def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
     if run.REAL and run.over:
         raise Refused("the run is over")
     if kind in VERBS:
-        return _send(run, read_verb(kind, words[1:]), leader)
+        return _start_verb(run, read_verb(kind, words[1:]), leader)
     if kind in VERB_OF:
-        return _send(run, _verb_of_fault(run, f"{kind} {rest}", leader), leader)
+        return _start_verb(run, _verb_of_fault(run, f"{kind} {rest}", leader), leader)
     if kind in FAULTS or kind in BEHAVIOURS:
-        return _inject(run, f"{kind} {rest}", leader)
+        return _inject_fault(run, f"{kind} {rest}", leader)
     if kind == "heal":
         return _heal(run, unquoted(rest))
     if kind in COMMANDS:  # such as undo, which the caller handles if it has no arguments
         raise Refused(f"expected nothing after `{kind}`")
-    raise unknown_command(words[0])
+    raise unknown_command_error(words[0])
 
 
 def _verb_of_fault(run: LiveRun, line: str, leader: str | None) -> Verb:
     """Converts a change of membership or licence, typed in the syntax of a fault, to a verb."""
     # These changes don't heal, so the leader is not their default target: add-validator,
     # remove-validator and revoke-licence must name a node.
-    fields = NodeNames.of(run.scenario).in_fault(stated_table(line))
+    fields = NodeNames.of(run.scenario).in_fault(stated_fault_table(line))
     fields = {key: leader if leader and name == "primary" else name for key, name in fields.items()}
-    return verb_from(verb_table(fields.pop("kind"), fields))
+    return verb_from_fields(verb_table(fields.pop("kind"), fields))
 
 
-def _send(run: LiveRun, typed: Verb, leader: str | None) -> str:
+def _start_verb(run: LiveRun, typed: Verb, leader: str | None) -> str:
     """Validates a verb and starts it. Returns a warning about it, or an empty string."""
     kind = typed.kind
     if run.REAL:
@@ -104,7 +104,7 @@ def _send(run: LiveRun, typed: Verb, leader: str | None) -> str:
     return run.recording.warning(verb)
 
 
-def _inject(run: LiveRun, line: str, leader: str | None) -> str:
+def _inject_fault(run: LiveRun, line: str, leader: str | None) -> str:
     """Parses and validates a fault, and adds it to the run. Returns a confirmation."""
     scenario, clock = run.continued(), run.model.info.clock
     fault = read_fault_line(line, scenario, run.next_us)
@@ -129,7 +129,7 @@ def _inject(run: LiveRun, line: str, leader: str | None) -> str:
 
 def _validate(scenario: Scenario) -> None:
     """Raises ``Refused`` if the saved scenario would not load."""
-    if errors := problems(changed_by_hand(scenario)):
+    if errors := problems(with_advisory_expectations(scenario)):
         raise Refused(errors[0].message)
 
 
@@ -177,13 +177,13 @@ def receipts(run: LiveRun, count: int, *, is_paused: bool) -> tuple[tuple[str, s
         # Skip the verbs that lie ahead because the user has rewound the run. Verbs typed during one
         # pause are a microsecond apart, so allow one microsecond for each.
         if (verb.at or 0) < run.next_us + len(run.recording.verbs):
-            result, style = _result(run, sent, is_paused=is_paused)
+            result, style = _verb_status(run, sent, is_paused=is_paused)
             hint = " (r opens it)" if latest and _block_of(run, sent) is latest else ""
             lines.append((f"{with_unit(verb, run.model.subjects.units)}: {result}{hint}", style))
     return tuple(lines[-count:])
 
 
-def _result(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]:
+def _verb_status(run: LiveRun, sent: SentVerb, *, is_paused: bool) -> tuple[str, str]:
     # `original.run` tracks the verb's progress through its transactions; `outcome` is its end.
     outcome, original = sent.outcome, sent.original
     if original.run and original.run.candidacy:

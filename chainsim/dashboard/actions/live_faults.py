@@ -18,18 +18,18 @@ from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.report.wording.names import city_name
 from chainsim.results.figures.highlights.fault_lines import revived_crashes
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from consensus.declaration import Declaration
 from consensus.declaring.external import Packet
 from consensus.types import NodeId, max_faulty
 from nodes.byzantine import BEHAVIOURS, Behaviour
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.loading.cross_field_rules.fault_budget import committees, hostile_count
 from scenarios.loading.cross_field_rules.rules import selectable_cities
-from scenarios.plan.selectors import corruptible
+from scenarios.plan.selectors import corruptible_nodes
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 
@@ -88,7 +88,7 @@ def market_faults(scenario: Scenario) -> tuple[LiveFault, ...]:
     return CRASH, ISOLATE, *of_cities
 
 
-def _behaviour(letter: str, kind: type[Behaviour]) -> LiveFault:
+def _behaviour_entry(letter: str, kind: type[Behaviour]) -> LiveFault:
     """The menu entry for a Byzantine behaviour, labelled with its module's docstring."""
     first = (sys.modules[kind.__module__].__doc__ or "").partition("\n")[0]
     label = f"{kind.NAME}: {first.rstrip('.')}"
@@ -102,7 +102,7 @@ SOLO_BEHAVIOURS: Final = tuple(
 packets of a protocol in another process, can only be set up in a scenario file."""
 
 LIVE_BEHAVIOURS: Final[tuple[LiveFault, ...]] = tuple(
-    _behaviour(ascii_letters[place], kind) for place, kind in enumerate(SOLO_BEHAVIOURS)
+    _behaviour_entry(ascii_letters[place], kind) for place, kind in enumerate(SOLO_BEHAVIOURS)
 )
 """The menu of behaviours, with the keys a to z and then A to Z."""
 
@@ -137,8 +137,8 @@ class FaultSwitch:
         if at_us > run.scenario.duration:
             raise Refused("the run is over")
         fault = choice.make(f"city:{choice.city}" if choice.city else node, at_us)
-        name = city_name(choice.city) or shown_node(node)
-        if isinstance(fault, ByzantineFault) and node not in corruptible(run.scenario):
+        name = city_name(choice.city) or node_display_name(node)
+        if isinstance(fault, ByzantineFault) and node not in corruptible_nodes(run.scenario):
             raise Refused(f"{node} can't be made Byzantine: it began as an observer")
         index, when = self._active_index(fault), run.model.info.clock.at(at_us, exact=True)
         if index is not None:
@@ -194,14 +194,14 @@ class FaultSwitch:
         if not fault.makes_hostile():
             return ""
         scenario = self._run.scenario
-        if declared(scenario).fault_model == "crash":
+        if protocol_declaration(scenario).fault_model == "crash":
             words = ": outside the fault model, which has only crashes; safety may break"
             return words if fault.exceeds_crash_model() else ""
         # Check each validator set of the run. The message calls a run with too many Byzantine
         # validators a *control run*, because it is expected to be able to violate safety.
         for members, _ in committees(scenario):
             count = hostile_count(scenario, members)[0]
-            tolerated = max_faulty(len(members), declared(scenario).fault_bound)
+            tolerated = max_faulty(len(members), protocol_declaration(scenario).fault_bound)
             if count > tolerated:
                 words = f"{count} are Byzantine, the protocol tolerates {tolerated}"
                 return f": {words}; a control run now, safety may break"

@@ -10,12 +10,12 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
-from chainsim.dashboard.model.facts import planned
+from chainsim.dashboard.model.facts import planned_faults
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_new
 from scenarios.loader import resolved_toml
-from scenarios.loading.stage1_read.by_hand import changed_by_hand
+from scenarios.loading.stage1_read.by_hand import with_advisory_expectations
 
 
 def save(run: LiveRun, folder: Path) -> Path:
@@ -55,7 +55,7 @@ def _file_text(run: LiveRun) -> str:
     scenario = run.scenario
     # If only a part of the run is saved, the expectations for the whole run must not fail it.
     if run.saved_end_us is not None:
-        scenario = changed_by_hand(run.recording.up_to(run.saved_end_us))
+        scenario = with_advisory_expectations(run.recording.up_to(run.saved_end_us))
     return _header(run) + resolved_toml(scenario)
 
 
@@ -63,7 +63,7 @@ def _header(run: LiveRun) -> str:
     """The comments at the top of the file: what the user added, and how the run ended."""
     lines = [f"# {run.scenario.name}, seed {run.scenario.seed}, as run in the dashboard."]
     show_time = partial(run.model.info.clock.at, exact=True)
-    injected = planned(run.live_faults, 0)
+    injected = planned_faults(run.live_faults, 0)
     if injected:
         lines.append("# Injected live (the last faults listed below):")
     else:

@@ -30,7 +30,7 @@ from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.probe import take_probe
 from chainsim.dashboard.model.programme import RegisterReader
 from chainsim.dashboard.model.prompt import Prompt
-from chainsim.dashboard.model.scene import Scene, Statement, properties, statements
+from chainsim.dashboard.model.scene import Scene, Statement, properties, verdict_statements
 from chainsim.dashboard.panels.chain import page_rows
 from chainsim.dashboard.panels.detail import detail
 from chainsim.dashboard.panels.footer import footer, help_rows, menu_rows, paged
@@ -41,7 +41,7 @@ from chainsim.dashboard.playback.pacing import show_speed
 from chainsim.dashboard.playback.player import Player
 from chainsim.results.values.spans import NEVER_US
 from chainsim.support import wall_clock
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from chainsim.trace.quorums import groups
 from consensus.types import Sequence, View
 
@@ -258,7 +258,7 @@ class Display:
             places = [layout.Place("grid", 0, len(top), width, len(body), tuple(body))]
             self._shows_block = grid.has_waterfall
         else:
-            places = layout.arrange(width, range(len(top), end), scene, self._overlay)
+            places = layout.place_panels(width, range(len(top), end), scene, self._overlay)
             self._shows_block = any(place.panel == "votes" for place in places)
         for place in places:
             rows = place.rows or self._rows(place.panel, scene, place.width, place.height)
@@ -289,7 +289,7 @@ class Display:
             title, rows_for = self._shown
             rows = paged(title, rows_for(width), width, height, self._page)
         elif panel == "menu":
-            rows = menu_rows(self._menu, shown_node(self._node()), width, height, self._page)
+            rows = menu_rows(self._menu, node_display_name(self._node()), width, height, self._page)
         else:
             rows = help_rows(scene, self._keys, width, height, self._page)
         return rows[:height] + [()] * (height - len(rows))
@@ -305,7 +305,7 @@ class Display:
         # Measuring the figures is slow, so it is done only if the screen shows them.
         has_figures = run.over or self.tab == "consensus" or bool(self._chosen or self._filter)
         reading = self._collector.reading(run, is_idle=is_idle, is_shown=has_figures)
-        verdict = statements(run.result) if run.result else []
+        verdict = verdict_statements(run.result) if run.result else []
         verdict += [self._replay(run)] if self._replay else []
         message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
         fork = self._collector.fork(run, is_idle=is_idle)

@@ -130,11 +130,11 @@ def opening_view(
     inner = grid.columns.labels + grid.columns.lane + 1
     axis = time_axis(scene, grid.columns.lane)
     title, *lanes, ticks = validators(scene, axis, grid.columns, grid.lane_rows)
-    rows = [_framed("╭╮", title, inner), *(_framed("││", lane, inner) for lane in lanes)]
-    rows.append(_framed("├┤", ticks, inner))
+    rows = [_framed_row("╭╮", title, inner), *(_framed_row("││", lane, inner) for lane in lanes)]
+    rows.append(_framed_row("├┤", ticks, inner))
     if grid.chart_rows:
         lines = charts(scene, axis, grid.columns, grid.chart_rows)
-        rows += [_framed("││", line, inner) for line in lines]
+        rows += [_framed_row("││", line, inner) for line in lines]
     for band in grid.bands:
         band_height = min(band.height, height - len(rows))
         if band_height < 2:  # a title alone says nothing
@@ -146,11 +146,11 @@ def opening_view(
             for number, line in enumerate(draw(name, width, band_height)):
                 lines[number] += row(span("│" if number else "┬", "rule"), *line)
         rows += [
-            _framed("││" if number else "├┤", line, inner) for number, line in enumerate(lines)
+            _framed_row("││" if number else "├┤", line, inner) for number, line in enumerate(lines)
         ]
-    return rows[:height] + [_framed("││", (), inner)] * (height - len(rows))
+    return rows[:height] + [_framed_row("││", (), inner)] * (height - len(rows))
 
 
-def _framed(edges: str, line: Row, width: int) -> Row:
+def _framed_row(edges: str, line: Row, width: int) -> Row:
     """Pads a line to ``width``, and puts it between the two characters of ``edges``."""
     return (edges[0], "rule"), *spread(line, (), width), (edges[1], "rule")

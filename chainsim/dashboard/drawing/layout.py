@@ -22,7 +22,7 @@ from chainsim.dashboard.panels.headline import notes
 from chainsim.dashboard.panels.market import overdue_height
 from chainsim.dashboard.panels.programme import licences, limits, warnings
 from chainsim.dashboard.panels.rows import Row
-from chainsim.dashboard.panels.votes import table_rows, votes
+from chainsim.dashboard.panels.votes import vote_table_height, votes
 
 SMALLEST: Final = (40, 10)
 """Minimum usable terminal size: (columns, rows)."""
@@ -57,7 +57,7 @@ PanelSize = tuple[str, int, int]
 """(panel name, preferred height including the title or GROWS, minimum height)"""
 
 
-def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[Place]:
+def place_panels(width: int, lines: range, scene: Scene, overlay: str = "") -> list[Place]:
     """The rectangles of all panels on the ``lines`` between the top lines and the footer.
 
     ``overlay`` replaces every panel.
@@ -67,7 +67,7 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
     panel_rows = MIN_PANEL_ROWS + (2 if scene.fork else 0)
     rows = notes(scene, width, max(len(lines) - panel_rows, min(3, len(lines) - 3)))
     places = [Place("notes", 0, lines.start, width, len(rows), tuple(rows))] if rows else []
-    places += _panels(width, lines[len(rows) :], scene)
+    places += _place_columns(width, lines[len(rows) :], scene)
     if (scene.filter or scene.log_back) and all(place.panel != "log" for place in places):
         # The user is filtering or scrolling the event log, but it has no panel. So it replaces the
         # panel "activity", or else the tallest list.
@@ -78,29 +78,29 @@ def arrange(width: int, lines: range, scene: Scene, overlay: str = "") -> list[P
     return places
 
 
-def _panels(width: int, lines: range, scene: Scene) -> list[Place]:
+def _place_columns(width: int, lines: range, scene: Scene) -> list[Place]:
     """Chooses the columns for the view and the screen's width, and places their panels."""
     top, rows = lines.start, len(lines)
     if scene.shows_market and width < BOTH_VIEWS:
-        return _column(_market(scene, width, rows), 0, top, width, rows)
+        return _column(_market_panels(scene, width, rows), 0, top, width, rows)
     if scene.shows_market:
         right = max(79, width * 45 // 100)
         left = width - right - 1
-        places = _column(_market(scene, left, rows), 0, top, left, rows)
+        places = _column(_market_panels(scene, left, rows), 0, top, left, rows)
         return places + _below_table(scene, left + 1, lines, [(_consensus(scene, rows), right)])
     if width < TWO_COLUMNS:
-        return _below_table(scene, 0, lines, [(_single(scene, rows), width)])
+        return _below_table(scene, 0, lines, [(_single_column(scene, rows), width)])
     if width < THREE_COLUMNS:
         left = max(69, width * 3 // 5)
-        columns = [(_left(scene, rows), left), (_right(scene, rows), width - left - 1)]
+        columns = [(_left_column(scene, rows), left), (_right(scene, rows), width - left - 1)]
         return _below_table(scene, 0, lines, columns)
     left, middle = width * 45 // 100, width * 27 // 100
     columns = [
-        ([*_branches(scene), ("log", GROWS, 4), _chain(rows)], left),
-        (_middle(scene), middle),
+        ([*_fork_panels(scene), ("log", GROWS, 4), _chain_panel(rows)], left),
+        (_middle_column(scene), middle),
     ]
     x = left + middle + 2
-    places = _column(_far_right(scene), x, top, width - x, rows)
+    places = _column(_third_column(scene), x, top, width - x, rows)
     return _below_table(scene, 0, lines, columns) + places
 
 
@@ -111,11 +111,11 @@ def _below_table(
     width = sum(column_width + 1 for _, column_width in columns) - 1
     # The table of votes gets shorter to leave room for a fork's branches, and for the heading and
     # first row of the balances on which they differ.
-    space = len(lines) - sum(min(wanted, minimum + 2) for _, wanted, minimum in _branches(scene))
+    space = len(lines) - sum(min(wanted, minimum + 2) for _, wanted, minimum in _fork_panels(scene))
     space = min(space, max(len(lines) // 2, MIN_TABLE_ROWS))
     table = votes(scene, width, space)[: len(lines)]
     if not scene.fork:
-        table += [()] * (min(space, table_rows(scene)) - len(table))
+        table += [()] * (min(space, vote_table_height(scene)) - len(table))
     places = [Place("votes", x, lines.start, width, len(table), tuple(table))]
     for sizes, column_width in columns:
         places += _column(sizes, x, lines.start + len(table), column_width, len(lines) - len(table))
@@ -144,7 +144,7 @@ def _column(sizes: list[PanelSize], x: int, y: int, width: int, rows: int) -> li
     return places
 
 
-def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
+def _programme_panels(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels that list the issued securities and their holders; none on a short screen."""
     if rows < TALL or not scene.info.has_series:
         return []
@@ -154,7 +154,7 @@ def _programme(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     return [("programme", table_height, table_height), ("holdings", holdings, 5)]
 
 
-def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
+def _market_panels(scene: Scene, width: int, rows: int) -> list[PanelSize]:
     """The panels of the market view. The panel "due" lists the settlements that are due, and gets
     taller while some of them are held up."""
     # "due" must show all overdue items, but leaves three rows for the selected party, because the
@@ -166,12 +166,12 @@ def _market(scene: Scene, width: int, rows: int) -> list[PanelSize]:
         ("due", wanted, needed),
         *activity,
         ("parties", 1 + max(1, min(len(scene.market.parties), rows // 5)), 2),
-        *_programme(scene, width, rows),
+        *_programme_panels(scene, width, rows),
         ("day", rows // 4 if rows >= 28 else 3, 2),
     ]
 
 
-def _branches(scene: Scene) -> list[PanelSize]:
+def _fork_panels(scene: Scene) -> list[PanelSize]:
     """The panel of a fork's branches, if there is a fork."""
     if scene.fork is None:
         return []
@@ -180,7 +180,7 @@ def _branches(scene: Scene) -> list[PanelSize]:
     return [("branches", tree_height + max(1, len(description.balances)), tree_height)]
 
 
-def _chain(rows: int) -> PanelSize:
+def _chain_panel(rows: int) -> PanelSize:
     """The size of the panel of blocks: about half of the rows below the table of votes."""
     return "chain", max(4, (rows - 16) // 2), 4
 
@@ -189,7 +189,7 @@ def _consensus(scene: Scene, rows: int) -> list[PanelSize]:
     """The consensus panels that stand beside the market view."""
     n = len(scene.info.nodes)
     return [
-        *_branches(scene),
+        *_fork_panels(scene),
         _folded_checks(scene),
         ("log", GROWS, 5),
         ("network", n + 5, n + 5),
@@ -203,13 +203,13 @@ def _folded_checks(scene: Scene) -> PanelSize:
     return "properties", 2 + 4 * sum(bool(check.breaches) for check in scene.properties), 2
 
 
-def _single(scene: Scene, rows: int) -> list[PanelSize]:
+def _single_column(scene: Scene, rows: int) -> list[PanelSize]:
     """The panels and their heights in the one-column layout; more ``rows`` allow more panels."""
     n = len(scene.info.nodes)
     if scene.fork and rows <= 24:  # the balances in dispute matter more than the events
-        return _branches(scene)
+        return _fork_panels(scene)
     # One column has no room for both blocks and events, so blocks show only while one is selected.
-    sizes = [*_branches(scene), ("chain" if scene.chosen else "log", GROWS, 2)]
+    sizes = [*_fork_panels(scene), ("chain" if scene.chosen else "log", GROWS, 2)]
     if rows > 24:
         sizes[-1:-1] = [("money", 9, 4)]
     if rows > 40:
@@ -217,10 +217,10 @@ def _single(scene: Scene, rows: int) -> list[PanelSize]:
     return sizes
 
 
-def _left(scene: Scene, rows: int) -> list[PanelSize]:
+def _left_column(scene: Scene, rows: int) -> list[PanelSize]:
     """The left one of two columns."""
-    blocks = [_chain(rows)] if rows >= TALL else []
-    return [*_branches(scene), ("log", GROWS, 4), *blocks]
+    blocks = [_chain_panel(rows)] if rows >= TALL else []
+    return [*_fork_panels(scene), ("log", GROWS, 4), *blocks]
 
 
 def _right(scene: Scene, rows: int) -> list[PanelSize]:
@@ -234,14 +234,14 @@ def _right(scene: Scene, rows: int) -> list[PanelSize]:
     return [("network", n + 5, min(n + 5, 10)), *lower]
 
 
-def _middle(scene: Scene) -> list[PanelSize]:
+def _middle_column(scene: Scene) -> list[PanelSize]:
     """The second of three columns."""
     n = len(scene.info.nodes)
     lower = [("activity", GROWS, 4)] if scene.info.has_market else []
     return [("network", n + 5, min(n + 5, 12)), *lower]
 
 
-def _far_right(scene: Scene) -> list[PanelSize]:
+def _third_column(scene: Scene) -> list[PanelSize]:
     """The third of three columns."""
     all_checks = ("properties", 1 + max(3, len(scene.properties)), 4)
     return [_folded_checks(scene) if scene.info.has_market else all_checks, ("money", GROWS, 10)]

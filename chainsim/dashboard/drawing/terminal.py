@@ -23,7 +23,7 @@ COLORS: Final = ("truecolor", "24bit")
 
 
 class Terminal(RawTerminal):
-    """The dashboard's full screen; created by ``opened``."""
+    """The dashboard's full screen; created by ``open_terminal``."""
 
     def __init__(self, source: int, target: int) -> None:
         super().__init__(source, target)
@@ -52,7 +52,7 @@ class Terminal(RawTerminal):
 
 
 @contextmanager
-def opened() -> Iterator[Terminal]:
+def open_terminal() -> Iterator[Terminal]:
     """The terminal on standard input and output, in raw mode until the block is left."""
     terminal = Terminal(sys.stdin.fileno(), sys.stdout.fileno())
     sys.stdout.flush()

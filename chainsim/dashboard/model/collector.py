@@ -12,7 +12,7 @@ from functools import partial
 import msgspec
 
 from chainsim.dashboard.model.live_run import LiveRun
-from chainsim.dashboard.model.margin import Margin, margin
+from chainsim.dashboard.model.margin import Margin, quorum_margin
 from chainsim.dashboard.model.market.reader import MarketReader
 from chainsim.dashboard.model.money import LedgerStatus, ledger_status
 from chainsim.dashboard.model.probe import Probe
@@ -51,7 +51,7 @@ class Collector:
         key = (running, with_byzantine, cut, committee)
         if self._margin is None or key != self._margin_key:
             measure = partial(
-                margin, committee.ids, gossip=voting.gossip, leaders=committee.leaders
+                quorum_margin, committee.ids, gossip=voting.gossip, leaders=committee.leaders
             )
             result = measure(running, cut, committee.fault_bound)
             # The honest validators alone have no quorum. See whether the others complete one.

@@ -15,9 +15,9 @@ from rich.cells import cell_len
 from chainsim.report.wording.names import unique_roles
 from chainsim.runs.build import Simulation
 from chainsim.support.text.amounts import scenario_units
-from chainsim.support.text.foreign import one_line
+from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.moments import Clock, clock_of
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from consensus.declaration import Declaration
 from consensus.types import Committee, Digest, NodeId, Sequence, View
 from nodes.block import Block
@@ -26,7 +26,7 @@ from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Partition
 from scenarios.market.genesis import has_assets
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Validator
 from scenarios.syntax.party_names import distinct_names, obscured_names
@@ -142,9 +142,9 @@ def run_info(simulation: Simulation, first_injected: int) -> RunInfo:
     words = {
         term: translation for term, translation in context.protocol.words.items() if term not in ids
     }
-    labels = {node.id: one_line(node.name) for node in nodes if node.name}
+    labels = {node.id: sanitise_line(node.name) for node in nodes if node.name}
     names = distinct_names(labels)
-    parties = merged(scenario).parties
+    parties = merged_genesis(scenario).parties
     return RunInfo(
         scenario=scenario.name,
         seed=scenario.seed,
@@ -153,12 +153,14 @@ def run_info(simulation: Simulation, first_injected: int) -> RunInfo:
         nodes=nodes,
         committee=context.committee,
         protocol=msgspec.structs.replace(context.protocol, words=words),
-        faults=planned(scenario.faults, first_injected),
+        faults=planned_faults(scenario.faults, first_injected),
         opening=context.opening,
         party_names=obscured_names(parties),
         parties={
             **unique_roles({party.id: party.role for party in parties}),
-            **distinct_names({party.id: one_line(party.name) for party in parties if party.name}),
+            **distinct_names(
+                {party.id: sanitise_line(party.name) for party in parties if party.name}
+            ),
             **labels,
         },
         has_series=bool(scenario_units(scenario).series),
@@ -168,7 +170,7 @@ def run_info(simulation: Simulation, first_injected: int) -> RunInfo:
     )
 
 
-def planned(faults: tuple[Fault, ...], first_injected: int) -> tuple[PlannedFault, ...]:
+def planned_faults(faults: tuple[Fault, ...], first_injected: int) -> tuple[PlannedFault, ...]:
     """Converts faults for display; those from index ``first_injected`` on are marked as live."""
     return tuple(_planned(fault, number >= first_injected) for number, fault in enumerate(faults))
 
@@ -184,7 +186,7 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
         until_us = fault.at
     return PlannedFault(
         kind=fault.kind,
-        what=_targets(fault),
+        what=_targets_text(fault),
         from_us=start_us,
         until_us=until_us,
         live=live,
@@ -193,18 +195,18 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
     )
 
 
-def _targets(fault: Fault) -> str:
+def _targets_text(fault: Fault) -> str:
     if isinstance(fault, Partition):
         return " | ".join(
-            ", ".join(map(shown_node, group)) for group in sorted(fault.groups, key=len)
+            ", ".join(map(node_display_name, group)) for group in sorted(fault.groups, key=len)
         )
-    targets = ", ".join(map(shown_node, dict.fromkeys(fault.selectors())))
+    targets = ", ".join(map(node_display_name, dict.fromkeys(fault.selectors())))
     if isinstance(fault, ByzantineFault):
         targets += f": {fault.behaviour}"
     return targets
 
 
-def stamp(clock: Clock, at_us: int, digits: int = 3) -> str:
+def column_time(clock: Clock, at_us: int, digits: int = 3) -> str:
     """A time for a column, truncated to ``digits`` decimals: ``12.345`` or ``10:15:04.345``."""
     seconds, fraction_us = divmod(at_us, 1_000_000)
     exact = clock.time(at_us, exact=True) if clock.is_real else f"{seconds}.{fraction_us:06d}"

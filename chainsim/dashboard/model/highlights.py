@@ -27,7 +27,7 @@ LARGE_PERCENT: Final = 5
 """The share of an asset's supply above which a settlement is large."""
 
 
-def of_block(block: Block, issued: Mapping[str, int]) -> str:
+def notable_event_in(block: Block, issued: Mapping[str, int]) -> str:
     """Names the notable event in a block, if any. ``issued`` is the supply of each asset."""
     receipts = [receipt for receipt in all_receipts(block) if receipt.code == "OK"]
     for receipt in receipts:
@@ -43,7 +43,7 @@ def of_block(block: Block, issued: Mapping[str, int]) -> str:
     return "a large settlement" if is_large else ""
 
 
-def of_record(record: Record) -> str:
+def notable_event_of(record: Record) -> str:
     """Names a fault's start or end, a switch to a standby site, or a change of leader; else ""."""
     if isinstance(record, FaultChanged):
         return "a fault begins" if record.active else "a fault ends"

@@ -153,7 +153,7 @@ class LaneLog:
         self._final_us: Final = _times()
         self._waits_us: Final = _times()
         """The wait of each final request, in the order of ``_final_us``."""
-        self._longest_us: Final = lru_cache(1024)(self._longest_between)
+        self._longest_us: Final = lru_cache(1024)(self._longest_wait_us)
         self._busy_us = 0
         """The time of the latest activity of a request, node or fault."""
         self._idle: Final[list[tuple[int, int]]] = []
@@ -163,13 +163,14 @@ class LaneLog:
         if protocol.shows_votes:
             proposal, *votes = protocol.agreement
             # Where the leader rotates with each block (``rounds``), a proposal shows who leads.
-            # Elsewhere it may come from a deposed leader, so ``_terms`` marks the leader instead.
+            # Elsewhere it may come from a deposed leader, so ``_leader_terms`` marks the leader
+            # instead.
             proposes = LaneState.LEADS if protocol.rounds else LaneState.VOTES
-            subscribe(records.Signed, partial(self._act, proposes), [proposal])
+            subscribe(records.Signed, partial(self._note_activity, proposes), [proposal])
             subscribe(records.Signed, self._on_vote, votes)
-        subscribe(records.Reached, partial(self._act, LaneState.LEADS), [LEADER_ELECTED])
+        subscribe(records.Reached, partial(self._note_activity, LaneState.LEADS), [LEADER_ELECTED])
         # This uses the event, not the signed message, which is sent again for a peer that reboots.
-        wants_leader = partial(self._act, LaneState.WANTS_LEADER)
+        wants_leader = partial(self._note_activity, LaneState.WANTS_LEADER)
         subscribe(records.Reached, wants_leader, ["view-change-started"])
         subscribe(records.Executed, self._on_height)
         subscribe(records.Installed, self._on_height)
@@ -194,7 +195,7 @@ class LaneLog:
                 for column, (first, last) in enumerate(pairwise(indices)):
                     if first < last:
                         marks[column] = mark
-        for from_us, until_us, mark in (*self._terms(node, edges_us[0]), *stretches):
+        for from_us, until_us, mark in (*self._leader_terms(node, edges_us[0]), *stretches):
             # A stretch marks each column that it overlaps, unless that has a higher state.
             first = max(0, bisect_left(edges_us, from_us + 1) - 1)
             for column in range(first, min(len(marks), bisect_left(edges_us, until_us))):
@@ -202,7 +203,7 @@ class LaneLog:
                     marks[column] = mark
         return marks
 
-    def _terms(self, node: NodeId, from_us: int) -> Iterator[Stretch]:
+    def _leader_terms(self, node: NodeId, from_us: int) -> Iterator[Stretch]:
         """Yields a node's terms as leader. A protocol with rounds, such as QBFT, has none: its
         leader changes with each block, and is marked when it proposes."""
         leads = self.history.leads
@@ -256,7 +257,7 @@ class LaneLog:
             waits_us.append(max(self._longest_us(first, last), end_us - oldest_us))
         return waits_us
 
-    def _longest_between(self, first: int, last: int) -> int:
+    def _longest_wait_us(self, first: int, last: int) -> int:
         return max(self._waits_us[first:last], default=0)
 
     def idle(self, now_us: int) -> list[tuple[int, int]]:
@@ -270,11 +271,11 @@ class LaneLog:
 
     # Validators
 
-    def _act(self, state: LaneState, record: records.Record) -> None:
+    def _note_activity(self, state: LaneState, record: records.Record) -> None:
         self._acts[record.node, state].append(record.at_us)
 
     def _on_vote(self, record: records.Signed) -> None:
-        self._act(LaneState.VOTES, record)
+        self._note_activity(LaneState.VOTES, record)
         self._voted.add((record.node, record.sequence))
 
     def _on_height(self, record: records.Executed | records.Installed) -> None:
@@ -291,17 +292,17 @@ class LaneLog:
         self._voted.discard((record.node, record.sequence))
         has_missed = self._height - record.sequence > MAX_LAG and not has_voted
         if has_missed or isinstance(record, records.Installed):
-            self._act(LaneState.CATCHES_UP, record)
+            self._note_activity(LaneState.CATCHES_UP, record)
         # chainsim can't read the proposals and votes of an opaque protocol, so it shows executions.
         elif history.protocol.opaque and record.node == history.elected:
-            self._act(LaneState.LEADS, record)
+            self._note_activity(LaneState.LEADS, record)
         elif history.protocol.opaque or record.node not in history.epochs.at(record.sequence):
-            self._act(LaneState.EXECUTES, record)  # it has no votes to show
+            self._note_activity(LaneState.EXECUTES, record)  # it has no votes to show
 
     def _on_change(self, record: records.Record) -> None:
         """Updates which nodes are down, frozen or cut off, after a change of a node or a fault."""
         self._note_busy(record.at_us)
-        apart = self._apart()
+        apart = self._disconnected_marks()
         for node in (host.id for host in self._world.validators):
             mark = apart.get(node, NO_MARK)
             # A process that has yet to boot for the first time has not failed.
@@ -311,7 +312,7 @@ class LaneLog:
             if not changes or changes[-1][1] != mark:
                 changes.append((record.at_us, mark))
 
-    def _apart(self) -> dict[NodeId, Mark]:
+    def _disconnected_marks(self) -> dict[NodeId, Mark]:
         """The marks of the nodes that dead links separate from the main part of the network."""
         committee, dead = self._voting.committee, self._voting.links.dead()
         marks: dict[NodeId, Mark] = {}

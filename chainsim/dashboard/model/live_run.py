@@ -19,7 +19,7 @@ from typing import ClassVar, Final
 
 import msgspec
 
-from chainsim.dashboard.model.facts import BlockRow, planned, run_info
+from chainsim.dashboard.model.facts import BlockRow, planned_faults, run_info
 from chainsim.dashboard.model.lanes import LaneLog
 from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.results.figures.run_result import RunResult
@@ -40,8 +40,8 @@ from nodes.validator import Validator
 from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import LASTING
-from scenarios.loading.cross_field_rules.fault_budget import within_fault_budget
-from scenarios.loading.stage1_read.by_hand import changed_by_hand
+from scenarios.loading.cross_field_rules.fault_budget import relax_safety_if_over_f
+from scenarios.loading.stage1_read.by_hand import with_advisory_expectations
 from scenarios.schema import Scenario
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import Verb
@@ -315,7 +315,7 @@ class LiveRun:
             verbs.append(msgspec.structs.replace(verb, at=at_us))
             verbs.sort(key=lambda other: other.at or 0)  # after a rewind, it is not the last
         elif self.recording.add_verb(at_us, verb):
-            sent, scenario = self.recording.sent[-1], within_fault_budget(self.recording.whole())
+            sent, scenario = self.recording.sent[-1], relax_safety_if_over_f(self.recording.whole())
             sent.on_done = self._keep_block
             is_in_place = extend_plan(self.simulation, scenario, sent.submissions, len(verbs) - 1)
         self._apply(is_in_place, keeps_past=False)
@@ -331,7 +331,7 @@ class LiveRun:
     def set_expectations_aside(self) -> None:
         """Drops the scenario's expectations, which may not hold after a change by hand. Undoing
         that change restores them."""
-        self.recording.base = changed_by_hand(self.recording.base)
+        self.recording.base = with_advisory_expectations(self.recording.base)
         self._adopt_recording()
         self.simulation.measurement.adopt(self.scenario)
         context = self.simulation.context
@@ -375,8 +375,8 @@ class LiveRun:
 
     def _adopt_recording(self) -> None:
         """Updates the scenario; safety is no longer expected if too many nodes fail."""
-        self.scenario = within_fault_budget(self.recording.whole())
-        rows = planned(self.scenario.faults, len(self.given))
+        self.scenario = relax_safety_if_over_f(self.recording.whole())
+        rows = planned_faults(self.scenario.faults, len(self.given))
         self.model.info = msgspec.structs.replace(self.model.info, faults=rows)
 
     def _execute_again(self, events: int | None = None) -> None:

@@ -15,7 +15,7 @@ from typing import Final
 import msgspec
 
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import can_be_led, disconnected, sides_of, taking_part, votes
+from chainsim.trace.quorums import can_be_led, connected_groups, disconnected, taking_part, votes
 from consensus.types import Bound, FaultBound, NodeId, quorum_size
 
 MAX_LINKS_EXAMINED: Final = 400_000
@@ -58,7 +58,7 @@ class Margin(msgspec.Struct, frozen=True):
         return not self.taking_part
 
 
-def margin(
+def quorum_margin(
     validators: Collection[NodeId],
     running: Collection[NodeId],
     cut: Collection[tuple[NodeId, NodeId]],
@@ -86,7 +86,7 @@ def margin(
     if not participants and taking_part(alive, cut, quorum, fault_model, gossip=gossip):
         return Margin(n, quorum, (), tuple(leaders), 0, unlinked=unlinked, lacks_leader=True)
     if not participants:
-        sides = sides_of(alive, cut, gossip=gossip)
+        sides = connected_groups(alive, cut, gossip=gossip)
         short = max(1, quorum - max(map(len, sides), default=0))
         return Margin(n, quorum, (), missing, 0, short=short, sides=sides, unlinked=unlinked)
     fully_connected = not any(one in participants and other in participants for one, other in cut)

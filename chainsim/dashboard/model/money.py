@@ -15,8 +15,8 @@ from typing import Final
 import msgspec
 
 from chainsim.checks.results import all_receipts
-from chainsim.results.figures.money.market import DVP_STEPS, cancelled_by
-from chainsim.results.history.request_log import Position, refusals_in
+from chainsim.results.figures.money.market import DVP_STEPS, count_cancelled_trades
+from chainsim.results.history.request_log import Position, count_refusals
 from chainsim.support.text.amounts import unit_of
 from chainsim.support.text.scales import scale_of, spoken
 from nodes.block import Block
@@ -70,13 +70,13 @@ class Money:
     def on_block(self, block: Block, copies: Container[Position] = ()) -> None:
         """Applies the receipts of a new block. ``copies`` are the positions of requests that repeat
         an earlier one, whose refusals don't count."""
-        self.refused += refusals_in(block, copies)
+        self.refused += count_refusals(block, copies)
         for receipt in all_receipts(block):
             if receipt.code != "OK":
                 continue
             if receipt.postings or receipt.minted:
                 self._post(receipt)
-            self.dvp["cancelled"] += cancelled_by(receipt)
+            self.dvp["cancelled"] += count_cancelled_trades(receipt)
             step = DVP_STEPS.get(receipt.type)
             if step is not None:
                 self.dvp[step] += 1
@@ -144,14 +144,14 @@ def ledger_status(
         day=None if day is None else day.date,
         decimals=ledger.genesis.decimals,
         series=tuple(
-            _series(ledger, series)
+            _series_status(ledger, series)
             for series in (ledger.get(SERIES, asset) for asset in sorted(assets))
             if series is not None
         ),
     )
 
 
-def _series(ledger: Ledger, series: Series) -> SeriesStatus:
+def _series_status(ledger: Ledger, series: Series) -> SeriesStatus:
     upcoming = ledger.get(UPCOMING, series.id)
     if upcoming is None:
         return SeriesStatus(series.id, series.maturity_date, 0, None, unit_of(series))

@@ -9,7 +9,7 @@ from __future__ import annotations
 from chainsim.dashboard.model.facts import RunInfo
 from chainsim.report.wording.network.permissions import licence_template, seats_clause
 from chainsim.results.values.highlights import LicenceChange, Reconfiguration
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.trace.records import Record
 from nodes.ledger.values.receipts import Receipt
 
@@ -30,15 +30,15 @@ class Business(Record, frozen=True, tag="business"):
     """The encoded transaction; the ledger's own actions have none."""
 
 
-def of_licence(change: LicenceChange, info: RunInfo) -> Notice:
+def licence_notice(change: LicenceChange, info: RunInfo) -> Notice:
     """The log's line on a change of licence."""
     firm = info.party_names.get(change.party, change.party)
     return Notice(change.at_us, "", licence_template(change).format(firm))
 
 
-def of_seats(change: Reconfiguration, info: RunInfo) -> Notice:
+def membership_notice(change: Reconfiguration, info: RunInfo) -> Notice:
     """The log's line on a new validator set, with its quorum."""
     if not (change.joined or change.left):
         return Notice(change.at_us, "", "the validators' new keys are in force")
-    what = seats_clause(change, lambda ids: listed([info.name(id_) for id_ in ids]))
+    what = seats_clause(change, lambda ids: join_with_and([info.name(id_) for id_ in ids]))
     return Notice(change.at_us, "", f"{what}: quorum {change.quorum} of {change.size}")

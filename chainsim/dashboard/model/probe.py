@@ -68,7 +68,7 @@ def take_probe(world: World) -> Probe:
     sent, causes = world.traffic()
     ranked = sorted(causes.items(), key=lambda item: (-item[1], item[0]))
     return Probe(
-        tuple(_node(world, host) for host in world.validators),
+        tuple(_probe_node(world, host) for host in world.validators),
         tuple(_links_from(world, host) for host in world.validators),
         sent,
         sum(causes.values()),
@@ -78,7 +78,7 @@ def take_probe(world: World) -> Probe:
     )
 
 
-def _node(world: World, host: SimHost) -> NodeProbe:
+def _probe_node(world: World, host: SimHost) -> NodeProbe:
     node = host.node
     view, active, executed, _ = (0, True, 0, 0) if node is None else node.status()  # type: ignore[attr-defined]
     return NodeProbe(
@@ -99,12 +99,12 @@ def _node(world: World, host: SimHost) -> NodeProbe:
 
 def _links_from(world: World, host: SimHost) -> str:
     return "".join(
-        " " if other is host else _mark(world.now_us, host.rules.get(other.instance, ()))
+        " " if other is host else _link_symbol(world.now_us, host.rules.get(other.instance, ()))
         for other in world.validators
     )
 
 
-def _mark(now_us: int, rules: tuple[LinkRule, ...]) -> str:
+def _link_symbol(now_us: int, rules: tuple[LinkRule, ...]) -> str:
     """The symbol of a link, given the rules that faults have put on it."""
     for rule in rules:
         flapping = rule.flapping

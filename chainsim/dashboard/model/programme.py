@@ -11,10 +11,10 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable
 from typing import Final
 
-from chainsim.chain.browse.programme import Token, class_of, programme_of
+from chainsim.chain.browse.programme import Token, asset_class_of, programme_of
 from chainsim.chain.state import LedgerState
 from chainsim.dashboard.model.live_run import LiveRun
-from chainsim.results.figures.money.shortfalls import StockStatement, statements_in
+from chainsim.results.figures.money.shortfalls import StockStatement, stock_statements_in
 from chainsim.results.values.fork import Fork
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store import kinds
@@ -43,7 +43,7 @@ class Register:
         }
         classes = defaultdict(list)
         for token in self.programme.tokens:
-            classes[class_of(self.series[token.id])].append(token)
+            classes[asset_class_of(self.series[token.id])].append(token)
         self.groups: Final[dict[str, list[Token]]] = {}
         """The tokens of each row of the table, by their id or class. Debt comes first."""
         for name in sorted(classes, key=lambda name: (name == "commodity", name)):
@@ -91,6 +91,6 @@ class RegisterReader:
             self._statements.clear()
         chain = run.simulation.measurement.forks.tree.chain
         new_blocks = filter(None, map(chain.at, range(first, ledger.height + 1)))
-        self._statements += statements_in(new_blocks)
+        self._statements += stock_statements_in(new_blocks)
         self._register, self._source = Register(ledger, self._statements), source
         return self._register

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.figures.formulas import measure
-from chainsim.results.figures.money.totals import condense
+from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.measured import Measured, worth_showing
 from chainsim.results.values.service.periods import Service
@@ -57,7 +57,7 @@ class Reading:
     def _measure(self, run: LiveRun, tables: Tables) -> Iterator[None]:
         """Derives the totals and figures from the tables, and yields after each."""
         result, table = run.result, tables.settlements
-        self.money = result.money if result else condense(table, with_parties=False)
+        self.money = result.money if result else summarise_settlements(table, with_parties=False)
         self._frames_left = (self._size + self.money.count("due")) // ROWS_PER_FRAME
         for name in (name for name, metric in METRICS.items() if metric.row):
             yield

@@ -22,7 +22,7 @@ import msgspec
 
 from chainsim.checks.base import NotApplicable
 from chainsim.dashboard.model.ballots import Ballot, Bar
-from chainsim.dashboard.model.facts import RunInfo, Tab, stamp
+from chainsim.dashboard.model.facts import RunInfo, Tab, column_time
 from chainsim.dashboard.model.lanes import LaneLog, Stretch
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.margin import Margin
@@ -32,12 +32,12 @@ from chainsim.dashboard.model.probe import NodeProbe, Probe
 from chainsim.dashboard.model.programme import Register
 from chainsim.dashboard.model.prompt import Prompt
 from chainsim.dashboard.model.readings import Reading
-from chainsim.dashboard.model.stretches import stretches_of
+from chainsim.dashboard.model.stretches import state_periods
 from chainsim.dashboard.model.view_model import ViewModel
-from chainsim.report.wording.network.fork import ForkAccount, account_of
+from chainsim.report.wording.network.fork import ForkAccount, describe_fork
 from chainsim.report.wording.outcome import harms, verdict
 from chainsim.report.wording.outcome.concerns import concerns as concern_phrases
-from chainsim.report.wording.outcome.remarks import missed_aside
+from chainsim.report.wording.outcome.remarks import advisory_miss_notes
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.service.censors import KeptOut
 from chainsim.results.judging.outcome import outcome_of
@@ -209,7 +209,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @lazy
     def stretches(self) -> dict[NodeId, list[Stretch]]:
-        return stretches_of(self.lanes, self.voters, self.probe, self.scenario.faults, self.fork)
+        return state_periods(self.lanes, self.voters, self.probe, self.scenario.faults, self.fork)
 
     def present(self, node: NodeId) -> list[Stretch]:
         """Return the node's stretches that include the present moment, the worst state first."""
@@ -265,7 +265,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Describes the fork in words. ``name`` maps a validator's id to the text to show."""
         assert self.fork is not None
         info = self.info
-        return account_of(self.fork, info.clock, (), has_assets=info.has_assets, name=name)
+        return describe_fork(self.fork, info.clock, (), has_assets=info.has_assets, name=name)
 
     @lazy
     def current_ballot(self) -> Ballot | None:
@@ -298,7 +298,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def stamps(self, times_us: list[int], digits: int = 3) -> list[str]:
         """Formats a column of times; adds dates unless all times are on the current day."""
         clock = self.info.clock
-        texts = [f"{stamp(clock, at_us, digits):>8}" for at_us in times_us]
+        texts = [f"{column_time(clock, at_us, digits):>8}" for at_us in times_us]
         days = [clock.date(at_us) for at_us in times_us]
         if all(day == self.today for day in days):
             return texts
@@ -387,7 +387,7 @@ def most_common_view(nodes: Iterable[NodeProbe]) -> tuple[View, int]:
     return max(Counter(node.view for node in nodes).items(), key=lambda entry: (entry[1], entry[0]))
 
 
-def statements(result: RunResult) -> list[Statement]:
+def verdict_statements(result: RunResult) -> list[Statement]:
     """Return the lines of a finished run's verdict. Warnings come before the exit code, unless the
     run failed or forked."""
     outcome, code = outcome_of(result), int(result.exit_code)
@@ -396,9 +396,9 @@ def statements(result: RunResult) -> list[Statement]:
     if result.ended != "settled":
         closing += "; time is up"
     phrases = [phrase.text for phrase in concern_phrases(result)]
-    phrases += missed_aside(result)
+    phrases += advisory_miss_notes(result)
     reasons = (*verdict.failures(result), *harms.money(result), *phrases)
-    concerns = "; ".join((*reasons, *verdict.proof(result)))
+    concerns = "; ".join((*reasons, *verdict.proven_culprit_phrases(result)))
     if outcome.tone == "good":
         reasons = ()
     # `closing` has the verdict and exit code, and `concerns` all that went wrong in the run.

@@ -39,7 +39,7 @@ ABSENT_STATES: Final = {
 NodeStretch = tuple[NodeId, Stretch]
 
 
-def stretches_of(
+def state_periods(
     log: LaneLog, voters: Voters, probe: Probe, faults: Sequence[Fault], fork: Fork | None
 ) -> dict[NodeId, list[Stretch]]:
     """Maps each node to its stretches, which may overlap. Members of the validator set for which no
@@ -49,8 +49,8 @@ def stretches_of(
     ``probe`` the nodes' present state."""
     stretches = {node.id: list(log.conditions(node.id)) for node in probe.nodes}
     # If two stretches have the same state, the later one in the list supplies the label.
-    derived = [*_under_faults(log.history, probe, faults), *_absences(voters)]
-    derived += _outside(voters, list(stretches))
+    derived = [*_under_faults(log.history, probe, faults), *_absent_periods(voters)]
+    derived += _non_member_periods(voters, list(stretches))
     if fork:
         for index, branch in enumerate(fork.branches):
             mark = Mark(LaneState.BRANCH, side=index)
@@ -61,7 +61,7 @@ def stretches_of(
     return stretches
 
 
-def _absences(voters: Voters) -> Iterator[NodeStretch]:
+def _absent_periods(voters: Voters) -> Iterator[NodeStretch]:
     """Yields the times in which members took no part."""
     for absence in voters.absences:
         # Every node is down from time 0 until its first boot, which should not show as a failure.
@@ -72,7 +72,7 @@ def _absences(voters: Voters) -> Iterator[NodeStretch]:
         yield absence.node, Stretch(absence.from_us, absence.until_us or NEVER_US, mark)
 
 
-def _outside(voters: Voters, nodes: Sequence[NodeId]) -> Iterator[NodeStretch]:
+def _non_member_periods(voters: Voters, nodes: Sequence[NodeId]) -> Iterator[NodeStretch]:
     """Yields the times in which nodes were not in the validator set."""
     former: set[NodeId] = set()
     ends_us = [*(successor.from_us for successor in voters.sets[1:]), NEVER_US]

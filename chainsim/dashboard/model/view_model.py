@@ -25,7 +25,7 @@ from chainsim.results.figures.highlights.permissions import (
     reconfigurations,
 )
 from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES
-from chainsim.results.history.request_log import RequestLog, refusals_in
+from chainsim.results.history.request_log import RequestLog, count_refusals
 from chainsim.results.history.run_history import ViewChange
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.subjects import Subjects
@@ -175,7 +175,7 @@ class ViewModel:
         up."""
         changes = list(reconfigurations(self.history))
         for change in changes[self._announced :]:
-            self.milestones.append(notices.of_seats(change, self.info))
+            self.milestones.append(notices.membership_notice(change, self.info))
             self._mark_notable(self.milestones[-1])
         self._announced = len(changes)
         behind: set[NodeId] = set()
@@ -192,9 +192,9 @@ class ViewModel:
             index = self._requests.step_of(block.batch.requests[receipt.index].digest)
             step = None if index is None else self._plan[index]
             stage = self._licences.add(at_us, receipt, body, step)
-            if stage and (outdated := notices.of_licence(stage, self.info)) in self.news:
+            if stage and (outdated := notices.licence_notice(stage, self.info)) in self.news:
                 self.news.remove(outdated)
-            self._mark_notable(notices.of_licence(self._licences.changes[-1], self.info))
+            self._mark_notable(notices.licence_notice(self._licences.changes[-1], self.info))
 
     def _on_executed(self, record: Executed) -> None:
         self.executions += 1
@@ -212,13 +212,13 @@ class ViewModel:
         view = refused = 0
         if block is not None:
             view = block.certificate.view
-            refused = refusals_in(block, self._duplicates)
+            refused = count_refusals(block, self._duplicates)
             self.money.on_block(block, self._duplicates)
             self.subjects.learn_block(block)
             self._keep_receipts(record.at_us, block)
             self._announce_licences(record.at_us, block)
             self._follow_tokens(record.at_us, block)
-            if name := highlights.of_block(block, self.money.issued):
+            if name := highlights.notable_event_in(block, self.money.issued):
                 self._highlight(record.at_us, name)
         row = BlockRow(
             record.sequence,
@@ -297,7 +297,7 @@ class ViewModel:
         if not self.log or self.log[-1] is not record:
             self._log(record)
         self.news.append(record)
-        self._highlight(record.at_us, highlights.of_record(record))
+        self._highlight(record.at_us, highlights.notable_event_of(record))
 
     def _highlight(self, at_us: int, name: str) -> None:
         if name:

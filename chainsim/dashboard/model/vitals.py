@@ -165,7 +165,7 @@ def quorum_of(scene: Scene) -> Quorum:
     return Quorum(voting, margin.quorum, spare, has_unreliable, lacks_leader)
 
 
-def safety_of(scene: Scene) -> Safety:
+def money_safety(scene: Scene) -> Safety:
     """Judges whether money is safe, from the balances, the checks and the vaults' reports."""
     books = scene.model.money
     is_broken = books.unequal() or books.half_settled or books.overdrawn
@@ -186,7 +186,7 @@ def backed_ppm(token: Token) -> int | None:
     return token.backing.backed_ppm if token.backing and token.backing.is_short else None
 
 
-def speed_of(scene: Scene) -> Speed:
+def speed_health(scene: Scene) -> Speed:
     """Judges the requests that are open, or have become final recently."""
     now_us, lanes = scene.now_us, scene.lanes
     state = scene.service.periods[-1].state if scene.service.periods else "serving"

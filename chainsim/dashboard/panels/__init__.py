@@ -79,7 +79,7 @@ def _money_key(scene: Scene) -> object:
 
 
 PANELS: Final[dict[str, Panel]] = {
-    "branches": Panel("Branches", fork_branches.branches, lambda scene: scene.fork),
+    "branches": Panel("Branches", fork_branches.branches_panel, lambda scene: scene.fork),
     "chain": Panel("Chain (o opens a block)", chain.chain, _chain_key),
     "network": Panel("Network", network.network, _network_key),
     "money": Panel("Money", money.money, _money_key),
@@ -87,7 +87,7 @@ PANELS: Final[dict[str, Panel]] = {
     "properties": Panel("Checks", events.properties, lambda scene: scene.properties),
     "programme": Panel("", programme.programme, _programme_key),
     "holdings": Panel("Holdings", programme.holdings, _parties_key),
-    "deals": Panel("", deals.deals, _programme_key),
+    "deals": Panel("", deals.deals_panel, _programme_key),
     "history": Panel("", history.history),
     "tokens": Panel("", tokens.tokens, lambda scene: (_programme_key(scene), scene.fork)),
     "blocks": Panel("", chain.blocks, lambda scene: (scene.model.height, scene.today)),

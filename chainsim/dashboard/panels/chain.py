@@ -18,7 +18,7 @@ from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.footer import item_rows, paged
 from chainsim.dashboard.panels.market import short_time
 from chainsim.dashboard.panels.rows import Row, cells, fitting, length_of, row, rule, span, spread
-from chainsim.support.text.foreign import one_line
+from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.block import Block
@@ -44,7 +44,7 @@ class ReceiptLine(NamedTuple):
     """A shorter text for a proposed trade, without its terms; otherwise empty."""
 
 
-def _line(block: Block, position: int, subjects: Subjects) -> ReceiptLine:
+def _receipt_line(block: Block, position: int, subjects: Subjects) -> ReceiptLine:
     """Describes the receipt at ``position``. System receipts come after the transactions'."""
     if position >= len(block.receipts):
         receipt = block.system_receipts[position - len(block.receipts)]
@@ -53,10 +53,10 @@ def _line(block: Block, position: int, subjects: Subjects) -> ReceiptLine:
     body = decode_body(request.operation) if receipt.type != MALFORMED else None
     brief = f"{request.sender} proposes trade {body.id}" if isinstance(body, DvpPropose) else ""
     return ReceiptLine(
-        one_line(f"{request.sender}#{request.number}"),
+        sanitise_line(f"{request.sender}#{request.number}"),
         transaction_line(request.sender, body, subjects, is_accepted=receipt.code == OK),
         refusal_line(receipt.code, receipt.detail, body, subjects),
-        one_line(brief) if receipt.code == OK else "",
+        sanitise_line(brief) if receipt.code == OK else "",
     )
 
 
@@ -72,7 +72,7 @@ def chain(scene: Scene, _width: int, height: int) -> list[Row]:
     time_heading = time_heading.rjust(max(map(len, times), default=8) + 5)
     rows = [row(span(f" height {time_heading} hash     txs refused executed", "head"))]
     for block, time in zip(shown, times, strict=True):
-        rows.append(_summary(scene, block, time, is_selected=block.height == selected))
+        rows.append(_block_row(scene, block, time, is_selected=block.height == selected))
         if len(rows) >= height:
             break
         if block.content is not None:
@@ -95,7 +95,7 @@ def blocks(scene: Scene, width: int, height: int) -> list[Row]:
         )
         content, text = block.content, span("")
         if content and (content.receipts or content.system_receipts):
-            line = _line(content, 0, scene.model.subjects)
+            line = _receipt_line(content, 0, scene.model.subjects)
             full_text = f"refused: {line.text}" if line.refusal else line.text
             wordings = full_text, line.brief or full_text
             style = "warn" if line.refusal else ""
@@ -104,7 +104,7 @@ def blocks(scene: Scene, width: int, height: int) -> list[Row]:
     return [rows[0], *(spread(line, (), width - 1) for line in rows[1:])]
 
 
-def _summary(scene: Scene, block: BlockRow, time: str, *, is_selected: bool) -> Row:
+def _block_row(scene: Scene, block: BlockRow, time: str, *, is_selected: bool) -> Row:
     """A block's row: height, time, view, hash, counts, and how many validators executed it."""
     ballot = scene.model.ballots.of_block(block.height)
     members = scene.model.ballots.committee(block.height).ids
@@ -125,7 +125,7 @@ def _listed(block: Block, subjects: Subjects, space: int) -> list[Row]:
     shown = count if count <= space else space - 1
     rows = []
     for position in range(shown):
-        line = _line(block, position, subjects)
+        line = _receipt_line(block, position, subjects)
         rows.append(row(" " * 8, span("refused: " if line.refusal else "", "warn"), line.text))
     if 0 < shown < count:
         rows.append(row(" " * 8, span(f"and {count - shown:,} more", "dim")))
@@ -147,7 +147,7 @@ def opened_block(scene: Scene, block: BlockRow, width: int, height: int, page: i
             facts.append(("signed by", ", ".join(signers)))
     parts = [item_rows(f" {label:<10}", text, width) for label, text in facts]
     if content is not None:
-        parts += [[()], *_receipts(content, scene.model.subjects, width)]
+        parts += [[()], *_rows_per_receipt(content, scene.model.subjects, width)]
     title = f"Block {block.height} ([ ] other blocks, Escape goes back)"
     return paged(title, parts, width, height, page)
 
@@ -158,12 +158,12 @@ def page_rows(page: Screen, width: int) -> list[list[Row]]:
     return [[row(span(f" {line}", style))] for line, style in lines]
 
 
-def _receipts(block: Block, subjects: Subjects, width: int) -> list[list[Row]]:
+def _rows_per_receipt(block: Block, subjects: Subjects, width: int) -> list[list[Row]]:
     """The rows of each receipt of a block, with the reason for a refusal."""
     count = len(block.receipts) + len(block.system_receipts)
     if not count:
         return [[row(span(" no transactions", "dim"))]]
-    lines = [_line(block, position, subjects) for position in range(count)]
+    lines = [_receipt_line(block, position, subjects) for position in range(count)]
     # A sender may choose a name that would leave no room for the text.
     column = min(max(cell_len(line.name) for line in lines), width // 3)
     parts = []

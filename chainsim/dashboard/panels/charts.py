@@ -12,12 +12,12 @@ from math import ceil
 from typing import Final
 
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.lanes import UNABLE, Columns, band
+from chainsim.dashboard.panels.lanes import UNABLE, Columns, labelled_band
 from chainsim.dashboard.panels.palette import SHADES
 from chainsim.dashboard.panels.rows import Row, Span, cells, fitting, row, span
 from chainsim.dashboard.panels.time_axis import TimeAxis
 from chainsim.dashboard.sentences.wording import short_wait
-from chainsim.support.text.quantities import long_duration, per_second
+from chainsim.support.text.quantities import format_rate, long_duration
 from scenarios.values.units import HOUR_US
 
 BARS: Final = " ▁▂▃▄▅▆▇█"
@@ -28,8 +28,8 @@ MIN_WAIT_SCALE_US: Final = 5_000_000
 def charts(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> list[Row]:
     """Draws both charts in ``height`` rows together. The waits include those of open requests."""
     finals, waits_us = scene.lanes.finals(axis.edges_us), scene.lanes.waits_us(axis.edges_us)
-    # `per_second` formats a rate that is given per hour.
-    rate = per_second(max(finals) * HOUR_US // axis.step_us) if any(finals) else "0/s"
+    # `format_rate` formats a rate that is given per hour.
+    rate = format_rate(max(finals) * HOUR_US // axis.step_us) if any(finals) else "0/s"
     # "flow" and "heat" name colour gradients of the palette.
     flow = _bars(finals, height - height // 2, "flow", 1)
     _mark_outages(scene, axis, finals, flow[-1])
@@ -91,7 +91,7 @@ def _mark_outages(scene: Scene, axis: TimeAxis, finals: list[int], line: list[Sp
         covered = [column for column in covered if not finals[column]] or covered
         if covered:
             styles = ("fail.word", "fail.fill") if outage.is_over else ("fail.pill", "solid")
-            spans = band(UNABLE[0], names, covered[-1] + 1 - covered[0], *styles)
+            spans = labelled_band(UNABLE[0], names, covered[-1] + 1 - covered[0], *styles)
             line[covered[0] : covered[-1] + 1] = [
                 (char, style) for text, style in spans for char in text
             ]

@@ -8,12 +8,12 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.dashboard.model.market.day import INTERVALS
-from chainsim.dashboard.model.market.wording import sales, totals
+from chainsim.dashboard.model.market.wording import open_sale_lines, totals
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.rows import Row, row, span, wrapped
+from chainsim.dashboard.panels.rows import Row, row, span, wrap_lines
 from chainsim.dashboard.sentences.wording import bar
 from chainsim.report.wording.settlements import credit as credit_wording
-from chainsim.results.wording.settlements import rounded
+from chainsim.results.wording.settlements import format_rounded_amount
 
 MIN_CHART_ROWS: Final = 3
 
@@ -22,12 +22,12 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the day's progress, open sales, the totals of the run and, if it fits, a chart."""
     market, money = scene.market, scene.market.money
     due, settled = market.day.at(scene.now_us)
-    part, whole = (rounded(money, value, market.currency) for value in (settled, due))
+    part, whole = (format_rounded_amount(money, value, market.currency) for value in (settled, due))
     # Even a healthy network has payments under way, so they are no reason for a warning.
     under_way = sum(item.value.value for item in market.under_way if item.asset == market.currency)
     gauge = span(f" {bar(settled, due, 10)}", "ok" if settled + under_way >= due else "warn")
     progress = row(gauge, f" {part} settled of {whole} due so far")
-    texts = list(sales(market))
+    texts = list(open_sale_lines(market))
     texts += [f"credit: {figures}" for figures in credit_wording.totals(money)]
     # The home currency's totals come first, as "whole run", because they include the value of
     # trades.
@@ -38,13 +38,13 @@ def day(scene: Scene, width: int, height: int) -> list[Row]:
         if scene.mode != "OVER" and market.standing["open"].get(line.asset):
             # The line ends with the open value. Unlike the gauge, that includes what is due later.
             texts[-1] += " under way or due later"
-    notes = [row(f" {line}") for text in texts for line in wrapped(text, width - 1, 2)]
+    notes = [row(f" {line}") for text in texts for line in wrap_lines(text, width - 1, 2)]
     space = height - len(notes) - 2
-    chart = _chart(scene, width - 2, space) if due and space >= MIN_CHART_ROWS else []
+    chart = _chart_rows(scene, width - 2, space) if due and space >= MIN_CHART_ROWS else []
     return [progress if due else row(span(" nothing has been due yet", "dim")), *chart, *notes]
 
 
-def _chart(scene: Scene, width: int, height: int) -> list[Row]:
+def _chart_rows(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the running totals over the opening hours, and below them the axis."""
     today, hours, clock = scene.market.day, scene.service.hours, scene.info.clock
     # The axis covers the whole day, unless the run is short or the market has opening hours.

@@ -22,7 +22,7 @@ from chainsim.dashboard.panels.market import short_time
 from chainsim.dashboard.panels.rows import Row, length_of, row, rule, span
 from chainsim.dashboard.sentences.wording import short_amount, whole_amount
 from chainsim.support.text.deals import deal_line, price_of
-from chainsim.support.text.receipts import explained
+from chainsim.support.text.receipts import explain_refusal
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import refusal_line, system_line, transaction_line
 from nodes.ledger import transactions as tx
@@ -57,12 +57,12 @@ class Line(NamedTuple):
         return next((text for text in self.wordings if cell_len(text) <= width), self.wordings[-1])
 
 
-def deals(scene: Scene, width: int, height: int) -> list[Row]:
+def deals_panel(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the latest lines, newest first. Lines beyond the panel's height are not even built."""
     title = " trades before the fork " if scene.fork else " trades "
     rows = [rule(row(span(title, "title")), (), width)]
     for business in reversed(scene.model.receipts):
-        for line in islice(lines_of(scene, business), height - len(rows)):
+        for line in islice(receipt_lines(scene, business), height - len(rows)):
             when = f" {short_time(scene, business.at_us):>8} "
             mark, style = ("", "") if line.outcome == "settled" else ("✗ ", "warn")
             text = mark + line.fitting(width - len(when + mark))
@@ -73,14 +73,14 @@ def deals(scene: Scene, width: int, height: int) -> list[Row]:
     return rows if len(rows) > 1 else [*rows, row(span(" no recent deal", "dim"))]
 
 
-def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
+def receipt_lines(scene: Scene, business: Business) -> Iterator[Line]:
     """The lines for one receipt: many for an auction's settlement, and none for most others."""
     subjects, receipt = scene.model.subjects, business.receipt
     if scene.fork and receipt.height >= scene.fork.height:
         return  # after a fork, the recorded receipts may come from different branches
     data = dict(receipt.data)
     if receipt.code != OK:
-        yield refusal_of(business, scene.info, subjects)
+        yield line_for_refusal(business, scene.info, subjects)
     elif receipt.type in (DVP_EXPIRE, PAYMENT_EXPIRE):
         yield Line("expired", [system_line(receipt.type, data, subjects)])
     else:
@@ -96,20 +96,20 @@ def lines_of(scene: Scene, business: Business) -> Iterator[Line]:
             is_move=is_change_of_custodian,
         ):
             plain = deal_line(deal, receipt.client, subjects, scene.info.party)
-            coloured = _purchase(scene, deal)
+            coloured = _purchase_wordings(scene, deal)
             wordings = ["".join(text for text, _ in wording) for wording in coloured]
             yield Line("settled", wordings or [plain], coloured)
         # An allotment in an auction lapses if it would break a limit on holders.
         for lapse in limit_lapses(receipt.data).values():
             buyer = scene.info.party(subjects.owners.get(lapse.account, lapse.account))
             reason = refusal_line(lapse.code, lapse.detail, None, subjects)
-            brief = _at_holder_limit(lapse.detail, subjects)
+            brief = _holder_limit_text(lapse.detail, subjects)
             yield Line(
                 "lapsed", [f"the allotment to {buyer} lapses: {reason}", f"{buyer}, {brief}"]
             )
 
 
-def _purchase(scene: Scene, deal: SettledDeal) -> list[Row]:
+def _purchase_wordings(scene: Scene, deal: SettledDeal) -> list[Row]:
     """The coloured wordings of a trade or an allotment, the longest first; none for other deals.
 
     They are more compact than ``deal_line``, whose price an 80-column terminal would cut off.
@@ -137,7 +137,7 @@ def _purchase(scene: Scene, deal: SettledDeal) -> list[Row]:
     return [row(*wide, span(" from ", "dim"), seller), wide, narrow, plain]
 
 
-def _at_holder_limit(detail: str, subjects: Subjects) -> str:
+def _holder_limit_text(detail: str, subjects: Subjects) -> str:
     """A short wording of a refusal that a limit on holders caused; "" for any other refusal."""
     refusal = decode_refusal(detail)
     if not isinstance(refusal, details.Detail) or refusal.template not in _HOLDER_LIMITS:
@@ -150,7 +150,7 @@ def _at_holder_limit(detail: str, subjects: Subjects) -> str:
     return f"{fields.asset}: {limit}; {subjects.units.text(fields.amount, unit)} fits"
 
 
-def refusal_of(business: Business, info: RunInfo, subjects: Subjects) -> Line:
+def line_for_refusal(business: Business, info: RunInfo, subjects: Subjects) -> Line:
     """The line for a refused transaction. Its shorter wordings drop the request, not the reason."""
     receipt, body = business.receipt, tx.decode_body(business.operation)
     sender = info.party(receipt.client)
@@ -163,9 +163,9 @@ def refusal_of(business: Business, info: RunInfo, subjects: Subjects) -> Line:
             excess = short_amount(fields.amount - fields.other, USD, subjects.units)
             reason = f"{excess} over the cap"
     lines = [f"{request}: {reason}", f"{subject}: {reason}"]
-    if brief := _at_holder_limit(receipt.detail, subjects):
+    if brief := _holder_limit_text(receipt.detail, subjects):
         return Line("refused", [*lines, f"{sender}, {brief}", brief])
-    if detail := explained(receipt.detail, body, subjects):
+    if detail := explain_refusal(receipt.detail, body, subjects):
         lines.append(f"{subject}: {detail} ({receipt.code})")
     # The last wording is the one that gets cut if none fits.
     return Line("refused", [*lines, lines[1]])

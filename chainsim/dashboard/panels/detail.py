@@ -12,7 +12,7 @@ from chainsim.dashboard.panels.rows import Row, cells, heading, row, span
 from chainsim.dashboard.sentences.wording import with_names
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.world import World
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from chainsim.support.text.quantities import seconds
 from nodes.validator import Validator
 
@@ -30,19 +30,19 @@ def detail(world: World, info: RunInfo, id_: str, width: int, height: int) -> li
     wait = node.waits_for()  # type: ignore[attr-defined]
     if wait:
         rows.append(row(span(" waits for ", "head"), cells(with_names(wait), width - 12)))
-    rows += _machine(world, host)
+    rows += _machine_rows(world, host)
     if not isinstance(node, Validator):
         rows.append(row(span(" a real process doesn't show its timers, mempool and log", "dim")))
         return rows
-    rows += _timers(world, host)
-    rows += _mempool(node, width)
+    rows += _timer_rows(world, host)
+    rows += _mempool_rows(node, width)
     # Three rows are kept for the blocks.
-    rows += _replica(node, height - len(rows) - 3)
-    rows += _chain(node, info, height - len(rows))
+    rows += _replica_rows(node, height - len(rows) - 3)
+    rows += _chain_rows(node, info, height - len(rows))
     return rows
 
 
-def _machine(world: World, host: SimHost) -> Iterator[Row]:
+def _machine_rows(world: World, host: SimHost) -> Iterator[Row]:
     disk = host.disk
     busy_us = max(0, host.busy_until_us - world.now_us)
     cpu = "frozen" if host.paused else f"busy for {seconds(busy_us)}" if busy_us else "idle"
@@ -56,12 +56,12 @@ def _machine(world: World, host: SimHost) -> Iterator[Row]:
     )
 
 
-def _timers(world: World, host: SimHost) -> Iterator[Row]:
+def _timer_rows(world: World, host: SimHost) -> Iterator[Row]:
     armed = {event_id: key for key, event_id in host.timers.ids.items()}
     # An entry of the scheduler's heap is (time, priority, event id, action, payload).
     due = sorted((at, armed[id_]) for at, _, id_, _, _ in world.scheduler.heap if id_ in armed)
     words = [
-        f"{':'.join(map(shown_node, key))} in {seconds(max(0, at - world.now_us))}"
+        f"{':'.join(map(node_display_name, key))} in {seconds(max(0, at - world.now_us))}"
         for at, key in due
     ]
     if world.skipper.is_suspended:
@@ -71,23 +71,24 @@ def _timers(world: World, host: SimHost) -> Iterator[Row]:
     yield row(span(" timers    ", "head"), ", ".join(words) or span("none armed", "dim"))
 
 
-def _mempool(node: Validator, width: int) -> Iterator[Row]:
+def _mempool_rows(node: Validator, width: int) -> Iterator[Row]:
     pool = node.mempool
     oldest = ", ".join(
-        f"{shown_node(client)} {number}" for client, number in list(pool.oldest().items())[:8]
+        f"{node_display_name(client)} {number}"
+        for client, number in list(pool.oldest().items())[:8]
     )
     words = f"{pool.waiting:,} requests pending, {len(pool):,} not yet proposed"
     words += f"; oldest: {oldest}" if oldest else ""
     yield row(span(" mempool   ", "head"), cells(words, width - 12))
 
 
-def _replica(node: Validator, max_rows: int) -> Iterator[Row]:
+def _replica_rows(node: Validator, max_rows: int) -> Iterator[Row]:
     """Yields the rows in which the protocol's replica describes its own state."""
     for label, words in node.full.inside(max_rows):
         yield row(span(f" {label:<9} " if words else label, "head"), words) if label else row(words)
 
 
-def _chain(node: Validator, info: RunInfo, max_rows: int) -> Iterator[Row]:
+def _chain_rows(node: Validator, info: RunInfo, max_rows: int) -> Iterator[Row]:
     if max_rows < 2:
         return
     yield row(span(" blocks    ", "head"), f"{len(node.chain)} in the store; the last:")

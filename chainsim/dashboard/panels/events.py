@@ -10,13 +10,13 @@ import re
 from collections.abc import Iterator
 from itertools import islice
 
-from chainsim.dashboard.model.facts import stamp
+from chainsim.dashboard.model.facts import column_time
 from chainsim.dashboard.model.notices import Business
 from chainsim.dashboard.model.scene import Property, Scene
-from chainsim.dashboard.panels.deals import lines_of
-from chainsim.dashboard.panels.rows import Row, cells, row, span, wrapped
-from chainsim.dashboard.sentences.wording import describe, topic
-from chainsim.support.text.names import shown_node
+from chainsim.dashboard.panels.deals import receipt_lines
+from chainsim.dashboard.panels.rows import Row, cells, row, span, wrap_lines
+from chainsim.dashboard.sentences.wording import describe_record, topic
+from chainsim.support.text.names import node_display_name
 from chainsim.trace.records import Record
 
 
@@ -38,28 +38,28 @@ def _matching(scene: Scene, width: int) -> Iterator[tuple[int, Row]]:
         for word in scene.filter.split()
     }
     for record in reversed(scene.model.events() if scene.filter else scene.model.news):
-        time = stamp(scene.info.clock, record.at_us)
+        time = column_time(scene.info.clock, record.at_us)
         # A word of the filter may also match the event's time, unless it is a whole number: that
         # means a height or an amount, and would be found in too many times.
         wanted = [
             pattern for word, pattern in patterns.items() if word.isdecimal() or word not in time
         ]
-        for text, searched in _texts(scene, record, width):
+        for text, searched in _searchable_rows(scene, record, width):
             if all(pattern.search(searched) for pattern in wanted):
                 yield record.at_us, text
 
 
-def _texts(scene: Scene, record: Record, width: int) -> Iterator[tuple[Row, str]]:
+def _searchable_rows(scene: Scene, record: Record, width: int) -> Iterator[tuple[Row, str]]:
     """Yields each row of a record, together with the text in which the filter searches."""
     if isinstance(record, Business):
-        for line in lines_of(scene, record):
+        for line in receipt_lines(scene, record):
             mark, style = ("$", "") if line.outcome == "settled" else ("✗", "bad")
             label = f"{mark} {line.outcome} "
             searched = " ".join((label, record.receipt.client, record.receipt.code, *line.wordings))
             yield row(span(label + line.fitting(width - len(label)), style)), searched
     else:
-        mark, style, text = describe(record, scene.info)
-        who = f"{shown_node(record.node):<10} " if record.node else ""
+        mark, style, text = describe_record(record, scene.info)
+        who = f"{node_display_name(record.node):<10} " if record.node else ""
         searched = f"{mark} {who}{text} {topic(record, scene.info)}"
         yield row(span(f"{mark} ", style), who, span(text, style)), searched
 
@@ -70,20 +70,20 @@ def properties(scene: Scene, width: int, height: int) -> list[Row]:
     fine = [p for p in scene.properties if not p.breaches]
     rows: list[Row] = []
     for check in broken:
-        rows += _broken(check, width)
+        rows += _violated_check_rows(check, width)
     if scene.info.has_market:
         passing = sum(not check.unjudged for check in fine)
         others = f"  ○ {len(fine) - passing} not judged" if passing < len(fine) else ""
         rows.append(row(span(f" ✓ {passing} checks pass", "ok"), span(others, "dim")))
     elif height - len(rows) >= len(fine):
-        rows += [_fine(check, width) for check in fine]
+        rows += [_unviolated_check_row(check, width) for check in fine]
     elif fine:
         names = " ".join(f"{'○' if check.unjudged else '✓'} {check.name}" for check in fine)
-        rows += [row(span(f" {line}", "ok")) for line in wrapped(names, width - 2, height)]
+        rows += [row(span(f" {line}", "ok")) for line in wrap_lines(names, width - 2, height)]
     return rows[:height]
 
 
-def _fine(check: Property, width: int) -> Row:
+def _unviolated_check_row(check: Property, width: int) -> Row:
     """The row of a check that is not violated."""
     if check.unjudged:
         state = "not judged" if check.applicable else "not applicable"
@@ -92,9 +92,9 @@ def _fine(check: Property, width: int) -> Row:
     return row(span(f" ✓ {check.name:<24}", "ok"), span(cells(verdict, max(0, width - 28)), "dim"))
 
 
-def _broken(check: Property, width: int) -> list[Row]:
+def _violated_check_rows(check: Property, width: int) -> list[Row]:
     """The rows of a violated check: its name, and a description of the first violation."""
     many = f" ({check.breaches} times)" if check.breaches > 1 else ""
     first = row(span(cells(f" ✗ {check.name} IS VIOLATED{many}", width), "alarm"))
-    lines = wrapped(check.first, width - 6, 3)
+    lines = wrap_lines(check.first, width - 6, 3)
     return [first, *(row(span(f"     {line}", "bad")) for line in lines)]

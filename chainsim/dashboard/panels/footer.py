@@ -26,10 +26,10 @@ from chainsim.dashboard.panels.rows import (
     row,
     span,
     spread,
-    wrapped,
+    wrap_lines,
 )
 from consensus.declaration import Declaration
-from scenarios.errors import printable
+from scenarios.errors import escape_unprintable
 
 HINTS = (
     ("?", "help"),
@@ -63,7 +63,7 @@ REAL_LACKS = ("space", "+-", "n/p", *".,>+-gnpkubr")
 """Keys and hints unavailable with real processes, because they pause or rewind the run."""
 
 
-def _applies(key: str, protocol: Declaration) -> bool:
+def _is_key_usable(key: str, protocol: Declaration) -> bool:
     """Whether a key is usable. "b" makes a node Byzantine, which crash-only protocols rule out."""
     return key != "b" or protocol.fault_model != "crash"
 
@@ -83,7 +83,7 @@ def _hints(scene: Scene) -> list[tuple[str, str]]:
 def _usable_hints(scene: Scene) -> Iterator[tuple[str, str]]:
     for key, what in _hints(scene):
         is_lacking = (scene.recorded and key in REPLAY_LACKS) or (scene.real and key in REAL_LACKS)
-        if not is_lacking and _applies(key, scene.info.protocol):
+        if not is_lacking and _is_key_usable(key, scene.info.protocol):
             yield key, what
 
 
@@ -104,7 +104,9 @@ def footer(scene: Scene, width: int, *, closes_frame: bool = False) -> list[Row]
 
 
 def _note_rows(text: str, style: str, width: int) -> list[Row]:
-    return [row(span(f" {line}", style)) for line in wrapped(printable(text), width - 1, 5)]
+    return [
+        row(span(f" {line}", style)) for line in wrap_lines(escape_unprintable(text), width - 1, 5)
+    ]
 
 
 def _prompt_rows(prompt: Prompt, width: int) -> list[Row]:
@@ -120,7 +122,7 @@ def _prompt_rows(prompt: Prompt, width: int) -> list[Row]:
 
 def _key_row(scene: Scene, width: int, filler: str) -> Row:
     """Draws as many key hints as fit on the left, and the run's result, if any, on the right."""
-    result = _result(scene, width - len(" q quit  ? help "))
+    result = _result_row(scene, width - len(" q quit  ? help "))
     keys = row(span(" q", "key"), span(" quit ", "dim"))
     space = width - length_of(keys) - length_of(result)
     for key, what in _usable_hints(scene):
@@ -131,7 +133,7 @@ def _key_row(scene: Scene, width: int, filler: str) -> Row:
     return spread(keys, result, width, (filler, "rule"))
 
 
-def _result(scene: Scene, width: int) -> Row:
+def _result_row(scene: Scene, width: int) -> Row:
     """The run's result or, for a replay, whether it matches the recording."""
     for label, tone, text, briefs, _ in reversed(scene.verdict):
         if label:
@@ -158,7 +160,7 @@ def help_rows(
     parts += [item_rows(" ", protocol.say(text), width) for text in (_votes(protocol), *LEGEND)]
     named: dict[str, list[str]] = {}
     for key, what in keys:
-        if _applies(key, protocol):
+        if _is_key_usable(key, protocol):
             named.setdefault(what, []).append(key)
     first, *rest = (
         item_rows(f"{' '.join(same_keys):>11} ", what, width) for what, same_keys in named.items()
@@ -213,7 +215,7 @@ def menu_rows(
 
 def item_rows(key: str, text: str, width: int) -> list[Row]:
     """A key and its description, wrapped to ``width``."""
-    first, *more = wrapped(text, width - len(key) - 1, len(text))
+    first, *more = wrap_lines(text, width - len(key) - 1, len(text))
     return [row(span(key, "key"), first), *(row(" " * len(key), line) for line in more)]
 
 

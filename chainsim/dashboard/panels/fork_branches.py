@@ -4,11 +4,11 @@ differ."""
 from __future__ import annotations
 
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.rows import Row, cells, row, span, wrapped
+from chainsim.dashboard.panels.rows import Row, cells, row, span, wrap_lines
 from chainsim.support.text.columns import column_widths
 
 
-def branches(scene: Scene, width: int, height: int) -> list[Row]:
+def branches_panel(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the branches from their last common block, then the largest differences."""
     description = scene.fork_account(scene.info.name)
     rows = []
@@ -21,7 +21,7 @@ def branches(scene: Scene, width: int, height: int) -> list[Row]:
     for index, branch in enumerate(description.branches):
         is_last = index == len(description.branches) - 1
         joint = f"{indent}  {'└' if is_last else '├'}─" if index else f"{description.trunk} ─┬─"
-        for line in wrapped(branch, width - len(joint) - 2, max_lines):
+        for line in wrap_lines(branch, width - len(joint) - 2, max_lines):
             rows.append(row(span(f" {joint} ", "bad"), line))
             joint = f"{indent}  {' ' if is_last else '│'} "
     # The table's first row has the headings.
@@ -32,5 +32,5 @@ def branches(scene: Scene, width: int, height: int) -> list[Row]:
             texts = [cells(name, widths[0]), *map(str.rjust, amounts, widths[1:])]
             rows.append(row(span(f" {'   '.join(texts)}", "" if index else "head")))
     elif scene.info.has_assets:  # the last finding is on the money in doubt
-        rows += [row(f" {line}") for line in wrapped(description.findings[-1], width - 1, 2)]
+        rows += [row(f" {line}") for line in wrap_lines(description.findings[-1], width - 1, 2)]
     return rows

@@ -10,20 +10,20 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from chainsim.dashboard.model.facts import stamp
+from chainsim.dashboard.model.facts import column_time
 from chainsim.dashboard.model.market import wording as market_wording
 from chainsim.dashboard.model.readings import SERVICE
 from chainsim.dashboard.model.scene import Scene, Statement
-from chainsim.dashboard.model.vitals import safety_of
-from chainsim.dashboard.panels.rows import Row, fitting, length_of, row, span, spread, wrapped
+from chainsim.dashboard.model.vitals import money_safety
+from chainsim.dashboard.panels.rows import Row, fitting, length_of, row, span, spread, wrap_lines
 from chainsim.dashboard.sentences import situation
 from chainsim.dashboard.sentences.health import causes
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.service.periods import LABELS, OUTAGE_STATES
-from chainsim.results.values.window import bound_note, labelled
-from chainsim.support.text.prose import first_few, listed, sentences
+from chainsim.results.values.window import bound_note, labelled_figure
+from chainsim.support.text.prose import first_few, join_with_and, sentences
 from chainsim.support.text.quantities import seconds
 from chainsim.support.text.rejections import rejected
 from consensus.declaring.lookup import PROTOCOLS
@@ -50,7 +50,7 @@ def header(scene: Scene, width: int) -> Row:
     if mode == "running":
         state = scene.stretch or f"{state} {scene.speed}"
     is_close_up = mode == "PAUSED" and (scene.zoom_us or scene.tab == "consensus")
-    time = row(span(stamp(info.clock, scene.now_us, 6 if is_close_up else 3), "strong"))
+    time = row(span(column_time(info.clock, scene.now_us, 6 if is_close_up else 3), "strong"))
     if not info.clock.is_real:
         # A run goes on beyond its duration while its checks wait for the network to settle.
         total = f" of {info.duration_us // 1_000_000}" if scene.now_us <= info.duration_us else ""
@@ -99,23 +99,23 @@ def notes(scene: Scene, width: int, height: int) -> list[Row]:
     - SERVICE, FINALITY, USERS, LOAD and MARKET: the summary's figures so far.
     """
     cause = next(causes(scene))
-    parts = [_verdict(scene.verdict[:1], width), _money(scene, width)]
+    parts = [_verdict_rows(scene.verdict[:1], width), _money_rows(scene, width)]
     if scene.shows_market:
-        parts.append(_paragraph("EARLIER", "dim", _past_delays(scene), width, "dim"))
+        parts.append(_paragraph("EARLIER", "dim", _describe_past_delays(scene), width, "dim"))
     else:
-        now = f"{situation.leader(scene)} {situation.progress(scene)}"
+        now = f"{situation.leader(scene)} {situation.describe_progress(scene)}"
         parts.insert(0, _paragraph("NOW", "strong", now, width))
     parts += [
-        _paragraph("CENSORED", "bad", situation.censorship(scene), width),
-        _verdict(scene.verdict[1:], width),
+        _paragraph("CENSORED", "bad", situation.describe_censorship(scene), width),
+        _verdict_rows(scene.verdict[1:], width),
         _paragraph("CAUSE", "warn", cause if len(cause) > width - 2 else "", width),
         _paragraph("ATTACK", "warn", situation.attacks(scene), width),
         _paragraph("FORGED", "warn", sentences([rejected(scene.probe.rejected)]), width),
     ]
     if not scene.shows_market:
-        parts += [[line] for line in (_service(scene, width), *_figures(scene, width))]
+        parts += [[line] for line in (_service_row(scene, width), *_figure_rows(scene, width))]
     elif height > MARKET_NOTE_ROWS:
-        parts.append([_service(scene, width)])
+        parts.append([_service_row(scene, width)])
     rows: list[Row] = []
     for part in parts:
         if len(rows) + len(part) <= height:
@@ -123,7 +123,7 @@ def notes(scene: Scene, width: int, height: int) -> list[Row]:
     return rows
 
 
-def _verdict(statements: Sequence[Statement], width: int) -> list[Row]:
+def _verdict_rows(statements: Sequence[Statement], width: int) -> list[Row]:
     """The notes on the run's result, and on whether a replay matches its recording."""
     rows = []
     for label, tone, text, *_ in statements:
@@ -135,7 +135,7 @@ def _verdict(statements: Sequence[Statement], width: int) -> list[Row]:
     return rows
 
 
-def _figures(scene: Scene, width: int) -> list[Row]:
+def _figure_rows(scene: Scene, width: int) -> list[Row]:
     """Lays out the groups of figures, except availability, side by side where they fit."""
     read_us, space = scene.reading.requests.end_us, width - LABEL - 2
     lead = f"at {scene.info.clock.time(read_us)}: " if scene.has_old_figures else ""
@@ -143,7 +143,7 @@ def _figures(scene: Scene, width: int) -> list[Row]:
     for name, figures in scene.figures.items():
         if name != SERVICE:
             label = "WORKLOAD" if figures and figures[0].name in MAIN_RATES else name.upper()
-            groups[label] = lead + _listed(
+            groups[label] = lead + _join_figures(
                 scene, figures, space - len(lead) - max(0, len(label) - LABEL)
             )
     # Fill rows from left to right, and pad each group up to the next multiple of `TAB`.
@@ -160,10 +160,10 @@ def _figures(scene: Scene, width: int) -> list[Row]:
     return rows
 
 
-def _listed(scene: Scene, figures: list[Measured], width: int) -> str:
+def _join_figures(scene: Scene, figures: list[Measured], width: int) -> str:
     """Joins as many figures as fit into ``width``, and at least the first."""
     words = [
-        labelled(figure, scene.service, scene.now_us) + bound_note(figure.name, scene.faults)
+        labelled_figure(figure, scene.service, scene.now_us) + bound_note(figure.name, scene.faults)
         for figure in figures
     ]
     if figures and figures[0].name in MAIN_RATES:
@@ -183,32 +183,32 @@ def _paragraph(label: str, style: str, text: str, width: int, ink: str = "") -> 
     """Wraps a note's text beside its label; an empty text gives no rows. ``style`` colours the
     label, and ``ink`` the text."""
     rows = []
-    for line in wrapped(text, width - LABEL - 2, len(text)):
+    for line in wrap_lines(text, width - LABEL - 2, len(text)):
         rows.append(_note_row(label, style if label else "", span(line, ink)))
         label = ""
     return rows
 
 
-def _money(scene: Scene, width: int) -> list[Row]:
+def _money_rows(scene: Scene, width: int) -> list[Row]:
     """The note MONEY: why money is not safe, or else the value that is overdue, waits or has
     failed. There are no rows if all is well."""
     money = scene.model.money
     unequal = money.unequal()
     broken = [p for p in scene.properties if p.is_unsafe]
-    if not safety_of(scene).is_safe:
+    if not money_safety(scene).is_safe:
         words = [f"balances of {', '.join(unequal)} don't add up"] if unequal else []
         words += [f"{money.half_settled} half-settled trades"] if money.half_settled else []
         words += [f"{money.overdrawn} overdrawn"] if money.overdrawn else []
         if broken:
             names = first_few(p.name for p in sorted(broken, key=lambda p: p.kind != "money"))
-            words.append(f"{listed(names)} violated")
+            words.append(f"{join_with_and(names)} violated")
         reasons = "; ".join(words) or "honest nodes hold different ledgers"
         return _paragraph("MONEY", "bad", reasons, width, "bad")
-    harm = _harm(scene) if scene.shows_market else ""
+    harm = _describe_harm(scene) if scene.shows_market else ""
     return _paragraph("MONEY", "warn", harm, width, "warn")
 
 
-def _harm(scene: Scene) -> str:
+def _describe_harm(scene: Scene) -> str:
     """Describes the money that waits or has failed; failing that, overnight credit or changed
     balances."""
     market, changes = scene.market, scene.reading.changes
@@ -221,7 +221,7 @@ def _harm(scene: Scene) -> str:
     return harm or (wording.changed(changes) if changes else "")
 
 
-def _past_delays(scene: Scene) -> str:
+def _describe_past_delays(scene: Scene) -> str:
     """Describes the money that has settled late or, if there is none, later than planned."""
     if not scene.info.has_assets:
         return ""
@@ -231,7 +231,7 @@ def _past_delays(scene: Scene) -> str:
     return wording.delayed(market.money) if market.is_delayed else ""
 
 
-def _service(scene: Scene, width: int) -> Row:
+def _service_row(scene: Scene, width: int) -> Row:
     """The note on availability: any impairment, and the figures."""
     service = scene.service
     if not service.periods:
@@ -240,12 +240,12 @@ def _service(scene: Scene, width: int) -> Row:
     space = width - LABEL - 2
     # Lead with the present state unless it is normal, in short form if space is tight.
     state = "" if now.state == "serving" else f"{seconds(now.length_us)} {now}; "
-    if state and len(state + _listed(scene, figures, width)) > space:
+    if state and len(state + _join_figures(scene, figures, width)) > space:
         state = f"{LABELS[now.state]}; "
     if service.hours and scene.mode != "OVER" and scene.now_us not in service.hours:
         is_extended = scene.info.has_assets and scene.market.extended_until_us
         hours = "day extended" if is_extended else "market closed"
         state = f"{hours}; {LABELS[now.state]}; " if state else f"{hours}; "
-    words = f"{state}{_listed(scene, figures, space - len(state))}"
+    words = f"{state}{_join_figures(scene, figures, space - len(state))}"
     style = "bad" if now.state in OUTAGE_STATES else "calm" if now.state == "serving" else "warn"
     return _note_row("SERVICE", style, words)

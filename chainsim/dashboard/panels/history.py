@@ -17,19 +17,19 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.notices import Notice
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.model.vitals import Health, network_of, safety_of
+from chainsim.dashboard.model.vitals import Health, money_safety, network_of
 from chainsim.dashboard.panels.headline import TONES
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
-from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrapped
+from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrap_lines
 from chainsim.dashboard.sentences.fault_phrases import fault_phrase
-from chainsim.dashboard.sentences.situation import request_of, time_words
+from chainsim.dashboard.sentences.situation import request_name, time_words
 from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.report.wording.network.faults import EVENTS
 from chainsim.report.wording.summary.lanes import ABSENCES
-from chainsim.results.figures.highlights.fault_lines import until_restarts
+from chainsim.results.figures.highlights.fault_lines import cut_at_restarts
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.spans import NEVER_US
-from chainsim.support.text.quantities import long_duration, ppm_percent
+from chainsim.support.text.quantities import format_ppm_percent, long_duration
 from chainsim.trace.records import Accused
 from scenarios.values.units import CLOCK_DAY_US
 
@@ -68,8 +68,8 @@ class Entry(NamedTuple):
 def history(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws a page of the history in the order of time. The first page has a fork, the faults
     that still last, the latest other faults, and then overloads and the longest outages."""
-    entries = [*_faults(scene), *_service(scene), *_changes(scene), *_money(scene)]
-    entries += _result(scene)
+    entries = [*_fault_entries(scene), *_service(scene), *_change_entries(scene), *_money(scene)]
+    entries += _result_entries(scene)
     entries.sort(key=lambda entry: (entry.rank, -entry.weight, -entry.at_us))
     pages: list[list[tuple[Entry, list[Row]]]] = [[]]
     used = 0
@@ -109,7 +109,7 @@ def _rows(scene: Scene, entry: Entry, text: str, width: int, max_lines: int) -> 
     head = f" {label:>{9 if scene.now_us > CLOCK_DAY_US else 8}} "
     style = "" if entry.rank is Rank.FORK or entry.length == _lasting(scene) else "dim"
     space = width - len(head) - 3
-    lines = wrapped(text, space, max(1, max_lines))
+    lines = wrap_lines(text, space, max(1, max_lines))
     if entry.length and cell_len(f"{lines[-1]} {entry.length}") > space and len(lines) < max_lines:
         lines.append("")
     rows = [row(span(head, "dim"), entry.mark, " ", span(lines[0], style))]
@@ -123,12 +123,12 @@ def _lasting(scene: Scene) -> str:
     return "to end" if scene.mode == "OVER" else "to now"
 
 
-def _faults(scene: Scene) -> Iterator[Entry]:
+def _fault_entries(scene: Scene) -> Iterator[Entry]:
     """Yields an entry for each fault of the scenario, with all its periods."""
     periods = defaultdict[int, list[FaultLine]](list)
     for line in scene.model.history.faults:
         if line.began:
-            periods[line.index].extend(until_restarts(line, scene.model.history))
+            periods[line.index].extend(cut_at_restarts(line, scene.model.history))
     diverged = {node.id for node in scene.probe.nodes if node.diverged or scene.has_halted(node)}
     for index, fault in enumerate(scene.info.faults):
         fault_periods, mark = periods[index], IMPAIRED
@@ -187,19 +187,19 @@ def _service(scene: Scene) -> Iterator[Entry]:
         rank, length = (Rank.FAULT, "") if shortfall.is_over else (Rank.ACTIVE, _lasting(scene))
         if shortfall.from_us and shortfall.until_us:
             length = long_duration(shortfall.until_us - shortfall.from_us)
-        text = f"{name}, at worst {ppm_percent(shortfall.lowest.backed_ppm)} backed"
+        text = f"{name}, at worst {format_ppm_percent(shortfall.lowest.backed_ppm)} backed"
         yield Entry(shortfall.from_us or NEVER_US, rank, ("•", "warn"), text, length, name)
     if scene.kept_out:
         first, *others = sorted(scene.kept_out, key=lambda request: request.sent_us)
         text = (
-            f"{request_of(scene, first)}{f' and {len(others):,} more' if others else ''} kept out"
+            f"{request_name(scene, first)}{f' and {len(others):,} more' if others else ''} kept out"
         )
         yield Entry(first.sent_us, Rank.ACTIVE, BYZANTINE, text, _lasting(scene))
     if fork := scene.fork:
         yield Entry(fork.at_us, Rank.FORK, ("•", "bad"), f"ledger forked at block {fork.height:,}")
 
 
-def _changes(scene: Scene) -> Iterator[Entry]:
+def _change_entries(scene: Scene) -> Iterator[Entry]:
     """Yields the changes of leader or members, the proofs of misbehaviour, and the trading
     halts."""
     name = scene.info.name
@@ -212,7 +212,7 @@ def _changes(scene: Scene) -> Iterator[Entry]:
     latest = {
         notice.series: notice for notice in scene.model.milestones if isinstance(notice, Notice)
     }
-    halts = [latest.get(token.id) for token in safety_of(scene).halted]
+    halts = [latest.get(token.id) for token in money_safety(scene).halted]
     for record in scene.model.milestones:
         if isinstance(record, Accused):
             text = f"{name(record.node)} proved {name(record.culprit)} guilty"
@@ -223,7 +223,7 @@ def _changes(scene: Scene) -> Iterator[Entry]:
             yield Entry(record.at_us, Rank.CHANGE, ("•", "lead"), record.text)
 
 
-def _result(scene: Scene) -> Iterator[Entry]:
+def _result_entries(scene: Scene) -> Iterator[Entry]:
     """Yields the reasons why a finished run fails or warns."""
     for result in scene.verdict:
         reasons = result.reasons

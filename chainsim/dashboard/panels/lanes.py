@@ -21,7 +21,7 @@ from chainsim.dashboard.model.lanes import MAX_LAG, LaneState, Mark
 from chainsim.dashboard.model.probe import NodeProbe
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, Span, cells, fitting, row, rule, span
-from chainsim.dashboard.panels.time_axis import TimeAxis, ticks
+from chainsim.dashboard.panels.time_axis import TimeAxis, axis_row
 from chainsim.dashboard.sentences.conditions import Names, deed_of, names_of_mark
 from chainsim.support.text.quantities import plural
 from consensus.types import NodeId
@@ -98,7 +98,7 @@ def validators(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> l
     """Draws the title, ``height`` rows of validators, and the time axis. The validators that get no
     row are counted beside the axis."""
     nodes = scene.probe.nodes
-    statuses = {node.id: _beside_lane(scene, node, columns.state - 1) for node in nodes}
+    statuses = {node.id: _status_beside_lane(scene, node, columns.state - 1) for node in nodes}
     selected = scene.info.ids[scene.selected]
 
     # If not all validators fit, the selected one comes first, then the leader, then those with the
@@ -121,12 +121,12 @@ def validators(scene: Scene, axis: TimeAxis, columns: Columns, height: int) -> l
                 span(cells(status.words, columns.state), status.style),
                 span(f"{node.executed}  ".rjust(columns.height) if columns.height else "", "dim"),
                 " " * (columns.lane - axis.columns),
-                *_lane(scene, node.id, axis),
+                *_lane_spans(scene, node.id, axis),
             )
         )
     rows += [()] * (height - len(rows))
     rest = rule(_rest(list(statuses.values()), columns.labels), (), columns.labels)
-    return [_title(scene, columns), *rows, rest + ticks(scene, axis, columns.lane + 1)]
+    return [_title(scene, columns), *rows, rest + axis_row(scene, axis, columns.lane + 1)]
 
 
 def _title(scene: Scene, columns: Columns) -> Row:
@@ -157,7 +157,7 @@ def _rest(statuses: Sequence[Status], width: int) -> Row:
     return row(span(" ↓ ", "key"), head, span(f"{text} ", counts[0][0].style))
 
 
-def _beside_lane(scene: Scene, node: NodeProbe, width: int) -> Status:
+def _status_beside_lane(scene: Scene, node: NodeProbe, width: int) -> Status:
     """Like ``status_of``, but doesn't name the side of a partition, which the lane shows."""
     trouble = scene.troubles.get(node.id)
     if trouble and trouble.mark.state is LaneState.SIDE:
@@ -203,7 +203,7 @@ def status_of(scene: Scene, node: NodeProbe, width: int) -> Status:
     return LEADING if node.id == scene.leader else VOTING
 
 
-def state_of(scene: Scene, node: NodeProbe) -> tuple[str, str]:
+def state_label(scene: Scene, node: NodeProbe) -> tuple[str, str]:
     """Returns the words and the style of a validator's state, for the panels that show votes. Both
     are empty if it leads, votes or wants a new leader, which those panels show anyway."""
     status = status_of(scene, node, MAX_STATE_CELLS)
@@ -223,7 +223,7 @@ def marks_of(scene: Scene, node: NodeId, axis: TimeAxis) -> list[Mark]:
     return scene.lanes.lane(node, axis.edges_us, scene.stretches[node])
 
 
-def _lane(scene: Scene, node: NodeId, axis: TimeAxis) -> Iterator[Span]:
+def _lane_spans(scene: Scene, node: NodeId, axis: TimeAxis) -> Iterator[Span]:
     """Yields the spans of a validator's lane."""
     # A cell is a plain glyph with its style, or a `Mark` if it is part of a band.
     looks: list[Span | Mark] = []
@@ -247,10 +247,10 @@ def _lane(scene: Scene, node: NodeId, axis: TimeAxis) -> Iterator[Span]:
         # These two states are no trouble of this validator in particular, so they are muted.
         if look.state in (LaneState.REMOVED, LaneState.ALL_IMPAIRED):
             styles = ("dim", "dim") if look.state is LaneState.REMOVED else ("warn.soft",) * 2
-        yield from band(glyph, names_of_mark(scene, node, look), length, *styles)
+        yield from labelled_band(glyph, names_of_mark(scene, node, look), length, *styles)
 
 
-def band(glyph: str, names: Names, length: int, name_style: str, fill_style: str) -> Row:
+def labelled_band(glyph: str, names: Names, length: int, name_style: str, fill_style: str) -> Row:
     """Draws ``length`` cells of ``glyph``, with the longest of ``names`` that fits in the
     middle."""
     name = fitting((*names, ""), length)

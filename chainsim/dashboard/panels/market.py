@@ -22,7 +22,7 @@ from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, Span, cells, row, span
 from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.report.wording.settlements import money as amounts
-from chainsim.results.wording.settlements import rounded
+from chainsim.results.wording.settlements import format_rounded_amount
 from scenarios.derived_facts import LONG_RUN_US
 
 AMOUNT: Final = 18
@@ -42,7 +42,7 @@ def due(scene: Scene, width: int, height: int) -> list[Row]:
     if overdue_height(scene, width, height) > height:
         # Space is short, so truncate long notes instead of wrapping them, to show more items.
         entries = [_held(scene, item, None) for item in items[:height]]
-    rows = _with_rest(entries, items, height, partial(_more_held, scene))
+    rows = _fit_entries(entries, items, height, partial(_more_waiting_text, scene))
     # ``market`` may have been read before this frame's time, so drop items whose time has come.
     ahead = [
         item
@@ -60,7 +60,7 @@ def due(scene: Scene, width: int, height: int) -> list[Row]:
             if item.planned_us is None
             else short_time(scene, item.planned_us)
         )
-        rows += _entry(scene, span(label.ljust(STATE), "dim"), item, span(when, "dim"), width)
+        rows += _entry_rows(scene, span(label.ljust(STATE), "dim"), item, span(when, "dim"), width)
     return rows or [row(span(" nothing more is due", "dim"))]
 
 
@@ -83,20 +83,20 @@ def _held(scene: Scene, item: Item, width: int | None) -> list[Row]:
     """The rows of an item that is held or under way. Without a ``width``, there is only one."""
     if item.is_under_way:
         since = span(f"since {short_time(scene, item.planned_us or 0)}", "dim")
-        return _entry(scene, span(_label(scene, item).ljust(STATE), "dim"), item, since, width)
+        return _entry_rows(scene, span(_label(scene, item).ljust(STATE), "dim"), item, since, width)
     label = _label(scene, item).upper().ljust(STATE)
     lead = span(label, "bad" if item.is_overdue else "warn")
-    facts = filter(None, (_deadline(scene, item), wording.obstacle(scene.market, item)))
-    return _entry(scene, lead, item, span(", ".join(facts), "warn"), width)
+    facts = filter(None, (_deadline(scene, item), wording.describe_obstacle(scene.market, item)))
+    return _entry_rows(scene, lead, item, span(", ".join(facts), "warn"), width)
 
 
-def _more_held(scene: Scene, items: list[Item]) -> str:
+def _more_waiting_text(scene: Scene, items: list[Item]) -> str:
     """Counts items that got no row, by state: ``3 more overdue (5 USD), 2 more due``."""
     groups = groupby(items, partial(_label, scene))
-    return ", ".join(_more(scene, label, list(group)) for label, group in groups)
+    return ", ".join(_more_items_text(scene, label, list(group)) for label, group in groups)
 
 
-def _more(scene: Scene, label: str, items: list[Item]) -> str:
+def _more_items_text(scene: Scene, label: str, items: list[Item]) -> str:
     value = wording.value(scene.market, items)
     return f"{len(items):,} more {label}" + (f" ({value})" if value else "")
 
@@ -117,7 +117,7 @@ def activity(scene: Scene, width: int, height: int) -> list[Row]:
 
     def entry(item: Item) -> list[Row]:
         when = span(short_time(scene, item.ended_us or 0).rjust(time_width), "dim")
-        return _entry(scene, when, item, wording.result(market, item), width)
+        return _entry_rows(scene, when, item, wording.result(market, item), width)
 
     recent = [item for item in market.ended if (item.ended_us or 0) >= market.recent_us]
     if scene.info.is_short:
@@ -128,12 +128,12 @@ def activity(scene: Scene, width: int, height: int) -> list[Row]:
     recent.sort(key=lambda item: -item.worth)
     since = f"since {short_time(scene, market.recent_us)}"
     rows = list(map(entry, recent[:height]))
-    return _with_rest(
-        rows, recent, height, lambda rest: f"{_more(scene, since, rest)}; largest first"
+    return _fit_entries(
+        rows, recent, height, lambda rest: f"{_more_items_text(scene, since, rest)}; largest first"
     )
 
 
-def _entry(scene: Scene, lead: Span, item: Item, note: Span, width: int | None) -> list[Row]:
+def _entry_rows(scene: Scene, lead: Span, item: Item, note: Span, width: int | None) -> list[Row]:
     """An item's amount and subject. The note gets a row of its own if it exceeds ``width``."""
     amount = span(f" {wording.value(scene.market, [item]):>{AMOUNT}} ", "strong")
     first = row(" ", lead, amount, wording.subject(scene.market, item), "  ")
@@ -142,7 +142,7 @@ def _entry(scene: Scene, lead: Span, item: Item, note: Span, width: int | None) 
     return [first, row(" " * min(len(lead[0]) + AMOUNT + 3, width - cell_len(note[0])), note)]
 
 
-def _with_rest(
+def _fit_entries(
     entries: list[list[Row]], items: list[Item], height: int, count: Callable[[list[Item]], str]
 ) -> list[Row]:
     """Returns as many ``entries`` (the rows of each item) as fit into ``height``. If items remain,
@@ -180,7 +180,9 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
         to_pay = amounts.in_assets(market.money, {currency: party.to_pay})
         credit = ""
         if party.debt and (not to_pay or width >= WIDE):
-            credit = f"  credit {rounded(market.money, party.debt, currency):>{AMOUNT}}"
+            credit = (
+                f"  credit {format_rounded_amount(market.money, party.debt, currency):>{AMOUNT}}"
+            )
         change = ""
         if party.change and not (to_pay or credit):  # they need the same space, and matter more
             change = f"  change {scene.ledger.signed(party.change, currency):>{AMOUNT}}"
@@ -190,7 +192,7 @@ def parties(scene: Scene, width: int, height: int) -> list[Row]:
                 span(name, "selected" if is_selected else ""),
                 span(f" {party.absence.upper():<9}", "bad") if party.absence else " connected",
                 span(" cash ", "dim"),
-                f"{rounded(market.money, party.cash, currency):>{AMOUNT}}",
+                f"{format_rounded_amount(market.money, party.cash, currency):>{AMOUNT}}",
                 span(to_pay and f"  to pay {to_pay:>{AMOUNT}}", "warn"),
                 span(credit or change, "dim"),
             )

@@ -17,7 +17,7 @@ from chainsim.dashboard.panels.programme import cap_gauge, licences, warnings
 from chainsim.dashboard.panels.rows import Row, cells, row, span
 from chainsim.report.wording.settlements import obligations as wording
 from chainsim.results.values.money.obligations import BREACHES, FAILURES
-from chainsim.support.text.parties import labelled
+from chainsim.support.text.parties import party_label
 from chainsim.support.text.quantities import plural
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 
@@ -25,7 +25,7 @@ from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 def money(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws settlements, supply, trades, the cap, series, licences and largest accounts."""
     books, ledger = scene.model.money, scene.ledger
-    rows = _harmed(scene, max(1, height // 8)) if scene.info.has_assets else []
+    rows = _harmed_obligation_rows(scene, max(1, height // 8)) if scene.info.has_assets else []
     name_width = min(16, max(map(len, books.issued), default=0))
     for asset, issued in books.issued.items():
         balance = books.total.get(asset, 0)
@@ -37,22 +37,22 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
         else:
             words = f"{held} held, {ledger.brief(issued, asset)} issued"
             rows.append(row(name, span(" ✗ UNEQUAL", "alarm"), words))
-    rows += _counts(books)
+    rows += _count_rows(books)
     if scene.info.has_assets:
-        rows += _totals(scene.market)
+        rows += _total_rows(scene.market)
     if ledger.series and scene.register.programme.cap:
         rows.append(row(f" cap {cap_gauge(scene)}"))
     rows += warnings(scene, width) if ledger.series else []
-    rows += [_series(series, ledger) for series in ledger.series]
+    rows += [_series_row(series, ledger) for series in ledger.series]
     rows += licences(scene, width)
     space = height - len(rows)
     if space > 1:
         rows.append(row(span(" largest balances, and change since the start", "head")))
-        rows += _balances(scene, width, space - 1)
+        rows += _balance_rows(scene, width, space - 1)
     return rows[:height]
 
 
-def _balances(scene: Scene, width: int, count: int) -> Iterator[Row]:
+def _balance_rows(scene: Scene, width: int, count: int) -> Iterator[Row]:
     """The ``count`` largest balances. Each shows its change since the start, because a small change
     would not be visible in the rounded balance."""
     books, ledger = scene.model.money, scene.ledger
@@ -61,7 +61,7 @@ def _balances(scene: Scene, width: int, count: int) -> Iterator[Row]:
     for (account, asset), balance in ranked[:count]:
         change = books.change(account, asset)
         if balance or change:
-            name = cells(labelled(account, scene.info.party_names), min(18, max(13, width - 37)))
+            name = cells(party_label(account, scene.info.party_names), min(18, max(13, width - 37)))
             yield row(
                 f" {name} {ledger.brief(balance, asset):>18}",
                 span(f" of {asset}" if asset in series else "", "dim"),
@@ -69,14 +69,14 @@ def _balances(scene: Scene, width: int, count: int) -> Iterator[Row]:
             )
 
 
-def _totals(market: Market) -> Iterator[Row]:
+def _total_rows(market: Market) -> Iterator[Row]:
     """A row with the count and value of the settlements of each asset and outcome."""
     for line in market.money.totals:
         for words in market_wording.totals(market, line.asset, is_exact=True):
             yield row(f" {words}")
 
 
-def _harmed(scene: Scene, limit: int) -> list[Row]:
+def _harmed_obligation_rows(scene: Scene, limit: int) -> list[Row]:
     """Two rows each for up to ``limit`` obligations that are overdue, have failed or were late."""
     market, owed = scene.market, scene.reading.money.details
     # ``FAILURES`` are the outcomes in which value didn't settle; ``BREACHES`` adds "late".
@@ -100,7 +100,7 @@ def _harmed(scene: Scene, limit: int) -> list[Row]:
     return rows
 
 
-def _counts(books: Money) -> Iterator[Row]:
+def _count_rows(books: Money) -> Iterator[Row]:
     """Rows that count trades and refusals, and an alarm if a trade settled only one leg."""
     if books.half_settled:
         yield row(span(f" ✗ only one side of {plural(books.half_settled, 'trade')} moved", "alarm"))
@@ -110,7 +110,7 @@ def _counts(books: Money) -> Iterator[Row]:
         yield row(span(f" {plural(books.refused, 'transaction')} refused", "dim"))
 
 
-def _series(series: SeriesStatus, ledger: LedgerStatus) -> Row:
+def _series_row(series: SeriesStatus, ledger: LedgerStatus) -> Row:
     """A series' row: a commodity's unit, or a bond's next coupon and whether that is due."""
     name = f" {cells(series.id, 16)} "
     if series.unit in COMMODITY_UNITS:

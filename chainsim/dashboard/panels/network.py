@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.rows import Row, cells, row, span, wrapped
+from chainsim.dashboard.panels.rows import Row, cells, row, span, wrap_lines
 
 MAX_MATRIX_NODES: Final = 24
 STYLES: Final = {"·": "dim", "✗": "alarm", "~": "warn", " ": ""}
@@ -31,8 +31,8 @@ def network(scene: Scene, width: int, height: int) -> list[Row]:
     # A matrix column takes `step` cells. The matrix is left out unless it fits whole.
     step = 3 if width >= 24 + 3 * n else 2
     if n <= MAX_MATRIX_NODES and 15 + step * n <= width and n + 1 <= height:
-        rows += _matrix(scene, step)
-    rows += _sides(scene, width)
+        rows += _matrix_rows(scene, step)
+    rows += _connectivity_rows(scene, width)
     probe = scene.probe
     rows.append(row(span(f" {probe.messages:,} messages sent, {probe.dropped:,} lost", "dim")))
     for cause, count in probe.causes:
@@ -41,7 +41,7 @@ def network(scene: Scene, width: int, height: int) -> list[Row]:
     return rows[:height]
 
 
-def _matrix(scene: Scene, step: int) -> list[Row]:
+def _matrix_rows(scene: Scene, step: int) -> list[Row]:
     ids = scene.info.ids
     numbers = "".join(f"{place + 1:>{step}}" for place in range(len(ids)))
     rows = [row(span(f" {'from / to':<13}{numbers}", "head"))]
@@ -55,11 +55,11 @@ def _matrix(scene: Scene, step: int) -> list[Row]:
     return rows
 
 
-def _sides(scene: Scene, width: int) -> list[Row]:
+def _connectivity_rows(scene: Scene, width: int) -> list[Row]:
     """Summarises connectivity: the sides of a partition, or the number of faulty links."""
     if len(scene.groups) > 1:
         words = "≠ SPLIT " + " | ".join(", ".join(group) for group in scene.groups)
-        return [row(span(f" {line}", "bad")) for line in wrapped(words, width - 1, 3)]
+        return [row(span(f" {line}", "bad")) for line in wrap_lines(words, width - 1, 3)]
     marks = "".join(scene.probe.links)
     if "✗" in marks:
         return [row(span(f" ✗ {marks.count('✗')} of the links are cut", "warn"))]

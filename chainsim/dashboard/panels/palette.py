@@ -84,7 +84,7 @@ def painted_styles(scheme: Scheme) -> dict[str, str]:
     hues = dict(zip(HUES, scheme.hues, strict=True))
 
     def faded(colour: str, percent: int) -> str:
-        return _mixed(scheme.background, colour, percent)
+        return _mix_colours(scheme.background, colour, percent)
 
     styles = {
         "": f"#{scheme.text} on #{scheme.background}",
@@ -108,8 +108,8 @@ def painted_styles(scheme: Scheme) -> dict[str, str]:
         for shade in range(SHADES + 1):
             # 0 to 100 blends from the low hue to the middle one, and 100 to 200 on to the high one.
             percent = 200 * shade // SHADES
-            colour = _mixed(faded(hues[low], 55), faded(hues[middle], 85), min(100, percent))
-            colour = _mixed(colour, hues[high], max(0, percent - 100))
+            colour = _mix_colours(faded(hues[low], 55), faded(hues[middle], 85), min(100, percent))
+            colour = _mix_colours(colour, hues[high], max(0, percent - 100))
             styles[f"{name}.{shade}"] = f"#{colour}"
     return _with_aliases(styles)
 
@@ -118,7 +118,7 @@ def _with_aliases(styles: dict[str, str]) -> dict[str, str]:
     return styles | {alias: styles[name] for alias, name in ALIASES.items()}
 
 
-def _mixed(first: str, second: str, percent: int) -> str:
+def _mix_colours(first: str, second: str, percent: int) -> str:
     """The colour that lies ``percent`` of the way from the first to the second."""
     channels = zip(bytes.fromhex(first), bytes.fromhex(second), strict=True)
     return bytes(one + (other - one) * percent // 100 for one, other in channels).hex()

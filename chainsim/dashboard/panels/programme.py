@@ -13,17 +13,17 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.chain.browse.programme import Token, class_of, percent
-from chainsim.chain.browse.programme_screen import abroad, share
+from chainsim.chain.browse.programme import Token, asset_class_of, percent
+from chainsim.chain.browse.programme_screen import percent_or_dash, share_abroad_text
 from chainsim.chain.browse.values import Amount
 from chainsim.dashboard.model.programme import MAX_SERIES
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.panels.rows import Row, cells, heading, row, span, wrapped
+from chainsim.dashboard.panels.rows import Row, cells, heading, row, span, wrap_lines
 from chainsim.dashboard.sentences.wording import bar, short_amount, short_number, short_unit
 from chainsim.support.text.columns import column_widths
-from chainsim.support.text.holder_limits import LABELS, usage
+from chainsim.support.text.holder_limits import LABELS, format_limit_usage
 from chainsim.support.text.prose import first_few
-from chainsim.support.text.quantities import ppm_percent
+from chainsim.support.text.quantities import format_ppm_percent
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.values.records import LOST_LICENCES, UNKNOWN_COUNTRY
 
@@ -53,7 +53,7 @@ def licences(scene: Scene, width: int, *, lost: bool | None = None) -> list[Row]
             )
     text = "; ".join(f"{state}: {', '.join(first_few(names))}" for state, names in firms.items())
     style = "warn" if lost else ""
-    return [row(span(f" {line}", style)) for line in wrapped(text, width - 1, len(text))]
+    return [row(span(f" {line}", style)) for line in wrap_lines(text, width - 1, len(text))]
 
 
 def warnings(scene: Scene, width: int) -> list[Row]:
@@ -62,9 +62,11 @@ def warnings(scene: Scene, width: int) -> list[Row]:
     for token in scene.register.programme.tokens:
         states = []
         if token.backing and token.backing.is_short:
-            states.append(f"{ppm_percent(token.backing.backed_ppm)} backed")
+            states.append(f"{format_ppm_percent(token.backing.backed_ppm)} backed")
         if refused := token.refused_backing:
-            states.append(f"{ppm_percent(refused.backed_ppm)} backed by a refused attestation")
+            states.append(
+                f"{format_ppm_percent(refused.backed_ppm)} backed by a refused attestation"
+            )
         if token.is_halted:
             states.append("halted")
         if states:
@@ -78,16 +80,16 @@ def limits(scene: Scene, width: int) -> list[Row]:
     tokens.sort(key=lambda token: not any(limit.is_above for limit in token.limits))
     rows: list[Row] = []
     for token in tokens[:MAX_SERIES]:
-        text = f"{token.id} " + "; ".join(_limit(scene, limit) for limit in token.limits)
+        text = f"{token.id} " + "; ".join(_limit_text(scene, limit) for limit in token.limits)
         style = "warn" if any(limit.is_above for limit in token.limits) else ""
-        rows += (row(span(f" {line}", style)) for line in wrapped(text, width - 1, len(text)))
+        rows += (row(span(f" {line}", style)) for line in wrap_lines(text, width - 1, len(text)))
     if others := len(tokens[MAX_SERIES:]):
         rows.append(row(span(f" {others} more with limits", "dim")))
     return rows
 
 
-def _limit(scene: Scene, limit: HolderLimit[Amount]) -> str:
-    text = f"{LABELS[limit.name]} {usage(limit)}"
+def _limit_text(scene: Scene, limit: HolderLimit[Amount]) -> str:
+    text = f"{LABELS[limit.name]} {format_limit_usage(limit)}"
     if limit.is_above:
         return f"{text}, above the limit"
     if isinstance(limit.headroom, Amount):
@@ -105,7 +107,7 @@ def programme(scene: Scene, width: int, height: int) -> list[Row]:
         title += f" after block {register.programme.height:,}"  # the last that a running node has
     table = [["token", "outstanding", "of cap", "holders", "abroad", "turnover"]]
     table += [figures_of(scene, name, tokens) for name, tokens in register.groups.items()]
-    head, *lines = _aligned(table, width)
+    head, *lines = _aligned_lines(table, width)
     alerts = warnings(scene, width)
     rows = [
         heading(f"{title}: {cap_gauge(scene)}", width),
@@ -130,14 +132,14 @@ def figures_of(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
     # The row stands for a single series, and not for a class.
     if name == tokens[0].id:
         series = register.series[name]
-        label = f"{name:<5} " + ", ".join(filter(None, (class_of(series), series.underlying)))
+        label = f"{name:<5} " + ", ".join(filter(None, (asset_class_of(series), series.underlying)))
     outstanding, foreign = "mixed units", "-"
     if register.can_add(tokens):
         total = sum(token.outstanding.minor for token in tokens)
-        outstanding, foreign = short_amount(total, tokens[0].id, units), abroad(tokens)
+        outstanding, foreign = short_amount(total, tokens[0].id, units), share_abroad_text(tokens)
     foreign_limits = [limit for limit in tokens[0].limits if limit.name == "max_abroad"]
     if foreign_limits and len(tokens) == 1:
-        foreign = usage(foreign_limits[0])
+        foreign = format_limit_usage(foreign_limits[0])
     cap_cents = sum(token.cap_used.minor for token in tokens if token.cap_used)
     turnover = Counter[str]()
     for token in tokens:
@@ -145,7 +147,7 @@ def figures_of(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
     return [
         label,
         outstanding,
-        share(percent(cap_cents, cap.minor if cap else None)),
+        percent_or_dash(percent(cap_cents, cap.minor if cap else None)),
         f"{sum(1 for party in register.parties if register.held(party, tokens)):,}",
         foreign,
         ", ".join(short_amount(turnover[asset], asset, units) for asset in sorted(turnover))
@@ -175,13 +177,13 @@ def holdings(scene: Scene, width: int, height: int) -> list[Row]:
         name = f"{troubles.get(id_, '')} {scene.info.party(id_)}".lstrip()
         country = register.parties[id_].country.replace(UNKNOWN_COUNTRY, "")
         cash = short_number(register.holdings[id_][currency], currency, units)
-        held = [_holding(scene, id_, tokens) for tokens in register.groups.values()]
+        held = [_holding_cell(scene, id_, tokens) for tokens in register.groups.values()]
         table.append([name, country, cash, *held])
     styles = ["head", "head", *("warn" if id_ in troubles else "" for id_ in shown)]
-    return [row(line) for line in zip(_aligned(table, width), styles, strict=True)]
+    return [row(line) for line in zip(_aligned_lines(table, width), styles, strict=True)]
 
 
-def _holding(scene: Scene, party: str, tokens: list[Token]) -> str:
+def _holding_cell(scene: Scene, party: str, tokens: list[Token]) -> str:
     """A party's cell for some tokens: their sum, or their number if the units differ."""
     held = scene.register.held(party, tokens)
     if not held:
@@ -191,7 +193,7 @@ def _holding(scene: Scene, party: str, tokens: list[Token]) -> str:
     return short_number(sum(held), tokens[0].id, scene.model.subjects.units)
 
 
-def _aligned(table: Sequence[Sequence[str]], width: int) -> Iterator[str]:
+def _aligned_lines(table: Sequence[Sequence[str]], width: int) -> Iterator[str]:
     """Yields a table's lines. If space is short, the labels of the first column are cut."""
     longest, *widths = column_widths(table, cell_len)
     space = max(MIN_LABEL_CELLS, width - 1 - sum(widths) - 2 * len(widths))

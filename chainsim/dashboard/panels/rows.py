@@ -16,9 +16,9 @@ from rich.cells import cell_len, set_cell_size
 from rich.color import ColorSystem
 from rich.style import Style
 
-from chainsim.chain.browse.layout import wrapped_cells
+from chainsim.chain.browse.layout import wrap_to_width
 from chainsim.dashboard.panels import palette
-from chainsim.support.text.foreign import one_line
+from chainsim.support.text.foreign import sanitise_line
 
 Span = tuple[str, str]
 Row = tuple[Span, ...]
@@ -49,7 +49,7 @@ def row(*spans: Span | str) -> Row:
 
 def cells(text: str, width: int) -> str:
     """Pads ``text``, or truncates it with …, to exactly ``width`` terminal cells."""
-    text = one_line(text)
+    text = sanitise_line(text)
     length = cell_len(text)
     if length > width:
         return set_cell_size(text, max(0, width - 1)) + "…" if width else ""
@@ -101,13 +101,13 @@ def heading(text: str, width: int) -> Row:
     return rule(row(span("─", "rule"), span(f" {text} ", "title")), (), width)
 
 
-def wrapped(text: str, width: int, max_lines: int) -> list[str]:
+def wrap_lines(text: str, width: int, max_lines: int) -> list[str]:
     """Wraps ``text`` into at most ``max_lines`` lines, truncating the last with … if necessary."""
     # textwrap keeps runs of spaces, but is only right if each character takes one cell.
     if cell_len(text) == len(text):
         lines = textwrap.wrap(text, max(1, width), break_on_hyphens=False)
     else:
-        lines = wrapped_cells(text, width)
+        lines = wrap_to_width(text, width)
     if len(lines) > max_lines > 0:
         lines[max_lines - 1] = cells(" ".join(lines[max_lines - 1 :]), width).rstrip()
     return lines[:max_lines]
@@ -142,7 +142,9 @@ class Painter:
     def _paint(self, line: Row, width: int) -> str:
         """A row as text with escape sequences, exactly ``width`` cells wide."""
         parts = []
-        for words, style in spread(tuple((one_line(text), name) for text, name in line), (), width):
+        for words, style in spread(
+            tuple((sanitise_line(text), name) for text, name in line), (), width
+        ):
             text = words if self._unicode else _in_ascii(words)
             parts.append(self._styles[style].render(text, color_system=self._system))
         return "".join(parts)

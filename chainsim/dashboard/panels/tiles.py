@@ -17,11 +17,11 @@ from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import Flow, Health
 from chainsim.dashboard.panels.lanes import LOOKS
 from chainsim.dashboard.panels.rows import Row, fitting, row, rule, span, spread
-from chainsim.dashboard.sentences.health import causes, money_troubles, result_reasons
+from chainsim.dashboard.sentences.health import causes, money_problems, result_reasons
 from chainsim.dashboard.sentences.situation import names_of, time_words, waited
 from chainsim.dashboard.sentences.wording import short_amount, short_wait, whole_amount
 from chainsim.results.values.window import may_hide_stop
-from chainsim.support.text.quantities import plural, ppm_percent
+from chainsim.support.text.quantities import format_ppm_percent, plural
 
 TITLES: Final = ("network", "quorum", "money", "speed")
 HUES: Final = {
@@ -69,18 +69,18 @@ class Tile(NamedTuple):
 
 def tiles(scene: Scene, widths: Sequence[int], *, has_asides: bool) -> list[Row]:
     """Draws the tiles side by side. Given only one width, each tile is a line of that width."""
-    contents = _network(scene), _quorum(scene), _money(scene), _speed(scene)
+    contents = _network_tile(scene), _quorum_tile(scene), _money_tile(scene), _speed_tile(scene)
     if len(widths) == 1:
-        return [_line(*titled, widths[0]) for titled in zip(TITLES, contents, strict=True)]
-    boxes = [_box(*sized, has_asides) for sized in zip(TITLES, contents, widths, strict=True)]
+        return [_tile_line(*titled, widths[0]) for titled in zip(TITLES, contents, strict=True)]
+    boxes = [_tile_box(*sized, has_asides) for sized in zip(TITLES, contents, widths, strict=True)]
     return [sum(parts, ()) for parts in zip(*boxes, strict=True)]
 
 
 def cause(scene: Scene, width: int) -> Row:
     """Draws the line that explains the tiles' state, in its longest wording that fits."""
     hue = HUES[vitals.network_of(scene).health]
-    if hue == "ok" and any(money_troubles(scene)):
-        hue = "fail" if _money(scene).hue == "fail" else "warn"
+    if hue == "ok" and any(money_problems(scene)):
+        hue = "fail" if _money_tile(scene).hue == "fail" else "warn"
     wordings = causes(scene)
     # The other views have a note on the result.
     if (
@@ -95,7 +95,7 @@ def cause(scene: Scene, width: int) -> Row:
     return row("  ", span(fitting(wordings, width - 2), style))
 
 
-def _box(title: str, tile: Tile, width: int, has_aside: bool) -> list[Row]:
+def _tile_box(title: str, tile: Tile, width: int, has_aside: bool) -> list[Row]:
     border, inner = f"{tile.hue}.rule" if tile.hue else "rule", width - 3
     # The pips are shown only if they fit beside the longest word.
     has_pips = has_aside and 2 * len(tile.pips) <= inner - len(" NO LEADER  ")
@@ -114,7 +114,7 @@ def _box(title: str, tile: Tile, width: int, has_aside: bool) -> list[Row]:
     ]
 
 
-def _line(title: str, tile: Tile, width: int) -> Row:
+def _tile_line(title: str, tile: Tile, width: int) -> Row:
     head = row(span(f"  {title:<8}", "dim"), *spread(tile.badge, (), len(" OVERLOADED  ")))
     space = width - len("  network  OVERLOADED  ")
     figure = fitting(tile.figures, space)
@@ -122,7 +122,7 @@ def _line(title: str, tile: Tile, width: int) -> Row:
     return row(*head, span(figure, tile.figure_style), span(aside, "dim"))
 
 
-def _network(scene: Scene) -> Tile:
+def _network_tile(scene: Scene) -> Tile:
     health, since_us = vitals.network_of(scene)
     time = time_words(scene, since_us)
     figures = [f"at block {scene.fork.height:,}"] if scene.fork else [f"since {time}", time]
@@ -135,7 +135,7 @@ def _network(scene: Scene) -> Tile:
     return Tile(health.name, HUES[health], figures, uptime)
 
 
-def _quorum(scene: Scene) -> Tile:
+def _quorum_tile(scene: Scene) -> Tile:
     # `margin.more` is the number of further failures that halt the network. `margin.anyone` says
     # whether it makes no difference which validators fail.
     quorum, margin = vitals.quorum_of(scene), scene.margin
@@ -169,18 +169,18 @@ def _quorum(scene: Scene) -> Tile:
     # So too few links work within that group.
     elif margin.sides and len(margin.sides[0]) >= margin.quorum:
         figures, aside = ["too few links"], f"{len(margin.sides[0])} run, need {margin.quorum}"
-    return Tile(word, hue, figures, aside, pips=tuple(_pips(scene)))
+    return Tile(word, hue, figures, aside, pips=tuple(_validator_symbols(scene)))
 
 
-def _pips(scene: Scene) -> Iterator[tuple[str, str]]:
+def _validator_symbols(scene: Scene) -> Iterator[tuple[str, str]]:
     """Yields a (symbol, style) for each validator: a dot, or the symbol of its trouble."""
     for node in scene.committee.ids:
         trouble = scene.troubles.get(node)
         yield LOOKS[trouble.mark.state] if trouble else ("●", "ok")
 
 
-def _money(scene: Scene) -> Tile:
-    safety = vitals.safety_of(scene)
+def _money_tile(scene: Scene) -> Tile:
+    safety = vitals.money_safety(scene)
     broken = sum(check.is_unsafe for check in scene.properties)
     holding = sum(not (check.breaches or check.unjudged) for check in scene.properties)
     aside = "1 check holds" if holding == 1 else f"{holding} checks hold"
@@ -195,16 +195,16 @@ def _money(scene: Scene) -> Tile:
         return Tile("NOT SAFE", "fail", [figure], aside)
     if safety.short:
         token = safety.short[0]
-        backed = f"{ppm_percent(vitals.backed_ppm(token) or 0)} backed"
+        backed = f"{format_ppm_percent(vitals.backed_ppm(token) or 0)} backed"
         return Tile("SHORTFALL", "fail", [f"{token.id} {backed}", backed], aside, "bad")
-    figures, style = _harm(scene)
+    figures, style = _harm_figures(scene)
     if safety.halted and not style:
         halted = ", ".join(token.id for token in safety.halted)
         figures, style = [f"{halted} halted", f"{len(safety.halted)} series halted"], "warn"
     return Tile("SAFE", "ok", figures, aside, style)
 
 
-def _harm(scene: Scene) -> tuple[list[str], str]:
+def _harm_figures(scene: Scene) -> tuple[list[str], str]:
     """Returns the money tile's figures and style, for overdue, waiting or failed settlements."""
     if not scene.info.has_assets:
         return ["no assets"], ""
@@ -228,8 +228,8 @@ def _harm(scene: Scene) -> tuple[list[str], str]:
     return ["nothing overdue"], ""
 
 
-def _speed(scene: Scene) -> Tile:
-    speed, blocks = vitals.speed_of(scene), scene.model.blocks
+def _speed_tile(scene: Scene) -> Tile:
+    speed, blocks = vitals.speed_health(scene), scene.model.blocks
     wait = short_wait(speed.wait_us)
     figures = [f"wait {wait}", wait] if speed.wait_us else ["no request waits", "no request"]
     aside = f"last block {waited(scene, blocks[-1].at_us)} ago" if blocks else "no block yet"

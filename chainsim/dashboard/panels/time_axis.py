@@ -9,7 +9,7 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from chainsim.dashboard.model.facts import stamp
+from chainsim.dashboard.model.facts import column_time
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, row, rule, span
 from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
@@ -79,7 +79,7 @@ def _edges_us(now_us: int, step_us: int, count: int, idle: list[tuple[int, int]]
     return edges_us[::-1]
 
 
-def ticks(scene: Scene, axis: TimeAxis, width: int) -> Row:
+def axis_row(scene: Scene, axis: TimeAxis, width: int) -> Row:
     """Draws the axis as a line of ``width`` cells, the last of which lies after the present. Labels
     mark round times, and the first label of each day includes the weekday."""
     clock = scene.info.clock
@@ -93,7 +93,7 @@ def ticks(scene: Scene, axis: TimeAxis, width: int) -> Row:
         x = width - 1 - axis.columns + column
         if at_us < from_us or x < used or axis.is_folded(column):
             continue
-        label = clock.time(at_us) if tick_us >= SECOND_US else stamp(clock, at_us, 2)
+        label = clock.time(at_us) if tick_us >= SECOND_US else column_time(clock, at_us, 2)
         # In the first hour of a real day, minutes and seconds are enough.
         if clock.is_real and scene.now_us < HOUR_US and tick_us >= SECOND_US:
             label = f"{at_us // MINUTE_US}:{at_us // SECOND_US % 60:02}"

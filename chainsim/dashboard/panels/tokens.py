@@ -17,11 +17,11 @@ from chainsim.dashboard.model.vitals import backed_ppm
 from chainsim.dashboard.panels.lanes import SIDE_HUES
 from chainsim.dashboard.panels.palette import SHADES
 from chainsim.dashboard.panels.programme import figures_of, licences, limits
-from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrapped
+from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrap_lines
 from chainsim.dashboard.sentences.situation import names_of
 from chainsim.dashboard.sentences.wording import in_whole_units, short_amount, short_number
 from chainsim.results.values.fork import Differences, Fork
-from chainsim.support.text.quantities import percent, ppm_percent
+from chainsim.support.text.quantities import format_ppm_percent, percent
 
 WIDE: Final = 56
 """The width from which the table has headings and all its columns."""
@@ -33,11 +33,11 @@ def tokens(scene: Scene, width: int, height: int) -> list[Row]:
     title, note, extras = span(" tokens ", "title"), row(), []
     units = scene.model.subjects.units
     if scene.fork:
-        title, rows = span(" two ledgers ", "bad"), list(_dispute(scene, scene.fork, width))
+        title, rows = span(" two ledgers ", "bad"), list(_fork_rows(scene, scene.fork, width))
         if scene.fork.ledgers != 2:
             title = span(" forked ledger ", "bad")
     elif scene.info.has_series and scene.register.groups:
-        note, rows = _cap(scene, width), _table(scene, width)
+        note, rows = _cap_note(scene, width), _table_rows(scene, width)
         # A lost licence stays in sight, even if that hides the last tokens.
         lost = licences(scene, width, lost=True)
         place = max(1, height - 1 - len(lost))
@@ -50,7 +50,7 @@ def tokens(scene: Scene, width: int, height: int) -> list[Row]:
         table = [
             [(asset, "lead"), span(short_amount(minor, asset, units))] for asset, minor in issued
         ]
-        rows = list(_aligned(table, width)) or [row(span(" none is issued", "dim"))]
+        rows = list(_aligned_rows(table, width)) or [row(span(" none is issued", "dim"))]
     if len(rows) >= height:
         note = row(f" {len(rows) - height + 1:,} more ", span("tab ", "key"))
     elif len(rows) + len(extras) < height:
@@ -58,7 +58,7 @@ def tokens(scene: Scene, width: int, height: int) -> list[Row]:
     return [rule(row(title), note, width), *rows]
 
 
-def _cap(scene: Scene, width: int) -> Row:
+def _cap_note(scene: Scene, width: int) -> Row:
     """The title's note on the used part of the cap: a percentage, or a meter if there is room."""
     cap, used = scene.register.programme.cap, scene.register.programme.cap_used
     if not (cap and used):
@@ -76,11 +76,11 @@ def _cap(scene: Scene, width: int) -> Row:
     )
 
 
-def _table(scene: Scene, width: int) -> list[Row]:
+def _table_rows(scene: Scene, width: int) -> list[Row]:
     """Return a row for each token or group of tokens, with those that have a problem first."""
     table = []
     groups = scene.register.groups
-    for name in sorted(groups, key=lambda name: not _trouble(groups[name])):
+    for name in sorted(groups, key=lambda name: not _describe_problem(groups[name])):
         _, outstanding, _, *others = figures_of(scene, name, groups[name])
         line = [span(name, "lead"), span(outstanding)]
         if cap := scene.register.programme.cap:
@@ -88,7 +88,7 @@ def _table(scene: Scene, width: int) -> list[Row]:
             line.append(span(f"{100 * used / cap.minor:.1f} %" if cap.minor else "-", "dim"))
         if width >= WIDE:
             line += map(span, others)
-        if trouble := _trouble(groups[name]):
+        if trouble := _describe_problem(groups[name]):
             words = f"{outstanding}, {trouble}" if width >= WIDE else trouble
             line = [span(name, "warn.bold"), span(words, "warn")]
         table.append(line)
@@ -100,24 +100,24 @@ def _table(scene: Scene, width: int) -> list[Row]:
         # Drop columns from the right until the table fits.
         while len(table[0]) > 2 and sum(_widths(table)) + 2 * len(table[0]) > width:
             table = [line[: len(table[0]) - 1] for line in table]
-    return list(_aligned(table, width))
+    return list(_aligned_rows(table, width))
 
 
-def _trouble(group: Sequence[Token]) -> str:
+def _describe_problem(group: Sequence[Token]) -> str:
     """Describes a shortfall of backing stock or a trading halt among these tokens; else empty."""
     shares_ppm = [ppm for ppm in map(backed_ppm, group) if ppm is not None]
-    states = [f"{ppm_percent(min(shares_ppm))} backed"] if shares_ppm else []
+    states = [f"{format_ppm_percent(min(shares_ppm))} backed"] if shares_ppm else []
     if halted := sum(token.is_halted for token in group):
         states.append(f"{halted} halted" if len(group) > 1 else "halted")
     return ", ".join(states)
 
 
-def _dispute(scene: Scene, fork: Fork, width: int) -> Iterator[Row]:
+def _fork_rows(scene: Scene, fork: Fork, width: int) -> Iterator[Row]:
     """Yields the balances that differ between the branches, or else who holds each branch."""
     differences = fork.differences
     hues = {branch.name: SIDE_HUES[place % 2] for place, branch in enumerate(fork.branches)}
     if differences and differences.balances:
-        yield from _aligned(list(_balances(differences, hues, width)), width)
+        yield from _aligned_rows(list(_balances(differences, hues, width)), width)
         return
     for branch in fork.branches:
         holders = names_of(scene, branch.validators) or "abandoned"
@@ -125,7 +125,7 @@ def _dispute(scene: Scene, fork: Fork, width: int) -> Iterator[Row]:
     finding = "The blocks don't show which balances differ."
     if differences:
         finding = f"The blocks differ, though no balance does as of block {differences.height:,}."
-    yield from (row(span(f" {line}", "dim")) for line in wrapped(finding, width - 2, 2))
+    yield from (row(span(f" {line}", "dim")) for line in wrap_lines(finding, width - 2, 2))
 
 
 def _balances(differences: Differences, hues: dict[str, str], width: int) -> Iterator[list[Span]]:
@@ -162,7 +162,7 @@ def _widths(table: Sequence[Sequence[Span]]) -> list[int]:
     return [max(cell_len(line[column][0]) for line in full_rows) for column in range(count)]
 
 
-def _aligned(table: Sequence[Sequence[Span]], width: int) -> Iterator[Row]:
+def _aligned_rows(table: Sequence[Sequence[Span]], width: int) -> Iterator[Row]:
     """Yields a table's rows, with the first column at the left edge and the others at the right."""
     widths = _widths(table)
     gap = max(1, min(4, (width - 2 - sum(widths)) // max(1, len(widths) - 1)))

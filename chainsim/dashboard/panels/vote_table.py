@@ -68,7 +68,7 @@ def row_head(scene: Scene, group: list[NodeId], name: str) -> Row:
     )
 
 
-def letters_of(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
+def version_letters(scene: Scene, ballot: Ballot) -> dict[Digest, str]:
     """Assigns a letter to each version of a block, or "" if there is only one version. After a
     fork, a version gets the letter of its branch, as elsewhere on the screen."""
     block = ballot.block
@@ -105,9 +105,9 @@ def _few(letters: Iterable[str]) -> str:
     return " ".join(ordered)
 
 
-def held_letters(scene: Scene, ballot: Ballot) -> dict[NodeId, str]:
+def letters_by_validator(scene: Scene, ballot: Ballot) -> dict[NodeId, str]:
     """The letters of the versions that each validator has signed, accepted or executed."""
-    letters = letters_of(scene, ballot)
+    letters = version_letters(scene, ballot)
     held = {node: {cell} for node, cell in executed(scene, ballot).cells.items()}
     for versions in ballot.steps.values():
         for version, nodes in versions.items():
@@ -118,12 +118,12 @@ def held_letters(scene: Scene, ballot: Ballot) -> dict[NodeId, str]:
     }
 
 
-def phases(scene: Scene, ballot: Ballot) -> Iterator[Column]:
+def phase_columns(scene: Scene, ballot: Ballot) -> Iterator[Column]:
     """Yields the column of the proposal, and one for each type of vote. If the leader's proposal
     also counts as its vote, as for PBFT's PREPARE, its cell says "(leads)"."""
     ballots, sequence = scene.model.ballots, ballot.block.sequence
     proposal, *votes = scene.model.ballots.signed_steps
-    letters = letters_of(scene, ballot)
+    letters = version_letters(scene, ballot)
     blank = dict.fromkeys(ballots.committee(sequence).ids, NOTHING)
     has_letters = any(letters.values())
     got = _signed(ballot, ACCEPTED, letters, "got" if has_letters else "accepted")
@@ -150,7 +150,7 @@ def _total(votes: int, needed: int) -> str:
     return f"{votes} ✓" if votes >= needed else str(votes)
 
 
-def wishes(scene: Scene) -> Column:
+def view_change_column(scene: Scene) -> Column:
     """The column of a view change: who wants which view, and who would lead it."""
     info, committee = scene.info, scene.committee
     totals = {NEEDED: str(committee.quorum)}
@@ -163,7 +163,7 @@ def wishes(scene: Scene) -> Column:
 
 def executed(scene: Scene, ballot: Ballot) -> Column:
     """The column of the version that each node has executed."""
-    letters = letters_of(scene, ballot)
+    letters = version_letters(scene, ballot)
     cells = {node: letters[version] or EXECUTED for node, version in ballot.block.executed.items()}
     if (
         scene.fork
@@ -196,9 +196,9 @@ def details(scene: Scene) -> Iterator[Column]:
     yield running(scene, "disk queue", "disk_queue")
 
 
-def further_block(scene: Scene, ballot: Ballot) -> Column:
+def block_summary_column(scene: Scene, ballot: Ballot) -> Column:
     """Sums up a further block in one column: the last step that each validator signed for it."""
-    letters = letters_of(scene, ballot)
+    letters = version_letters(scene, ballot)
     members = scene.model.ballots.committee(ballot.block.sequence).ids
     proposal, *votes = scene.model.ballots.signed_steps
     cells = dict.fromkeys(members, NOTHING) | _signed(ballot, proposal, letters, "proposal")

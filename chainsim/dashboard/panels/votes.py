@@ -18,8 +18,8 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import vote_table
-from chainsim.dashboard.panels.lanes import state_of
-from chainsim.dashboard.panels.rows import Row, cells, heading, row, span, wrapped
+from chainsim.dashboard.panels.lanes import state_label
+from chainsim.dashboard.panels.rows import Row, cells, heading, row, span, wrap_lines
 from chainsim.dashboard.panels.vote_table import Column, group_name
 from chainsim.dashboard.panels.waterfall import waterfall
 from consensus.types import NodeId
@@ -39,7 +39,7 @@ States = dict[NodeId, tuple[str, str]]
 """Validator -> the text that describes its state, and the style of that text."""
 
 
-def table_rows(scene: Scene) -> int:
+def vote_table_height(scene: Scene) -> int:
     """The number of rows to reserve for the table, so that the panels below don't jump. Two are for
     the title and headings, and three for totals, which grow with rival blocks or a view change."""
     has_totals = scene.shows_votes and not scene.info.protocol.opaque
@@ -51,7 +51,7 @@ def votes(scene: Scene, width: int, height: int) -> list[Row]:
     ``height``; if it never does, the shortest table is returned."""
     if scene.ballot is not None and not scene.shows_votes:
         return waterfall(scene, scene.ballot, width, height)
-    states = {node.id: state_of(scene, node) for node in scene.probe.nodes}
+    states = {node.id: state_label(scene, node) for node in scene.probe.nodes}
     columns = _main_columns(scene)
     # From finest to coarsest: a row for each validator; merge those that agree in all columns; the
     # same but ignoring the last column (the block height); merge all that are in the same state.
@@ -69,11 +69,11 @@ def _main_columns(scene: Scene) -> list[Column]:
     ballot = scene.ballot
     columns: list[Column] = []
     if ballot is not None and ballot.steps:
-        columns += vote_table.phases(scene, ballot)
+        columns += vote_table.phase_columns(scene, ballot)
     elif ballot is not None:
         columns.append(vote_table.executed(scene, ballot))
     if scene.callers:  # some validators are asking for a view change
-        columns.append(vote_table.wishes(scene))
+        columns.append(vote_table.view_change_column(scene))
     if scene.info.protocol.opaque:
         columns.append(vote_table.running(scene, scene.info.say("view"), "view"))
     # A validator's height is the last block that it executed.
@@ -90,7 +90,7 @@ def _extra_columns(scene: Scene) -> Iterator[Column]:
         near = [shown + offset for offset in offsets] + [shown - offset for offset in offsets]
         others = [other for other in map(scene.model.ballots.of_block, near) if other]
         for other in sorted(others[:MAX_NEIGHBOURS], key=lambda other: other.block.sequence):
-            yield vote_table.further_block(scene, other)
+            yield vote_table.block_summary_column(scene, other)
     yield from vote_table.details(scene)
 
 
@@ -101,7 +101,7 @@ def _title(scene: Scene) -> str:
     text = vote_table.block_title(scene, ballot)
     if ballot.steps:
         # If the leader proposed conflicting blocks, each version is marked with a letter.
-        has_versions = any(vote_table.letters_of(scene, ballot).values())
+        has_versions = any(vote_table.version_letters(scene, ballot).values())
         return f"{text}: who voted for {'which version' if has_versions else 'it'}"
     if scene.info.protocol.opaque:
         return f"{text}: this protocol shows no votes"
@@ -166,7 +166,7 @@ def _table(
     yield row(span(" " * (3 + left_cells + GAP) + headings.rstrip(), "head"))
     for group, name in zip(groups, names, strict=True):
         words, style = states[group[0]]
-        first, *rest = wrapped(words, state_cells, len(words)) or [""]
+        first, *rest = wrap_lines(words, state_cells, len(words)) or [""]
         yield row(
             *vote_table.row_head(scene, group, cells(name, name_cells - 1)),
             span(f" {first:<{left_cells - name_cells + GAP}}", style),

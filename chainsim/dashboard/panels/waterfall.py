@@ -14,7 +14,7 @@ from rich.cells import cell_len
 from chainsim.dashboard.model.ballots import ACCEPTED, COMMITTED, PREPARED, Ballot, Bar
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels import vote_table
-from chainsim.dashboard.panels.lanes import state_of
+from chainsim.dashboard.panels.lanes import state_label
 from chainsim.dashboard.panels.rows import Row, cells, heading, row, span
 from chainsim.support.text.quantities import seconds
 from consensus.types import NodeId
@@ -47,7 +47,7 @@ def waterfall(scene: Scene, ballot: Ballot, width: int, height: int) -> list[Row
     """
     bars = scene.bars(ballot)
     tally, labels = _labels(scene, ballot, bars)
-    groups = _groups(scene, bars, labels, height - 2)
+    groups = _group_validators(scene, bars, labels, height - 2)
     # Scale by the finished bars only, or one that waits for ever would squeeze all others.
     finished = [bar for bar in bars.values() if bar.is_done and ballot.block.decided_in is not None]
     axis_us = max(bar.length_us for bar in finished or bars.values())
@@ -97,17 +97,17 @@ def _labels(
     if lack := scene.model.ballots.lack(ballot):
         tally = f"{lack.votes} of {lack.needed} {lack.step} votes"
         notes |= dict.fromkeys(lack.missing, f"✗ no {lack.step} vote")
-    letters = vote_table.held_letters(scene, ballot)
+    letters = vote_table.letters_by_validator(scene, ballot)
     labels = {}
     for node in scene.probe.nodes:
         bar = bars[node.id]
         waiting = f"waits {seconds(bar.length_us)}" if bar.is_waiting else ""
         note = notes.get(node.id, waiting)
-        labels[node.id] = Labels(state_of(scene, node), letters.get(node.id, ""), note)
+        labels[node.id] = Labels(state_label(scene, node), letters.get(node.id, ""), note)
     return tally, labels
 
 
-def _groups(
+def _group_validators(
     scene: Scene, bars: dict[NodeId, Bar], labels: dict[NodeId, Labels], rows: int
 ) -> list[list[NodeId]]:
     """The validators of each row. If there are too many, the slowest come first, and neighbours

@@ -12,7 +12,7 @@ from typing import Final
 from chainsim.dashboard.model.live_run import Condition
 from chainsim.trace import records
 from chainsim.trace.records import Accused, Executed, FaultChanged, NodeChanged, Reached, Record
-from scenarios.errors import typing_hint
+from scenarios.errors import typo_hint
 
 REACHED: Final = (
     "pre-prepare-accepted",
@@ -26,12 +26,12 @@ REACHED: Final = (
 """The states that a replica reports in a ``Reached`` record."""
 
 
-def _reached(event: str) -> Condition:
+def _event_condition(event: str) -> Condition:
     return lambda r: type(r) is Reached and r.event == event
 
 
 EVENTS: Final[dict[str, Condition]] = {
-    **{event: _reached(event) for event in REACHED},
+    **{event: _event_condition(event) for event in REACHED},
     "executed": lambda r: type(r) is Executed and not r.replayed,
     "height": lambda r: type(r) is Executed and not r.replayed,
     "timer-fired": lambda r: type(r) is records.TimerExpired,
@@ -41,7 +41,7 @@ EVENTS: Final[dict[str, Condition]] = {
     "down": lambda r: type(r) is NodeChanged and r.state == "down",
     "up": lambda r: type(r) is NodeChanged and r.state == "up",
     "accused": lambda r: type(r) is Accused,
-    "view-change": _reached("view-change-started"),
+    "view-change": _event_condition("view-change-started"),
 }
 
 
@@ -65,7 +65,7 @@ def parse(text: str, nodes: Sequence[str], terms: Mapping[str, str] | None = Non
     words = [pbft_terms.get(word, word) for word in text.split()]
     event, rest = (words[0], words[1:]) if words else ("", [])
     if event not in EVENTS:
-        raise BadBreakpoint(_unknown("event", event, EVENTS))
+        raise BadBreakpoint(_unknown_word_message("event", event, EVENTS))
     if event == "height" and len(rest) == 1:
         rest = ["sequence", *rest]
     example = f"{examples(nodes)}, new-view-entered view 2"
@@ -76,7 +76,7 @@ def parse(text: str, nodes: Sequence[str], terms: Mapping[str, str] | None = Non
     for key, value in zip(rest[::2], rest[1::2], strict=True):
         if key == "at":
             if value not in nodes:
-                raise BadBreakpoint(_unknown("validator or client", value, nodes))
+                raise BadBreakpoint(_unknown_word_message("validator or client", value, nodes))
             node = value
         elif key in ("view", "sequence", "height") and value.isdecimal():
             numbers["view" if key == "view" else "sequence"] = int(value)
@@ -99,6 +99,6 @@ def _condition(event: str, node: str, numbers: dict[str, int]) -> Condition:
     return holds
 
 
-def _unknown(what: str, word: str, known: Collection[str]) -> str:
-    hint = typing_hint(word, known) or f"; one of {', '.join(known)}"
+def _unknown_word_message(what: str, word: str, known: Collection[str]) -> str:
+    hint = typo_hint(word, known) or f"; one of {', '.join(known)}"
     return f'unknown {what} "{word}"{hint}'

@@ -15,11 +15,11 @@ from chainsim.dashboard.playback import breakpoints
 from chainsim.dashboard.playback.auto_pace import AutoPace
 from chainsim.dashboard.playback.breakpoints import BadBreakpoint
 from chainsim.dashboard.playback.pacing import AUTOMATIC, NORMAL, Pace, show_speed
-from chainsim.dashboard.sentences.wording import sentence, step_words
+from chainsim.dashboard.sentences.wording import describe_event, sentence
 from chainsim.support import wall_clock
 from chainsim.support.text.moments import parse_time
 from chainsim.trace.records import Executed, Record, Violation
-from scenarios.derived_facts import is_long
+from scenarios.derived_facts import is_long_run
 from scenarios.values.units import UnitError
 
 
@@ -33,7 +33,7 @@ class Player:
     def __init__(self, run: LiveRun, speed: int | None, say: Callable[[str], None]) -> None:
         self.run: Final = run
         self.pace: Final = Pace(NORMAL if speed == AUTOMATIC else speed)
-        has_hours = run.model.info.clock.is_real and is_long(run.scenario)
+        has_hours = run.model.info.clock.is_real and is_long_run(run.scenario)
         self.auto = AutoPace(run) if speed == AUTOMATIC and has_hours else None
         self.stretch = ""
         """The text that describes the current automatic speed; empty at a fixed speed."""
@@ -71,7 +71,7 @@ class Player:
         if run.goal is not None:
             back = run.goal.back
             if run.seek(deadline_ns):
-                self._arrived(back)
+                self._end_seek(back)
         elif self.playing and not run.over:
             target_us = self._target_us(wall_clock.now_ns())
             run.advance(target_us, deadline_ns)
@@ -79,7 +79,7 @@ class Player:
             self.pace.reached(wall_clock.now_ns(), run.now_us)
         self._note_violations()
         if run.halted_by is not None:
-            self._halt(run.halted_by)
+            self._pause_at(run.halted_by)
 
     def _target_us(self, now_ns: int) -> int:
         """The virtual time to run to, after any automatic change of speed."""
@@ -92,7 +92,7 @@ class Player:
         target_us = self.pace.target_us(now_ns)
         return until_us if target_us is None else min(target_us, until_us)
 
-    def _arrived(self, back: bool) -> None:
+    def _end_seek(self, back: bool) -> None:
         """Ends a seek. A forward seek pauses the run, and a backward one keeps its state."""
         if self.auto:
             self.auto.forget()
@@ -103,7 +103,7 @@ class Player:
             self._stop_once(None)
         self.start()
 
-    def _halt(self, record: Record) -> None:
+    def _pause_at(self, record: Record) -> None:
         """Pauses the run, and tells the user of the record at which it stopped."""
         self.playing = False
         self._stop_once(None)
@@ -151,7 +151,7 @@ class Player:
         if self.run.goal is None or self.run.goal.back:
             return False
         self.run.goal = None
-        self._arrived(False)
+        self._end_seek(False)
         return True
 
     def step_event(self) -> None:
@@ -160,10 +160,10 @@ class Player:
         self.playing = False
         entries, event = model.log_entries, run.step()
         if run.halted_by is not None:
-            self._halt(run.halted_by)
+            self._pause_at(run.halted_by)
         elif event:
             logged = [sentence(model.log[-1], model.info)] if model.log_entries > entries else []
-            self._say("; ".join((step_words(event), *logged)))
+            self._say("; ".join((describe_event(event), *logged)))
 
     def step_change(self, shown: Callable[[], object]) -> None:
         """Runs until the next block or important event, or until ``shown`` gives another value."""
@@ -239,7 +239,7 @@ class Player:
         """Sets the breakpoint from typed text; empty text clears it."""
         names = (*self.run.model.info.ids, *self.run.simulation.clients)
         try:
-            self._break = self._parse(text, names) if text else None
+            self._break = self._parse_breakpoint(text, names) if text else None
         except BadBreakpoint as error:
             self._say(str(error))
             return
@@ -247,7 +247,7 @@ class Player:
         self._stop_once(self._once)
         self._say(f"stops at: {text}" if text else "breakpoint cleared")
 
-    def _parse(self, text: str, names: tuple[str, ...]) -> Condition:
+    def _parse_breakpoint(self, text: str, names: tuple[str, ...]) -> Condition:
         """Turns a breakpoint into a test of trace records. ``names`` are the known node ids."""
         if text != "violation":
             return breakpoints.parse(text, names, self.run.model.info.protocol.words)

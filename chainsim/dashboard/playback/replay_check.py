@@ -10,7 +10,7 @@ from typing import Final
 
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.scene import Statement
-from chainsim.runs.replay import Comparison, comparison_with, legacy_of, recorded_of
+from chainsim.runs.replay import Comparison, legacy_of, read_recorded_summary, subscribe_comparison
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
 
@@ -20,7 +20,7 @@ class ReplayCheck:
 
     def __init__(self, folder: Path) -> None:
         self._folder: Final = folder
-        recorded = self._recorded = recorded_of(folder)
+        recorded = self._recorded = read_recorded_summary(folder)
         self.legacy: Final = legacy_of(recorded)
         """The behaviour of the release that made the recording."""
         self._digest: Final = (
@@ -34,7 +34,7 @@ class ReplayCheck:
     def recorder(self) -> Recorder:
         """Starts a new comparison and returns the recorder that feeds it."""
         recorder = Recorder()
-        self._comparison = comparison_with(self._folder, self._recorded, recorder)
+        self._comparison = subscribe_comparison(self._folder, self._recorded, recorder)
         return recorder
 
     def equal(self, run: LiveRun) -> bool:

@@ -14,11 +14,11 @@ from typing import Final
 
 from chainsim.dashboard.model.lanes import LaneState, Mark
 from chainsim.dashboard.model.scene import Scene
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import long_duration, percent
 from chainsim.trace.inability import Inability
 from consensus.types import NodeId
-from nodes.byzantine import traits_of
+from nodes.byzantine import behaviour_traits
 from nodes.touched import Act
 from scenarios.faults import Fault
 from scenarios.faults.clock import Drift, Jump, Skew
@@ -91,7 +91,7 @@ def names_of_mark(scene: Scene, node: NodeId, mark: Mark) -> Names:
 def deed_of(scene: Scene, id_: NodeId, index: int) -> str:
     """Describes what a validator has done under the Byzantine fault with this ``index``; empty if
     it has done nothing."""
-    traits = traits_of(scene.info.faults[index].behaviour)
+    traits = behaviour_traits(scene.info.faults[index].behaviour)
     for deeds in scene.probe.deeds.get(index, ()):
         if deeds.node != id_ or not deeds.counts:
             continue
@@ -100,7 +100,7 @@ def deed_of(scene: Scene, id_: NodeId, index: int) -> str:
         if deeds.attacked and (traits.TAKES_LEAD or not traits.ALTERS_OR_DROPS) and traits.DEED:
             return traits.DEED
         if deeds.attacked:
-            return listed([words for act, words in ACTS.items() if act in deeds.counts])
+            return join_with_and([words for act, words in ACTS.items() if act in deeds.counts])
         if traits.TAKES_LEAD and "ignored" in deeds.counts:
             return ACTS["ignored"]
     return ""

@@ -14,12 +14,12 @@ from msgspec.structs import replace
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.sentences.conditions import impairment
 from chainsim.report.wording.names import FaultNames
-from chainsim.report.wording.network.faults import as_done, deed_of
-from chainsim.results.figures.highlights.fault_lines import sides_of
+from chainsim.report.wording.network.faults import actual_fault_lines, deed_of
+from chainsim.results.figures.highlights.fault_lines import partition_sides
 from chainsim.results.values.nodes import FaultLine
-from chainsim.support.text.prose import single_spaced
+from chainsim.support.text.prose import collapse_spaces
 from chainsim.support.text.quantities import plural
-from scenarios.faults import traits_of
+from scenarios.faults import fault_class
 from scenarios.faults.clock import ClockFault
 from scenarios.faults.disk import Full, SlowFsync
 from scenarios.faults.network import Clog, Link, Mangle, Partition
@@ -49,8 +49,8 @@ class _LabelNames(FaultNames):
         if sides[2:] or (sides[1:] and len(sides[0]) == len(sides[1])):
             return f"network split: {' | '.join(map(self.of, sides))}"
         if self.is_counted and (hit := sides[0] if sides else fault.nodes)[1:]:
-            template = (template or traits_of(fault.kind).PHRASE).replace("{who}", self.of(hit))
-        return single_spaced(super().fault(fault, template))
+            template = (template or fault_class(fault.kind).PHRASE).replace("{who}", self.of(hit))
+        return collapse_spaces(super().fault(fault, template))
 
 
 def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brief: bool) -> str:
@@ -63,7 +63,7 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
     hit = tuple(dict.fromkeys(node for period in periods for node in period.nodes)) or targets
     line = FaultLine(kind=fault.kind, nodes=hit, from_us=0, index=index, targets=targets)
     if isinstance(fault, Partition):
-        line = replace(line, groups=sides_of(fault, info.committee.ids))
+        line = replace(line, groups=partition_sides(fault, info.committee.ids))
     if isinstance(fault, Pause):  # not "paused", which the dashboard says of its own playback
         return names.fault(line, "{who} frozen")
     # A link fault without `node` applies only from some nodes to others.
@@ -82,7 +82,7 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
             suffix = ", no attack" if periods else ""
             return names.fault(line, "{who} Byzantine") + suffix
         line = replace(line, behaviour=behaviour, deeds=tuple(deeds))
-    phrase = "; ".join(deed_of(done, names, scene.scenario) for done in as_done(line))
+    phrase = "; ".join(deed_of(done, names, scene.scenario) for done in actual_fault_lines(line))
     # If the phrase names no nodes, as in "some connections kept failing", put them in front. The
     # faults on messages (Mangle, Link, Clog) have no "{who}", but name their nodes by other means.
     if "{who}" not in fault.PHRASE and targets and not isinstance(fault, Mangle | Link | Clog):

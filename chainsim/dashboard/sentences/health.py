@@ -17,15 +17,15 @@ from chainsim.dashboard.model import vitals
 from chainsim.dashboard.model.lanes import LaneState, Waiter
 from chainsim.dashboard.model.market import parties
 from chainsim.dashboard.model.scene import Scene, Statement
-from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_of
+from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_health
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
-from chainsim.dashboard.sentences.situation import names_of, request_of, time_words
+from chainsim.dashboard.sentences.situation import names_of, request_name, time_words
 from chainsim.report.wording.names import own_system
 from chainsim.report.wording.network.fork import guilt
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.service.reasons import TEMPLATES
-from chainsim.support.text.prose import listed, sentences
-from chainsim.support.text.quantities import long_duration, plural, ppm_percent
+from chainsim.support.text.prose import join_with_and, sentences
+from chainsim.support.text.quantities import format_ppm_percent, long_duration, plural
 from consensus.types import NodeId
 from scenarios.values.client_ids import party_of
 
@@ -47,12 +47,12 @@ def causes(scene: Scene) -> Iterator[str]:
     """Yields ever shorter wordings of the reason for the network's health. First, counts replace
     names; finally, the later clauses are replaced by their number."""
     if scene.fork:
-        yield from _fork(scene, scene.fork)
+        yield from _fork_wordings(scene, scene.fork)
         return
-    health, speed, margin = network_of(scene).health, speed_of(scene), scene.margin
+    health, speed, margin = network_of(scene).health, speed_health(scene), scene.margin
     is_dry = speed.flow is Flow.WAITING and speed.dry_us >= vitals.RECENT_US
     is_stalled = is_dry or speed.flow is Flow.STALLED
-    absent = list(_absent(scene, speed.absent))
+    absent = list(_absent_client_clauses(scene, speed.absent))
     stall = f"nothing final for {long_duration(speed.dry_us)}"
     if health is Health.STARTING:
         yield "The validators boot."
@@ -76,15 +76,15 @@ def causes(scene: Scene) -> Iterator[str]:
     # In the other views, a longer sentence would take rows from the list of what is due.
     if health is Health.DEGRADED and scene.tab == scene.info.tabs[0]:
         for level, clause in zip(Detail, absent, strict=False):
-            yield sentence([*_validators(scene, level), *_service(scene, level), clause])
+            yield sentence([*_validators(scene, level), *_service_clauses(scene, level), clause])
     for level in Detail:
-        yield sentence([*_validators(scene, level), *_service(scene, level)])
-    shortest = [*_validators(scene, Detail.NUMBERS), *_service(scene, Detail.NUMBERS)]
+        yield sentence([*_validators(scene, level), *_service_clauses(scene, level)])
+    shortest = [*_validators(scene, Detail.NUMBERS), *_service_clauses(scene, Detail.NUMBERS)]
     for count in reversed(range(1, len(shortest))):
         yield sentence([*shortest[:count], plural(len(shortest) - count, "more cause")])
 
 
-def _absent(scene: Scene, waiters: list[Waiter]) -> Iterator[str]:
+def _absent_client_clauses(scene: Scene, waiters: list[Waiter]) -> Iterator[str]:
     """Yields ever shorter clauses on the clients whose own problems hold up their requests."""
     if waiters:
         (since_us, client, _, obstacle), *others = waiters
@@ -107,13 +107,13 @@ def result_reasons(result: Statement) -> Iterator[str]:
         yield f"{lead}: {shorten(reasons[0], width, placeholder='…')} (see history)."
 
 
-def money_troubles(scene: Scene) -> Iterator[str]:
+def money_problems(scene: Scene) -> Iterator[str]:
     """Yields a clause for each thing that is wrong with the money now, the worst first."""
-    safety = vitals.safety_of(scene)
+    safety = vitals.money_safety(scene)
     if not safety.is_safe:
         yield "The books are wrong"
     for token in safety.short:
-        backed = ppm_percent(vitals.backed_ppm(token) or 0)
+        backed = format_ppm_percent(vitals.backed_ppm(token) or 0)
         yield f"{token.id} is {'halted and ' if token.is_halted else ''}only {backed} backed"
     overdue = scene.market.standing["overdue"].values() if scene.info.has_assets else ()
     if count := sum(part.count for part in overdue):
@@ -121,7 +121,7 @@ def money_troubles(scene: Scene) -> Iterator[str]:
     yield from (f"{token.id} is halted" for token in safety.halted if token not in safety.short)
 
 
-def _leadership(scene: Scene) -> str:
+def _leader_clause(scene: Scene) -> str:
     if scene.margin.n == 1 or not scene.leader:
         return ""
     if len(scene.committee.leaders) == 1:
@@ -130,27 +130,28 @@ def _leadership(scene: Scene) -> str:
 
 
 def _while_healthy(scene: Scene, absent: list[str], stall: str) -> Iterator[str]:
-    """Yields the wordings for a healthy network. ``absent`` has the wordings of ``_absent``, and
-    ``stall`` says for how long nothing became final; it is "" unless the network is stalled."""
+    """Yields the wordings for a healthy network. ``absent`` has the wordings of
+    ``_absent_client_clauses``, and ``stall`` says for how long nothing became final; it is ""
+    unless the network is stalled."""
     margin = scene.margin
     who = f"all {margin.n} validators take" if margin.n > 1 else "the only validator takes"
     if stall:
         yield sentences([f"{stall}, although {who} part"])
         return
-    troubles = list(money_troubles(scene))
+    troubles = list(money_problems(scene))
     yield from (f"{clause}; {'; '.join(troubles) or f'{who} part'}." for clause in absent)
     if troubles:
         yield f"{'; '.join(troubles)}, although {who} part."
         yield f"{troubles[0]}."
     else:
         yield from (f"{clause}." for clause in absent)
-        yield sentences([f"{who} part{_leadership(scene)}"])
+        yield sentences([f"{who} part{_leader_clause(scene)}"])
         yield sentences([f"{who} part"])
 
 
-def _fork(scene: Scene, fork: Fork) -> Iterator[str]:
+def _fork_wordings(scene: Scene, fork: Fork) -> Iterator[str]:
     if fork.culprits:
-        names = listed([scene.info.name(node) for node in fork.culprits])
+        names = join_with_and([scene.info.name(node) for node in fork.culprits])
         yield f"Proven guilty of the fork: {names}."
         yield f"Proven guilty of the fork: {plural(len(fork.culprits), 'validator')}."
     else:
@@ -189,11 +190,11 @@ def _validators(scene: Scene, level: Detail) -> Iterator[str]:
             who = plural(len(ids), "validator")
         clause = f"{who} {'are' if len(ids) > 1 else 'is'} {state}"
         if level is Detail.TIMES:
-            clause += _particulars(scene, ids, has_other_times=len(starts_us) > 1)
+            clause += _clause_ending(scene, ids, has_other_times=len(starts_us) > 1)
         yield clause
 
 
-def _particulars(scene: Scene, ids: list[NodeId], *, has_other_times: bool) -> str:
+def _clause_ending(scene: Scene, ids: list[NodeId], *, has_other_times: bool) -> str:
     """The end of a clause: what a Byzantine validator has done, or else when the trouble began, if
     other troubles began at other times."""
     troubles = [scene.troubles[node] for node in ids]
@@ -201,7 +202,7 @@ def _particulars(scene: Scene, ids: list[NodeId], *, has_other_times: bool) -> s
     if mark.state is LaneState.CHEATS and mark.fault is not None and not ids[1:]:
         if kept_out := [request for request in scene.kept_out if ids[0] in request.by]:
             oldest = min(kept_out, key=lambda request: request.sent_us)
-            return f": it keeps out the {request_of(scene, oldest)}"
+            return f": it keeps out the {request_name(scene, oldest)}"
         deed = deed_of(scene, ids[0], mark.fault)
         return f": it {deed}" if deed else ", but has made no attack yet"
     starts_us = {trouble.from_us for trouble in troubles}
@@ -216,7 +217,7 @@ def _node_name(scene: Scene, node: NodeId) -> str:
     return name if party_of(node) == node else own_system(name)
 
 
-def _service(scene: Scene, level: Detail) -> Iterator[str]:
+def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
     """Yields a clause for each thing that is wrong now, other than the state of a validator."""
     period = scene.service.periods[-1]
     # The reason lists the validators' states as they were when the period began, so drop those.
@@ -236,7 +237,11 @@ def _service(scene: Scene, level: Detail) -> Iterator[str]:
     elif period.state == "changing-leader" or scene.view_change:
         # If all validators are well again, nothing else would name the one that failed.
         is_unnamed = names and not scene.troubles
-        yield f"the leader {listed(list(names))} failed" if is_unnamed else "a new leader is needed"
+        yield (
+            f"the leader {join_with_and(list(names))} failed"
+            if is_unnamed
+            else "a new leader is needed"
+        )
     elif not scene.troubles and has_cut_links(scene):
         yield "some links between validators are cut"
     if any(check.is_unsafe for check in scene.properties):

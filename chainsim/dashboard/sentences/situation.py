@@ -15,10 +15,10 @@ from chainsim.dashboard.model.ballots import COMMITTED, Ballot
 from chainsim.dashboard.model.lanes import LaneState
 from chainsim.dashboard.model.scene import Scene, most_common_view
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
-from chainsim.dashboard.sentences.view_causes import why
+from chainsim.dashboard.sentences.view_causes import view_change_cause
 from chainsim.results.history.service.censors import KeptOut
 from chainsim.support.text.names import NODES_NAMED, fit_names
-from chainsim.support.text.prose import listed, spelled
+from chainsim.support.text.prose import join_with_and, spell_count
 from chainsim.support.text.quantities import plural, seconds
 from consensus.types import NodeId
 
@@ -31,7 +31,7 @@ CENSOR_CELLS: Final = 70
 def names_of(scene: Scene, ids: Sequence[NodeId]) -> str:
     """Lists validators by name. A long list ends with the number of those that don't fit."""
     names = [scene.info.name(id_) for id_ in ids]
-    return listed(names) if len(names) <= NODES_NAMED else fit_names(names, LIST_CELLS)
+    return join_with_and(names) if len(names) <= NODES_NAMED else fit_names(names, LIST_CELLS)
 
 
 def time_words(scene: Scene, at_us: int) -> str:
@@ -78,11 +78,11 @@ def leader(scene: Scene) -> str:
         count = sum(scene.primary in signers for signers in proposals.values())
         if count > 1:
             block = ballot.block.sequence
-            return f"{text}, and has proposed {spelled(count)} versions of block {block}."
-    return f"{text}.{_takeover(scene)}"
+            return f"{text}, and has proposed {spell_count(count)} versions of block {block}."
+    return f"{text}.{_describe_takeover(scene)}"
 
 
-def _takeover(scene: Scene) -> str:
+def _describe_takeover(scene: Scene) -> str:
     """Says when and why the leader took over; empty if no view change made it the leader."""
     if len(scene.committee.leaders) == 1:
         return ""
@@ -91,12 +91,12 @@ def _takeover(scene: Scene) -> str:
     for change in reversed(model.view_changes):
         if change.entered_us and (change.committee.epoch, change.view, change.primary) == current:
             text = f" It took over at {clock.at(change.entered_us)}"
-            cause = why(model.history, change, clock, scene.info.name(change.before))
+            cause = view_change_cause(model.history, change, clock, scene.info.name(change.before))
             return f"{text}, {cause}." if cause else f"{text}."
     return ""
 
 
-def progress(scene: Scene) -> str:
+def describe_progress(scene: Scene) -> str:
     """Says what the next block waits for."""
     if scene.margin.halted and not scene.margin.needs_byzantine:
         lacking = "leader" if scene.margin.lacks_leader else "quorum"
@@ -108,7 +108,7 @@ def progress(scene: Scene) -> str:
         # A prepared block needs no leader, because the other validators can commit it.
         if scene.view_change or not (has_new_leader or _is_prepared(scene)):
             return f"Block {scene.model.height + 1} waits for a new leader."
-    return _next_block(scene)
+    return _describe_next_block(scene)
 
 
 def _is_prepared(scene: Scene) -> bool:
@@ -129,11 +129,11 @@ def waited(scene: Scene, since_us: int) -> str:
     return seconds(max(0, min(scene.now_us, scene.service.length_us) - since_us))
 
 
-def _next_block(scene: Scene) -> str:
+def _describe_next_block(scene: Scene) -> str:
     height, ballot = scene.model.height, scene.current_ballot
     if ballot is not None and ballot.block.sequence > height:
         length = waited(scene, ballot.block.first_us)
-        return f"Block {height + 1} has waited {length} {_waits_for(scene, ballot)}."
+        return f"Block {height + 1} has waited {length} {_describe_wait(scene, ballot)}."
     text = "No block is final"
     if scene.model.blocks:
         text = f"Block {height} became final {waited(scene, scene.model.blocks[-1].at_us)} ago"
@@ -142,7 +142,7 @@ def _next_block(scene: Scene) -> str:
     return f"{text}; block {height + 1} is not proposed yet."
 
 
-def _waits_for(scene: Scene, ballot: Ballot) -> str:
+def _describe_wait(scene: Scene, ballot: Ballot) -> str:
     """Say what an undecided block waits for, such as ``for 2 more commit votes``."""
     ballots, votes = scene.model.ballots, scene.model.ballots.signed_steps[1:]
     deciders = set[NodeId]().union(*ballot.steps.get(COMMITTED, {}).values())
@@ -159,20 +159,20 @@ def _waits_for(scene: Scene, ballot: Ballot) -> str:
     return f"for an honest validator to receive enough equal {votes[-1]} votes"
 
 
-def request_of(scene: Scene, request: KeptOut) -> str:
+def request_name(scene: Scene, request: KeptOut) -> str:
     """Names a censored request, as in ``BID of bank-b``."""
     return f"{request.type} of {scene.info.party_names.get(request.party, request.party)}"
 
 
-def censorship(scene: Scene) -> str:
+def describe_censorship(scene: Scene) -> str:
     """Says which pending request has been censored for longest, and by which validators."""
     if not scene.kept_out:
         return ""
     first, *others = sorted(scene.kept_out, key=lambda request: request.sent_us)
-    who = listed([scene.info.name(id_) for id_ in first.by])
+    who = join_with_and([scene.info.name(id_) for id_ in first.by])
     if len(who) > CENSOR_CELLS:
         who = names_of(scene, first.by)
-    text = f"{who} {'keep' if len(first.by) > 1 else 'keeps'} out the {request_of(scene, first)}"
+    text = f"{who} {'keep' if len(first.by) > 1 else 'keeps'} out the {request_name(scene, first)}"
     text += f", sent {waited(scene, first.sent_us)} ago"
     return f"{text}, and {plural(len(others), 'more request')}." if others else f"{text}."
 
@@ -185,7 +185,7 @@ def attacks(scene: Scene) -> str:
             # ``present`` gives the node's current states, each with the fault that causes it.
             faults = (stretch.mark.fault for stretch in scene.present(node.id))
             deeds = (deed_of(scene, node.id, index) for index in faults if index is not None)
-            done = listed(list(filter(None, deeds))) or "made no attack so far"
+            done = join_with_and(list(filter(None, deeds))) or "made no attack so far"
             if node.id not in scene.committee:
                 done += ", but cannot vote now"
             groups.setdefault(done, []).append(node.id)

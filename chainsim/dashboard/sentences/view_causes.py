@@ -6,14 +6,14 @@ from typing import Final
 
 from chainsim.results.history.run_history import History, ViewChange
 from chainsim.support.text.moments import Clock
-from scenarios.faults import traits_of
+from scenarios.faults import fault_class
 
 RECENT_US: Final = 10_000_000
 """Faults that ended longer ago than this are not cited as the cause of a view change."""
 PAST: Final = {"is": "was", "has": "had"}
 
 
-def why(history: History, change: ViewChange, clock: Clock, leader: str) -> str:
+def view_change_cause(history: History, change: ViewChange, clock: Clock, leader: str) -> str:
     """The fault that affected the old ``leader`` when the change began, or shortly before, as in
     ``as mof was down``; empty if there was none."""
     at_us, node = change.started_us, change.before
@@ -33,7 +33,7 @@ def why(history: History, change: ViewChange, clock: Clock, leader: str) -> str:
     acting = [fault for fault in faults if fault.until_us is None or fault.until_us > at_us]
     if acting:
         # A `CONDITION` is a verb and the rest of a clause that describes the fault's victim.
-        conditions = filter(None, (traits_of(fault.kind).CONDITION for fault in acting))
+        conditions = filter(None, (fault_class(fault.kind).CONDITION for fault in acting))
         named = (f"as {leader} {PAST[verb]} {rest}" for verb, rest in conditions)
         # The caller puts these words after the time of the takeover. A fault that had ended by
         # then gets "after" instead of "during".

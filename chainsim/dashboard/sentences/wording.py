@@ -15,7 +15,7 @@ from chainsim.dashboard.model.facts import RunInfo
 from chainsim.dashboard.model.notices import Notice
 from chainsim.simulation.scheduler import CLIENT, DISK, FAULT, LINK, MESSAGE, TIMER, Entry
 from chainsim.support.text.amounts import OUNCES, Units
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import scale_of
 from chainsim.trace import records
@@ -55,7 +55,7 @@ _REACHED: Final = {
 _VIEW_CHANGE: Final = ("view-change-requested", "view-change-started", "new-view-entered")
 
 
-def _reached(record: Reached, info: RunInfo) -> str:
+def _describe_reached(record: Reached, info: RunInfo) -> str:
     cause = with_names(record.cause)
     if template := _REACHED.get(record.event):
         return info.say(template, record.sequence, record.view, cause or "no cause given")
@@ -76,7 +76,11 @@ _FORMATS: Final[dict[type[Record], tuple[str, str, Callable[[Any], str]]]] = {
     records.Moved: ("!", "warn", lambda r: f"moves to its other site, in {r.city}"),
     records.Routed: ("→", "", lambda r: f"sends through {r.via}"),
     Notice: ("•", "warn", lambda r: r.text),
-    Accused: ("‼", "bad", lambda r: f"proves that {shown_node(r.culprit)} misbehaved: {r.kind}"),
+    Accused: (
+        "‼",
+        "bad",
+        lambda r: f"proves that {node_display_name(r.culprit)} misbehaved: {r.kind}",
+    ),
     Violation: ("✗", "bad", lambda r: f"VIOLATED {r.check}: {with_names(r.detail)}"),
 }
 """Record type -> (symbol, style, formatter)."""
@@ -101,15 +105,15 @@ _STEPS: Final = {
 arguments are the node and the type of the message."""
 
 
-def describe(record: Record, info: RunInfo) -> tuple[str, str, str]:
+def describe_record(record: Record, info: RunInfo) -> tuple[str, str, str]:
     """Formats a record for the event log as (symbol, style, text without the node's name)."""
     if isinstance(record, Reached):
-        return *_MARKS.get(record.event, ("•", "")), _reached(record, info)
+        return *_MARKS.get(record.event, ("•", "")), _describe_reached(record, info)
     mark, style, formatter = _FORMATS[type(record)]
     text = formatter(record)
     if isinstance(record, FaultChanged):
         sides = info.faults[record.index].what if record.kind == "partition" else ""
-        if targets := with_names(sides) or ", ".join(map(shown_node, record.nodes)):
+        if targets := with_names(sides) or ", ".join(map(node_display_name, record.nodes)):
             text += f": {targets}"
     return mark, style, text
 
@@ -123,21 +127,21 @@ def topic(record: Record, info: RunInfo) -> str:
 
 def sentence(record: Record, info: RunInfo) -> str:
     """Formats a record with the name of its node, if it has one."""
-    return f"{shown_node(record.node)} {describe(record, info)[2]}".lstrip()
+    return f"{node_display_name(record.node)} {describe_record(record, info)[2]}".lstrip()
 
 
-def step_words(event: Entry) -> str:
+def describe_event(event: Entry) -> str:
     """Names an event of the scheduler, such as ``prepare reaches v2``."""
     _, priority, _, action, payload = event
     # The action is usually a bound method of the host that the event concerns.
     target = getattr(action, "__self__", action)
-    node = shown_node(getattr(target, "id", "a node"))
+    node = node_display_name(getattr(target, "id", "a node"))
     return _STEPS.get(priority, "time passes").format(node, getattr(payload, "TYPE", "a message"))
 
 
 def with_names(text: str) -> str:
     """Replaces the node ids in a node's message with their display names."""
-    return re.sub(r"[\w-]+\.\w+", lambda match: shown_node(match[0]), text)
+    return re.sub(r"[\w-]+\.\w+", lambda match: node_display_name(match[0]), text)
 
 
 def short_unit(asset: str, units: Units) -> str:

@@ -194,7 +194,7 @@ class Actors:
         states = self._moves.get(key)
         if states is None:
             after: dict[int, Local] = {}
-            for step in self._possible(local, arriving):
+            for step in self._possible_steps(local, arriving):
                 reached, _ = self._step(local, step)
                 if reached is not local:
                     after[reached.number] = reached
@@ -203,16 +203,16 @@ class Actors:
 
     def events_between(self, local: Local, arriving: int, after: Local) -> tuple[Event, ...]:
         """The deliveries or time-outs that take a replica from state ``local`` to ``after``."""
-        for step in self._possible(local, arriving):
+        for step in self._possible_steps(local, arriving):
             reached, taken = self._step(local, step)
             if reached is after:
                 return taken
         raise AssertionError("no single step connects the two states")
 
-    def _possible(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
+    def _possible_steps(self, local: Local, arriving: int) -> Iterator[tuple[Event, ...]]:
         """Yield the events of each step that the replica can take: deliveries, then time-outs."""
         if self.bound.plain:
-            yield from ((number,) for number in bits(arriving))
+            yield from ((number,) for number in bit_positions(arriving))
         else:
             yield from self._delivery_groups(local, arriving)
         if not local.spent and local.view + 1 < self.bound.views:
@@ -254,7 +254,7 @@ class Actors:
         """
         votes: dict[Label, list[int]] = {}
         changes: dict[Label, int] = {}
-        for number in bits(arriving):
+        for number in bit_positions(arriving):
             message = self.mail.messages[number]
             if is_vote(message):
                 kind, _sender, *what = self.mail.labels[number]
@@ -265,7 +265,7 @@ class Actors:
                     yield (number,)
         for matching in votes.values():
             yield (*matching, *matching)
-        for number in bits(arriving):
+        for number in bit_positions(arriving):
             message = self.mail.messages[number]
             if isinstance(message, NewView):
                 named = self.mail.named_by(message)
@@ -281,7 +281,7 @@ class Actors:
         return is_primary and local.view == message.view and local.waits
 
 
-def bits(mask: int) -> Iterator[int]:
+def bit_positions(mask: int) -> Iterator[int]:
     """Yield the positions of the set bits, lowest first."""
     while mask:
         low = mask & -mask

@@ -13,7 +13,7 @@ from typing import Any
 
 import msgspec
 
-from chainsim.runs.assembly.settings import own_tuning, parameters
+from chainsim.runs.assembly.settings import parameters, protocol_tuning
 from chainsim.support.text.quantities import plural
 from consensus.common.replica import Replica
 from consensus.crypto import Verifier
@@ -152,7 +152,7 @@ def setting_of(scenario: Scenario, bound: Bound) -> Setting:
         requests,
         # Batches A and B have the same requests, and differ only in their time stamp.
         (Batch(0, requests, proposer), Batch(1, requests, proposer)),
-        own_tuning(scenario),
+        protocol_tuning(scenario),
     )
 
 

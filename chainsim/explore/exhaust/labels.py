@@ -87,7 +87,7 @@ class Labels:
             case BatchReply():
                 return (kind, sender, message.sequence, self.digest(message.batch.digest))
             case ViewChange():
-                entries = tuple(self._certificate(entry) for entry in message.prepared)
+                entries = tuple(self._certificate_label(entry) for entry in message.prepared)
                 signers = frozenset(vote.sender for vote in message.checkpoints)
                 label: Label = (kind, sender, message.view, message.stable, signers, entries)
             case NewView():
@@ -100,7 +100,7 @@ class Labels:
         self._digests.setdefault(message.digest_bytes, label)
         return label
 
-    def _certificate(self, entry: PreparedCertificate) -> Label:
+    def _certificate_label(self, entry: PreparedCertificate) -> Label:
         signers = frozenset(v.sender for v in entry.prepares) if self._proofs else ()
         return (entry.view, entry.sequence, self.digest(entry.digest), signers)
 
@@ -135,9 +135,9 @@ class Labels:
             return frozenset((self.of(key), self.of(item)) for key, item in value.items())
         if isinstance(value, (set, frozenset)):
             return frozenset(map(self.of, value))
-        return self._of_object(value)
+        return self._object_label(value)
 
-    def _of_object(self, value: Any) -> Any:
+    def _object_label(self, value: Any) -> Any:
         match value:
             case Request():
                 return ("request", value.sender, value.number)
@@ -146,7 +146,7 @@ class Labels:
             case Batch():
                 return self.digest(value.digest)
             case PreparedCertificate():
-                return self._certificate(value)
+                return self._certificate_label(value)
             case Certificate():
                 return (value.view, value.sequence, self.digest(value.digest))
             case Committee():

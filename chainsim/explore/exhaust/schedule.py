@@ -94,7 +94,7 @@ def read(path: Path) -> SavedSchedule:
         raise BadSchedule(f"{path} is not an exhaust schedule: {error}") from None
 
 
-def play(schedule: SavedSchedule) -> Iterator[tuple[Move, str]]:
+def replay_schedule(schedule: SavedSchedule) -> Iterator[tuple[Move, str]]:
     """Replay a schedule on fresh replicas; yield each step with its violation, or "".
 
     Raises ``BadSchedule`` at a step that is impossible.
@@ -122,9 +122,9 @@ class _Replay:
         for message in byzantine_messages(bound, setting):
             for name in bound.honest:
                 self._known[name, description(self._labels.message(message))] = message
-        self._collect()
+        self._collect_sent()
 
-    def _collect(self) -> None:
+    def _collect_sent(self) -> None:
         """Make the messages that the replicas have just sent deliverable."""
         for host in self._hosts.values():
             for message, to in host.sent:
@@ -140,7 +140,7 @@ class _Replay:
                 raise BadSchedule(f'step {number}: no honest replica is called "{step.to}"')
             for event in step.events:
                 self._apply(number, host, event)
-            self._collect()
+            self._collect_sent()
             yield step, self._violation()
 
     def is_dead(self) -> bool:

@@ -81,7 +81,7 @@ class Search:
         self.actors: Final = Actors(bound, setting)
         self._locals: Final = self.actors.locals
         self._seen: Final[set[int]] = set()
-        """The canonical keys of the global states so far; see ``_forms``."""
+        """The canonical keys of the global states so far; see ``_symmetric_keys``."""
         self._states: Final[list[int]] = []
         """Global states in discovery order, each packed into one integer."""
         self._parents: Final[list[int]] = []
@@ -102,7 +102,7 @@ class Search:
         """Search until completion, a violation or a limit. ``tell`` receives periodic progress. A
         ``KeyboardInterrupt`` stops the search and returns the coverage so far."""
         try:
-            self._add(self.actors.start, min(_forms(self.actors.start)), -1)
+            self._add(self.actors.start, min(_symmetric_keys(self.actors.start)), -1)
             violation = self._violation(self.actors.start, 0, 0)
             level_ends = 1  # the index of the first state of the next depth
             while violation is None and self._explored < len(self._states):
@@ -130,7 +130,7 @@ class Search:
     def _expand(self, index: int) -> Counterexample | None:
         """Add the new successors of the state at ``index``; return the first violation."""
         state = self._unpacked(self._states[index])
-        forms = _forms(state)
+        forms = _symmetric_keys(state)
         stuck = True
         moves = self.actors.moves
         for place, local in enumerate(state):
@@ -162,7 +162,7 @@ class Search:
 
     def _add(self, state: tuple[Local, ...], key: int, parent: int) -> None:
         self._seen.add(key)
-        self._states.append(_packed(local.number for local in state))
+        self._states.append(_pack_numbers(local.number for local in state))
         self._parents.append(parent)
 
     def _unpacked(self, packed: int) -> tuple[Local, ...]:
@@ -237,7 +237,7 @@ def is_dead(bound: Bound, replicas: Sequence[tuple[Facts, Collection[str]]]) -> 
     return not any(facts.executed or timers for facts, timers in replicas)
 
 
-def _forms(state: tuple[Local, ...]) -> list[int]:
+def _symmetric_keys(state: tuple[Local, ...]) -> list[int]:
     """Return a state's integer key under each renaming of the interchangeable replicas.
 
     States that differ only by a renaming have the same smallest key, which therefore identifies
@@ -246,7 +246,7 @@ def _forms(state: tuple[Local, ...]) -> list[int]:
     return list(map(sum, zip(*(local.forms for local in state), strict=True)))
 
 
-def _packed(numbers: Iterable[int]) -> int:
+def _pack_numbers(numbers: Iterable[int]) -> int:
     """Pack the numbers of the replicas' states into one integer, with ``WIDTH`` bits for each."""
     packed = 0
     for number in numbers:

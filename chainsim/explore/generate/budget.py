@@ -26,7 +26,7 @@ from msgspec.structs import replace
 from consensus.types import max_byzantine, max_faulty, quorum_size
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.transactions import LicenceSet, ValidatorUpdate
-from scenarios.derived_facts import declared, ledger_nodes
+from scenarios.derived_facts import ledger_nodes, protocol_declaration
 from scenarios.faults import Fault
 from scenarios.faults.base import LineFault, NodeFault
 from scenarios.faults.clock import CLOCK_FAULTS
@@ -34,17 +34,17 @@ from scenarios.faults.membership import LASTING
 from scenarios.faults.network import Partition
 from scenarios.faults.primitives import EVERYBODY
 from scenarios.faults.process import Diverge
-from scenarios.faults.windows import windows
+from scenarios.faults.windows import active_windows
 from scenarios.loading.cross_field_rules.fault_budget import (
     clocks_apart,
     forgets_votes,
-    is_foreseen,
+    is_planned_clock_fault,
 )
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.committee import listed_leaders
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.seats import planned_register
-from scenarios.plan.selectors import selected
+from scenarios.plan.selectors import selected_node_ids
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.values.client_ids import client_id
@@ -60,7 +60,7 @@ class Usage:
 
     def __init__(self, scenario: Scenario) -> None:
         self._scenario = scenario
-        self._model = declared(scenario).fault_bound
+        self._model = protocol_declaration(scenario).fault_bound
         self._members = {validator.id for validator in scenario.validators}
         changes = list(_membership_changes(scenario))
         self.joining = {node for change, node, _ in changes if change == "add"} - self._members
@@ -74,17 +74,20 @@ class Usage:
         self.causes: list[Fault] = []
         """The faults that make validators faulty."""
         for fault in scenario.faults:
-            # ``is_foreseen`` marks the clock errors that ``clocks_apart`` has counted above.
-            if (fault.makes_hostile() and not is_foreseen(fault)) or isinstance(fault, Diverge):
-                hit = self._resolve(fault.selectors(), fault)
+            # ``is_planned_clock_fault`` marks the clock errors that ``clocks_apart`` has counted
+            # above.
+            if (fault.makes_hostile() and not is_planned_clock_fault(fault)) or isinstance(
+                fault, Diverge
+            ):
+                hit = self._targets_of(fault.selectors(), fault)
                 self.byzantine |= hit
             else:
-                hit = self._unavailable(fault)
+                hit = self._unavailable_nodes(fault)
             if hit:
                 self.faulty |= hit
                 self.causes.append(fault)
             if forgets_votes(scenario, fault) and not fault.makes_hostile():
-                self.byzantine |= self._resolve(fault.selectors() or (EVERYBODY,), fault)
+                self.byzantine |= self._targets_of(fault.selectors() or (EVERYBODY,), fault)
 
     @property
     def safety_margin(self) -> int:
@@ -117,11 +120,11 @@ class Usage:
     def revives(self, fault: Fault) -> bool:
         """Whether a fault may restart an honest validator whose protocol keeps nothing on disk. It
         would forget its votes, which such a protocol need not survive."""
-        if not fault.REBOOTS or declared(self._scenario).has_disk:
+        if not fault.REBOOTS or protocol_declaration(self._scenario).has_disk:
             return False
         if fault.exceeds_crash_model() or _is_permanent_outage(fault):
             return False
-        return bool(self._resolve(fault.selectors() or (EVERYBODY,), fault))
+        return bool(self._targets_of(fault.selectors() or (EVERYBODY,), fault))
 
     def strands(self, fault: Fault, clients: Iterable[str]) -> bool:
         """Whether a fault may permanently stop one of ``clients`` or cut it off from the quorum."""
@@ -129,7 +132,7 @@ class Usage:
             return False
         hit = set(fault.selectors())
         if isinstance(fault, Partition):  # an operator's client stays with its validator
-            minority = self._unavailable(fault)
+            minority = self._unavailable_nodes(fault)
             hosts = self._voters if minority & self.unresolved else minority
             hit |= {client_id(node, hosts) for node in hosts}
         return any(name.startswith("city:") for name in hit) or not hit.isdisjoint(clients)
@@ -143,11 +146,15 @@ class Usage:
             for left in range(min(len(self.leaving), max(0, initial + joined - FEWEST)) + 1):
                 yield initial + joined - left, count - max(0, left - len(self.leaving - bad))
 
-    def _resolve(self, selectors: Iterable[str], fault: Fault) -> set[str]:
+    def _targets_of(self, selectors: Iterable[str], fault: Fault) -> set[str]:
         """Return the validators that a fault targets; placeholders for those chosen at run time."""
         targets: set[str] = set()
         for selector in selectors:
-            named = self._voters if selector == EVERYBODY else selected(self._scenario, selector)
+            named = (
+                self._voters
+                if selector == EVERYBODY
+                else selected_node_ids(self._scenario, selector)
+            )
             if named is not None:
                 targets |= self._voters.intersection(named)
                 continue
@@ -155,33 +162,33 @@ class Usage:
             # repetition.
             size = selector.partition(":")[2] or "1"
             count = max_faulty(len(self._voters), self._model) if size == "f" else int(size)
-            count *= sum(1 for _ in windows(fault, self._scenario.duration))
+            count *= sum(1 for _ in active_windows(fault, self._scenario.duration))
             targets |= {f"?{len(self.unresolved) + k}" for k in range(count)}
             self.unresolved |= targets - self._voters
         return targets
 
-    def _unavailable(self, fault: Fault) -> set[str]:
+    def _unavailable_nodes(self, fault: Fault) -> set[str]:
         """Return the validators that a fault may stop or disconnect permanently."""
         if not _is_permanent_outage(fault):
             return set()
         if isinstance(fault, NodeFault):
-            return self._resolve(fault.selectors(), fault) - self._restarted(fault)
+            return self._targets_of(fault.selectors(), fault) - self._restarted_nodes(fault)
         if isinstance(fault, Partition):
             # At best the largest group goes on, with the nodes that bridge the groups.
-            groups = [self._resolve(group, fault) for group in fault.groups]
-            named, bridge = set().union(*groups), self._resolve(fault.bridge, fault)
+            groups = [self._targets_of(group, fault) for group in fault.groups]
+            named, bridge = set().union(*groups), self._targets_of(fault.bridge, fault)
             groups.append(self._voters - named)
             return min(((self._voters | named) - group - bridge for group in groups), key=len)
         # A fault of links disables the side with fewer validators.
         if isinstance(fault, LineFault):
             sides = fault.sources(), fault.targets() or (EVERYBODY,)
-            ends = (self._resolve(side, fault) for side in sides)
+            ends = (self._targets_of(side, fault) for side in sides)
             fewer, more = sorted(ends, key=len)
             # If one side has only clients, count the other: a client needs f + 1 replies.
             return fewer if fewer or more == self._voters else more
         return set()
 
-    def _restarted(self, crash: Fault) -> set[str]:
+    def _restarted_nodes(self, crash: Fault) -> set[str]:
         """Return the validators whose crash is certain to be ended by a later ``restart``."""
         if crash.kind != "crash" or crash.at is None:
             return set()
@@ -190,7 +197,7 @@ class Usage:
             for fault in self._scenario.faults
             if fault.kind == "restart" and (fault.at or 0) > crash.at
             for selector in fault.selectors()
-            for node in selected(self._scenario, selector) or ()
+            for node in selected_node_ids(self._scenario, selector) or ()
         }
 
 
@@ -215,7 +222,7 @@ def _membership_changes(scenario: Scenario) -> Iterator[tuple[str, str, int]]:
                 yield "remove", change.body.party, change.at_us
 
 
-def explorable(base: Scenario) -> Scenario:
+def scenario_for_search(base: Scenario) -> Scenario:
     """Return the scenario for a search. If its randomly targeted or event-triggered faults may
     destroy the quorum under some seeds, it no longer expects the network to recover."""
     if not base.faults or base.expect.liveness != "recovers":
@@ -258,7 +265,7 @@ class Budget:
                 # LASTING are the kinds of fault that change the validator set or a key.
                 self._excluded |= LASTING
             # Clock errors add up, and the sum is unknown if the run decides whose clock is wrong.
-            if fault.kind in CLOCK_FAULTS and not is_foreseen(fault):
+            if fault.kind in CLOCK_FAULTS and not is_planned_clock_fault(fault):
                 self._excluded.update(CLOCK_FAULTS)
 
     def _decided_us(self) -> int:
@@ -267,7 +274,9 @@ class Budget:
         changes = [at_us for _, _, at_us in _membership_changes(self._base)]
         if not changes and not usage.faulty & usage.unresolved:
             return 0
-        starts = [w.from_us for fault in usage.causes for w in windows(fault, self._base.duration)]
+        starts = [
+            w.from_us for fault in usage.causes for w in active_windows(fault, self._base.duration)
+        ]
         return max((*changes, *starts)) + 1
 
     def allows(self, scenario: Scenario) -> bool:

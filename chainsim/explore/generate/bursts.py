@@ -18,12 +18,12 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Budget
-from chainsim.explore.generate.early_end import ended_early
+from chainsim.explore.generate.early_end import with_early_end
 from chainsim.explore.generate.environment import STEADY, with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
-from scenarios.derived_facts import is_long
+from scenarios.derived_facts import is_long_run
 from scenarios.faults import Fault
-from scenarios.faults.windows import windows
+from scenarios.faults.windows import active_windows
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
@@ -84,7 +84,7 @@ def around_traffic(generate: Generator) -> Generator:
 
     @wraps(generate)
     def generate_in_burst(base: Scenario, model: FaultModel, seed: int) -> Scenario:
-        if not is_long(base):
+        if not is_long_run(base):
             return generate(base, model, seed)
         base, burst = _with_burst(replace(base, seed=seed), model)
         drawn = generate(base, replace(model, faults_before=burst.length_us), seed)
@@ -115,15 +115,15 @@ def _with_burst(scenario: Scenario, model: FaultModel) -> tuple[Scenario, Burst]
     time-out at each end.
     """
     plan, timeout_us = plan_of(scenario), cast_of(scenario).timeout_us
-    moments_us = moments_of(scenario, plan, model)
+    moments_us = activity_times_us(scenario, plan, model)
     chosen_us = Stream(scenario.seed, "explore/burst").pick(moments_us)
     # The run must go on until ``calm_us``, when the drawn faults are over. Faults that would begin
     # before ``earliest_us`` are postponed by that much.
     earliest_us = Budget(scenario).earliest_us
     calm_us = chosen_us + HORIZON * timeout_us + (earliest_us if chosen_us < earliest_us else 0)
-    short = ended_early(scenario, plan, calm_us, AFTERMATH * timeout_us)
+    short = with_early_end(scenario, plan, calm_us, AFTERMATH * timeout_us)
     if short is not scenario:  # cutting changes the times of random arrivals, so choose again
-        moments_us = moments_of(short, plan_of(short), model)
+        moments_us = activity_times_us(short, plan_of(short), model)
         chosen_us = max(
             (at_us for at_us in moments_us if at_us <= chosen_us), default=moments_us[0]
         )
@@ -132,12 +132,12 @@ def _with_burst(scenario: Scenario, model: FaultModel) -> tuple[Scenario, Burst]
     return short, Burst(start_us, near_us[-1] + 1 + timeout_us // 4 - start_us, timeout_us)
 
 
-def moments_of(scenario: Scenario, plan: list[Submission], model: FaultModel) -> list[int]:
+def activity_times_us(scenario: Scenario, plan: list[Submission], model: FaultModel) -> list[int]:
     """The times at which a transaction is planned, or one of the scenario's own faults begins or
     ends, as far as the model allows faults then."""
     times_us = {submission.at_us for submission in plan}
     for fault in scenario.faults:
-        for window in () if fault.when else windows(fault, scenario.duration):
+        for window in () if fault.when else active_windows(fault, scenario.duration):
             times_us |= {window.from_us, window.until_us or window.from_us}
     limit_us = min(model.faults_before or scenario.duration, scenario.duration)
     return sorted(at_us for at_us in times_us if at_us < limit_us) or [0]

@@ -18,7 +18,7 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of
 from consensus.declaration import Declaration
 from consensus.declaring.external import Packet
 from nodes.hostile_clients import ATTACKS
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import LASTING
 from scenarios.market.genesis import has_assets
@@ -61,16 +61,18 @@ def named_anyway(model: FaultModel, protocol: Declaration) -> tuple[str, ...]:
     return ("mangle",) if is_possible and "mangle" in model.kinds else ()
 
 
-def excluded_in(base: Scenario) -> dict[str, str]:
+def kinds_excluded_in(base: Scenario) -> dict[str, str]:
     """Map each fault kind that a scenario's protocol or lack of assets rules out to the reason."""
     financial = () if has_assets(base) else ("revoke-licence", *ATTACKS, DIVERGE)
-    return dict.fromkeys(financial, "the scenario has no assets") | excluded_kinds(declared(base))
+    return dict.fromkeys(financial, "the scenario has no assets") | excluded_kinds(
+        protocol_declaration(base)
+    )
 
 
-def swept(base: Scenario, model: FaultModel) -> Declaration:
+def sweep_declaration(base: Scenario, model: FaultModel) -> Declaration:
     """Return the protocol's declaration for a search (a *sweep*). If the protocol seems to support
     no changes of the validator set, declare so, unless the user has named the fault kinds."""
-    protocol = declared(base)
+    protocol = protocol_declaration(base)
     if protocol.opaque or model.kinds or not has_fixed_set(base):
         return protocol
     return replace(protocol, membership=False)

@@ -45,7 +45,7 @@ def with_relative_latency(scenario: Scenario) -> Scenario:
     return _with_latency(scenario, high_us // stream.pick((2, 16)), high_us)
 
 
-def slowed(scenario: Scenario, chance_ppm: int) -> Scenario:
+def with_slow_network(scenario: Scenario, chance_ppm: int) -> Scenario:
     """With probability ``chance_ppm``, make messages take 0.5 to 4 time-outs for the whole run."""
     stream = Stream(scenario.seed, "explore/slow")
     if not stream.chance(chance_ppm):

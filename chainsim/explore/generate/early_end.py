@@ -12,7 +12,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.environment import with_general_expectations
-from scenarios.faults.windows import windows
+from scenarios.faults.windows import active_windows
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
 from scenarios.workload.base import Submission, Workload
@@ -28,7 +28,7 @@ LATER_MOMENTS: Final = 5
 show that the network works again."""
 
 
-def ended_early(
+def with_early_end(
     scenario: Scenario, plan: Sequence[Submission], calm_us: int, margin_us: int
 ) -> Scenario:
     """Return the scenario cut off soon after its faults, or unchanged if it can't be cut.
@@ -43,7 +43,7 @@ def ended_early(
     if any(fault.when for fault in scenario.faults):
         return scenario
     for fault in scenario.faults:
-        for window in windows(fault, scenario.duration):
+        for window in active_windows(fault, scenario.duration):
             calm_us = max(calm_us, window.until_us or window.from_us)
     later_us = sorted({step.at_us for step in plan if step.at_us > calm_us})
     first_us = {step.workload: step.at_us for step in reversed(plan)}  # by the workload's index
@@ -51,7 +51,7 @@ def ended_early(
     count = LATER_MOMENTS
     while count < len(later_us) and (end_us := later_us[count - 1] + margin_us) < scenario.duration:
         workload = tuple(
-            _cut(original, end_us)
+            _cut_workload(original, end_us)
             for index, original in enumerate(scenario.workload)
             if first_us.get(index, 0) < end_us
         )
@@ -62,7 +62,7 @@ def ended_early(
     return scenario
 
 
-def _cut(workload: Workload, end_us: int) -> Workload:
+def _cut_workload(workload: Workload, end_us: int) -> Workload:
     """The workload without its part after ``end_us``. The kinds of workload that are not handled
     here end with the run by themselves, or can't be cut."""
     if isinstance(workload, Steady):

@@ -14,24 +14,24 @@ from typing import Final
 import msgspec
 
 from chainsim.explore.generate.budget import Budget, Usage
-from chainsim.explore.generate.delays import slowed, with_relative_fsync
+from chainsim.explore.generate.delays import with_relative_fsync, with_slow_network
 from chainsim.explore.generate.leaders import with_drawn_leaders
 from chainsim.explore.generate.limits import with_small_limits
 from chainsim.explore.generate.model import (
     FaultModel,
     cast_of,
+    explore_table_of,
     is_slow,
     last_beginning_us,
     resized,
-    table_of,
 )
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.genesis import has_assets, home_currency, plain_clients
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario, UniformLatency
 from scenarios.support.rng import Stream
 from scenarios.tables.expect_spec import Expect
@@ -85,9 +85,9 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
     # The order of leaders is drawn only if the base has an [explore] table, and not in two cases:
     # its faults or its time limit were chosen for its present leaders; or it sets QBFT options,
     # perhaps to imitate Besu (a QBFT implementation), where leaders can't be listed.
-    if table_of(base) and not (base.faults or base.expect.within or base.consensus.qbft):
+    if explore_table_of(base) and not (base.faults or base.expect.within or base.consensus.qbft):
         scenario = with_drawn_leaders(scenario)
-    return with_small_limits(slowed(scenario, model.slow_network), model)
+    return with_small_limits(with_slow_network(scenario, model.slow_network), model)
 
 
 def with_drawn_policies(scenario: Scenario) -> Scenario:
@@ -172,7 +172,7 @@ def _is_censor(fault: Fault) -> bool:
 def _censor_one_client(scenario: Scenario, stream: Stream) -> tuple[Scenario, tuple[str, ...]]:
     """Make all censoring validators ignore the same client. Return the new scenario, and the other
     clients' cash accounts (or ids, without assets) for background traffic."""
-    spec = merged(scenario)
+    spec = merged_genesis(scenario)
     owners = {
         account.id: account.owner
         for account in spec.accounts
@@ -204,9 +204,13 @@ def with_faults(
     nothing on disk, a validator can't safely restart, so its crashes are made permanent.
     """
     budget = Budget(base)
-    faults = [_postponed(fault, budget.earliest_us) for fault in faults]
+    faults = [_postpone_fault(fault, budget.earliest_us) for fault in faults]
     for index, fault in enumerate(faults):
-        if fault.kind == "crash" and not declared(base).has_disk and Usage(base).revives(fault):
+        if (
+            fault.kind == "crash"
+            and not protocol_declaration(base).has_disk
+            and Usage(base).revives(fault)
+        ):
             faults[index] = msgspec.structs.replace(fault, for_=None, until=None, every=None)
 
     def extended(drawn: list[Fault]) -> Scenario:
@@ -224,7 +228,7 @@ def with_faults(
     return scenario
 
 
-def _postponed(fault: Fault, earliest_us: int) -> Fault:
+def _postpone_fault(fault: Fault, earliest_us: int) -> Fault:
     """Shift a timed fault by ``earliest_us`` if it would begin before that time."""
     if fault.when or (fault.at or 0) >= earliest_us:
         return fault

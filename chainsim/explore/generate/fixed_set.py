@@ -16,7 +16,7 @@ from chainsim.support.guard import Guard
 from consensus.declaring.lookup import PROTOCOLS
 from consensus.protocol import Environment
 from nodes.validator import Validator
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -32,7 +32,7 @@ _inferred: Final[dict[str, bool]] = {}
 
 def has_fixed_set(base: Scenario) -> bool:
     """Whether the scenario's protocol supports neither membership changes nor observers."""
-    protocol, name = declared(base), base.consensus.protocol
+    protocol, name = protocol_declaration(base), base.consensus.protocol
     # Of the built-in protocols, only the opaque ones (whose messages checks can't read) are fixed.
     if protocol.opaque or name in PROTOCOLS:
         return protocol.opaque

@@ -10,9 +10,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from consensus.types import max_faulty
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.market.committee import listed_leaders
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
@@ -31,7 +31,9 @@ def with_drawn_leaders(scenario: Scenario) -> Scenario:
     if has_own_code or consensus.leaders or len(ids) < 2 or not stream.chance(LIST_CHANCE):
         return scenario
     # With more than f leaders, one stays honest whichever validators other draws make Byzantine.
-    count = stream.between(max_faulty(len(ids), declared(scenario).fault_bound) + 1, len(ids) - 1)
+    count = stream.between(
+        max_faulty(len(ids), protocol_declaration(scenario).fault_bound) + 1, len(ids) - 1
+    )
     return with_leaders(scenario, tuple(stream.sample(ids, count)))
 
 
@@ -40,7 +42,7 @@ def without_lost_leaders(scenario: Scenario) -> Scenario:
     if not scenario.consensus.leaders:
         return scenario
     known = {node.id for node in all_ledger_nodes(scenario)}
-    known |= {party.id for party in merged(scenario).parties}
+    known |= {party.id for party in merged_genesis(scenario).parties}
     return with_leaders(scenario, tuple(id_ for id_ in listed_leaders(scenario) if id_ in known))
 
 

@@ -18,9 +18,9 @@ from chainsim.explore.generate.model import FaultModel, cast_of, is_slow
 from consensus.parameters import DEFAULT_LIMITS, Parameters
 from nodes.ledger.genesis import Policies
 from nodes.snapshots import STABLE_KEPT
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.market.genesis import has_assets
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.cities import investor_cities
 from scenarios.schema import ConsensusLimits, Scenario
 from scenarios.support.rng import PPM, Stream
@@ -50,7 +50,7 @@ def with_small_limits(scenario: Scenario, model: FaultModel) -> Scenario:
     each limit is shrunk with probability one half, unless ``[consensus.limits]`` sets it."""
     stream = Stream(scenario.seed, "explore/limits")
     chance = CHANCE if model.small_limits is None else model.small_limits
-    if declared(scenario).opaque or not stream.chance(chance):
+    if protocol_declaration(scenario).opaque or not stream.chance(chance):
         return scenario
     if may_shrink_windows(scenario):
         scenario = _with_small_windows(scenario, stream)
@@ -58,12 +58,12 @@ def with_small_limits(scenario: Scenario, model: FaultModel) -> Scenario:
         rewrite_after = min(scenario.disk.rewrite_after, stream.pick((2, 4, 16)))
         scenario = replace(scenario, disk=replace(scenario.disk, rewrite_after=rewrite_after))
     stated = scenario.consensus.limits or ConsensusLimits()
-    lowest, drawn = minimums(scenario), dict[str, int]()
+    lowest, drawn = minimum_limits(scenario), dict[str, int]()
     for name, default in asdict(DEFAULT_LIMITS).items():
         if stream.chance(PPM // 2) and getattr(stated, name) is None:
             drawn[name] = min(default, lowest[name] + stream.pick(MARGINS))
             if name == "pool_per_client":  # the minimums of later fields depend on it
-                lowest = minimums(_with_limits(scenario, replace(stated, **drawn)))
+                lowest = minimum_limits(_with_limits(scenario, replace(stated, **drawn)))
     return _with_limits(scenario, replace(stated, **drawn))
 
 
@@ -78,7 +78,7 @@ def may_shrink_windows(scenario: Scenario) -> bool:
     return scenario.expect.within is None and is_short and not is_slow(scenario)
 
 
-def has_room(scenario: Scenario, model: FaultModel) -> bool:
+def can_add_traffic(scenario: Scenario, model: FaultModel) -> bool:
     """Whether the search may add traffic to a scenario, or lengthen it. The fault model must allow
     extra payments, the ledger must have assets to pay with, and the load must be short."""
     return model.steady_traffic > 0 and has_assets(scenario) and may_shrink_windows(scenario)
@@ -108,7 +108,7 @@ def with_small_pieces(scenario: Scenario, model: FaultModel) -> Scenario:
     stated = scenario.consensus.limits or ConsensusLimits()
     if model.small_limits == 0 or asdict(stated)["piece_bytes"] is not None:
         return scenario
-    piece_bytes = min(DEFAULT_LIMITS.piece_bytes, minimums(scenario)["piece_bytes"])
+    piece_bytes = min(DEFAULT_LIMITS.piece_bytes, minimum_limits(scenario)["piece_bytes"])
     return _with_limits(scenario, replace(stated, piece_bytes=piece_bytes))
 
 
@@ -116,9 +116,9 @@ def _with_limits(scenario: Scenario, limits: ConsensusLimits) -> Scenario:
     return replace(scenario, consensus=replace(scenario.consensus, limits=limits))
 
 
-def minimums(scenario: Scenario) -> dict[str, int]:
+def minimum_limits(scenario: Scenario) -> dict[str, int]:
     """The lowest value of each consensus limit at which the scenario can still make progress."""
-    parameters, genesis = settings_of(Parameters, scenario.consensus), merged(scenario)
+    parameters, genesis = settings_of(Parameters, scenario.consensus), merged_genesis(scenario)
     requests = genesis.policies.request_window or Policies().request_window
     clients = len(genesis.parties) + len(investor_cities(scenario)) + DRAWN_CLIENTS
     total = clients * parameters.limits.pool_per_client
@@ -164,7 +164,7 @@ def _with_small_windows(scenario: Scenario, stream: Stream) -> Scenario:
         drawn |= {"checkpoint_interval": interval, "window": window}
     if stream.chance(PPM // 4) and consensus.block_max_bytes is None:
         drawn["block_max_bytes"] = stream.pick((1, 700, 1_000))
-    if stream.chance(PPM // 2) and merged(scenario).policies.request_window is None:
+    if stream.chance(PPM // 2) and merged_genesis(scenario).policies.request_window is None:
         policies = replace(genesis.policies, request_window=stream.pick((1, 2, 4)))
         genesis = replace(genesis, policies=policies)
     return replace(scenario, consensus=replace(consensus, **drawn), genesis=genesis)

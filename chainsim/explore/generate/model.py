@@ -20,14 +20,14 @@ from chainsim.explore.generate.leaders import without_lost_leaders
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import declaration_of
 from consensus.types import FaultBound, max_faulty
-from nodes.byzantine import BEHAVIOURS, traits_of
+from nodes.byzantine import BEHAVIOURS, behaviour_traits
 from nodes.byzantine.sampling import Drawn
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.market.committee import keyless_committee, listed_leaders
 from scenarios.market.genesis import has_assets
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.sites import without_lost_entry_nodes
-from scenarios.plan.selectors import selected
+from scenarios.plan.selectors import selected_node_ids
 from scenarios.schema import Scenario, UniformLatency, Validator
 from scenarios.tables.explore_spec import Explore
 from scenarios.tables.genesis_spec import PARTY_ROLES
@@ -57,7 +57,7 @@ PROTOCOL_SIZES: Final = (3, 3, 3, 3, 4, 4, 4, 4, 5, 6, 7)
 """The sizes of the shipped base ``explore-protocol``."""
 
 
-def table_of(scenario: Scenario) -> FaultModel | None:
+def explore_table_of(scenario: Scenario) -> FaultModel | None:
     """Return a scenario's ``[explore]`` table, or None. An old file (schema 1) without one gets the
     table of the shipped base scenario with the same name."""
     implied = None if scenario.meanings.own_fault_model else MODELS.get(scenario.name)
@@ -70,7 +70,7 @@ def model_of(scenario: Scenario) -> FaultModel:
     The sizes and slow networks of the shipped bases were chosen for PBFT. They are adapted to other
     protocols, also if the user's table is an unchanged copy of a shipped one.
     """
-    model, protocol = table_of(scenario) or FaultModel(), declared(scenario)
+    model, protocol = explore_table_of(scenario) or FaultModel(), protocol_declaration(scenario)
     shipped = next((known for known in MODELS.values() if known.sizes == model.sizes), FaultModel())
     is_shipped = shipped in (model, MODELS.get(scenario.name))
     if protocol.fault_model == "crash" and model.sizes and is_shipped:
@@ -78,7 +78,7 @@ def model_of(scenario: Scenario) -> FaultModel:
     # `resilience` is set if the protocol needs more validators for f faults than the optimum, such
     # as 5f + 1. Larger sizes then keep the number of tolerated faults the same.
     if protocol.resilience and (is_shipped or model.sizes in (shipped.sizes, PROTOCOL_SIZES)):
-        sizes = tuple(_equivalent(n, protocol.fault_bound) for n in model.sizes)
+        sizes = tuple(_equivalent_size(n, protocol.fault_bound) for n in model.sizes)
         model = msgspec.structs.replace(model, sizes=sizes)
     # Slow networks test that time-outs grow. A protocol whose messages chainsim can't read
     # (`opaque`), such as Raft, isn't required to do that.
@@ -91,7 +91,7 @@ def model_of(scenario: Scenario) -> FaultModel:
     return model
 
 
-def _equivalent(n: int, bound: FaultBound) -> int:
+def _equivalent_size(n: int, bound: FaultBound) -> int:
     """The number of validators with which a protocol with ``bound`` tolerates as many faults as an
     optimal protocol does with ``n``."""
     optimal = FaultBound(bound.fault_model)
@@ -105,7 +105,11 @@ def former_sizes(scenario: Scenario, sizes: tuple[int, ...]) -> tuple[int, ...]:
     if scenario.name == "explore-protocol" and sizes == model_of(scenario).sizes:
         return tuple(5 if size == 6 else size for size in sizes)
     is_listed = sizes and any(known.sizes == sizes for known in MODELS.values())
-    return CRASH_SIZES if is_listed and declared(scenario).fault_model == "crash" else sizes
+    return (
+        CRASH_SIZES
+        if is_listed and protocol_declaration(scenario).fault_model == "crash"
+        else sizes
+    )
 
 
 def behaviours_of(model: FaultModel) -> tuple[str, ...]:
@@ -116,12 +120,12 @@ def behaviours_of(model: FaultModel) -> tuple[str, ...]:
 
 def drawn_as(way: Drawn, names: Iterable[str]) -> tuple[str, ...]:
     """Keep the Byzantine behaviours whose declared frequency in searches is ``way``."""
-    return tuple(name for name in names if traits_of(name).SAMPLING.drawn is way)
+    return tuple(name for name in names if behaviour_traits(name).SAMPLING.drawn is way)
 
 
 def possible(names: tuple[str, ...], protocol: Declaration) -> tuple[str, ...]:
     """Keep the behaviours that fit the protocol."""
-    return tuple(name for name in names if traits_of(name).fits(protocol))
+    return tuple(name for name in names if behaviour_traits(name).fits(protocol))
 
 
 class Cast(msgspec.Struct, frozen=True):
@@ -153,10 +157,12 @@ def cast_of(scenario: Scenario) -> Cast:
     consensus, committee = scenario.consensus, keyless_committee(scenario)
     return Cast(
         ids=ids,
-        leaders=tuple(declared(scenario).leader_of(committee, view) for view in range(len(ids))),
-        f=max_faulty(len(ids), declared(scenario).fault_bound),
+        leaders=tuple(
+            protocol_declaration(scenario).leader_of(committee, view) for view in range(len(ids))
+        ),
+        f=max_faulty(len(ids), protocol_declaration(scenario).fault_bound),
         hostile=hostile_in(scenario),
-        busy_us=_busy_us(scenario),
+        busy_us=_traffic_end_us(scenario),
         timeout_us=max(consensus.request_timeout, consensus.view_change_timeout),
         protocol=declaration_of(consensus.protocol),
         firms=_firms(scenario) if has_assets(scenario) else (),
@@ -168,7 +174,7 @@ def _firms(scenario: Scenario) -> tuple[str, ...]:
     """Return the validators that are licensed exchanges or not yet parties on the ledger."""
     others = {
         party.id
-        for party in merged(scenario).parties
+        for party in merged_genesis(scenario).parties
         if PARTY_ROLES.get(party.role or "") != "vasp" or party.licence != "LICENSED"
     }
     return tuple(validator.id for validator in scenario.validators if validator.id not in others)
@@ -215,11 +221,13 @@ def hostile_in(scenario: Scenario) -> tuple[str, ...]:
     named: set[str] = set()
     for fault in scenario.faults:
         if fault.makes_hostile():
-            named.update(*(selected(scenario, selector) or () for selector in fault.selectors()))
+            named.update(
+                *(selected_node_ids(scenario, selector) or () for selector in fault.selectors())
+            )
     return tuple(validator.id for validator in scenario.validators if validator.id in named)
 
 
-def _busy_us(scenario: Scenario) -> int:
+def _traffic_end_us(scenario: Scenario) -> int:
     """The time of the last planned transaction; a quarter of the run if no workload states one."""
     ends = [0]
     for workload in scenario.workload:

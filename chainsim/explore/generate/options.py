@@ -26,10 +26,10 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.rare_faults import TOLERATED_US, rare_kinds
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.faults.view_changes import requests_across_hold
-from chainsim.explore.generate.limits import has_room, may_shrink_windows
-from chainsim.explore.generate.model import FaultModel, cast_of, is_slow, table_of
+from chainsim.explore.generate.limits import can_add_traffic, may_shrink_windows
+from chainsim.explore.generate.model import FaultModel, cast_of, explore_table_of, is_slow
 from chainsim.runs.assembly.settings import world_settings
-from scenarios.derived_facts import conduct, declared
+from scenarios.derived_facts import conduct, protocol_declaration
 from scenarios.faults import Fault, When
 from scenarios.faults.clock import Skew
 from scenarios.faults.membership import RotateKey
@@ -48,19 +48,19 @@ MAX_TIMEOUTS_WITH_EMPTY_BLOCKS: Final = 2_000
 REAL_SIGNATURES_CHANCE: Final = 20_000
 
 
-def why_rules_stay(scenario: Scenario) -> str | None:
+def why_options_are_fixed(scenario: Scenario) -> str | None:
     """Return why the search must not change this scenario's QBFT options, or None if it may."""
     if scenario.consensus.qbft:
         return "the scenario sets consensus.qbft"
     # ``expect.within`` is a deadline for recovery, and other options may recover more slowly.
     if scenario.expect.within:
         return "they could miss the scenario's expect.within"
-    if not table_of(scenario):
+    if not explore_table_of(scenario):
         return "the scenario has no [explore] table"
     return None
 
 
-def with_drawn_rules(scenario: Scenario, model: FaultModel) -> Scenario:
+def with_drawn_options(scenario: Scenario, model: FaultModel) -> Scenario:
     """Return the scenario with random ``[consensus.qbft]`` options, and faults that exercise them.
 
     Most seeds get the scenario back unchanged, as does any protocol without QBFT's options.
@@ -68,8 +68,8 @@ def with_drawn_rules(scenario: Scenario, model: FaultModel) -> Scenario:
     """
     stream = Stream(scenario.seed, "explore/rules")
     if (
-        not declared(scenario).qbft_rules
-        or why_rules_stay(scenario)
+        not protocol_declaration(scenario).qbft_rules
+        or why_options_are_fixed(scenario)
         or not stream.chance(QBFT_OPTIONS_CHANCE)
     ):
         return scenario
@@ -77,7 +77,7 @@ def with_drawn_rules(scenario: Scenario, model: FaultModel) -> Scenario:
     draw = Draw(Stream(scenario.seed, "explore/rules-with-faults"), cast_of(scenario), model)
     faults = _restart_without_votes(draw, scenario)
     # These options matter only in a rare situation, so each comes with faults that create it.
-    for set_option in (_no_late_commits, _round_cap, _build_limit, _preexecution, _clock_lead):
+    for set_option in (_no_late_commits, _round_cap, _draw_build_limit, _preexecution, _clock_lead):
         if draw.stream.chance(NON_DEFAULT_CHANCE):
             scenario, option_faults = set_option(draw, scenario)
             faults += option_faults
@@ -159,7 +159,7 @@ def _round_cap(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
     return _with_options(scenario, max_round_timeout=cap_us), [outage]
 
 
-def _build_limit(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
+def _draw_build_limit(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
     """Set ``max_build_percent`` so low that a block has room for very few transactions.
 
     The option limits the execution time of a block's transactions, in percent of the block
@@ -222,7 +222,7 @@ def _meets_in_capped_rounds(scenario: Scenario) -> bool:
     return rules.joins_early and rules.resends
 
 
-def with_drawn_cap(scenario: Scenario) -> Scenario:
+def with_drawn_timeout_cap(scenario: Scenario) -> Scenario:
     """In half of the seeds, cap the time-out at two to four times its first length.
 
     This sets ``max_view_timeout``, which is not specific to QBFT. A scenario with a cap of its own
@@ -239,6 +239,6 @@ def with_drawn_cap(scenario: Scenario) -> Scenario:
 
 def with_real_signatures(draw: Draw, scenario: Scenario) -> Scenario:
     """In a few short runs, sign with the slow Ed25519, so that its code and caches get tested."""
-    if not has_room(scenario, draw.model) or not draw.stream.chance(REAL_SIGNATURES_CHANCE):
+    if not can_add_traffic(scenario, draw.model) or not draw.stream.chance(REAL_SIGNATURES_CHANCE):
         return scenario
     return replace(scenario, consensus=replace(scenario.consensus, signatures="ed25519"))

@@ -84,7 +84,7 @@ class Adversary(FaultyMachines):
     def route(self, message: Message) -> None:
         """Decide for each receiver whether a message arrives on time, late or never."""
         if message.is_lie:
-            return  # `_plan_lie` has already scheduled its delivery
+            return  # `_schedule_forgery` has already scheduled its delivery
         sender = self.kernel.processes[message.sender]
         if not sender.is_byzantine:
             self._track_progress(message)
@@ -109,7 +109,7 @@ class Adversary(FaultyMachines):
         if self._liar is not None and sender.is_byzantine:
             lies, withholds = self._liar.before(sender, message, self._keeper is not None)
             for lie, receivers in lies:
-                self._plan_lie(lie, receivers & (allowed | sender.bit))
+                self._schedule_forgery(lie, receivers & (allowed | sender.bit))
                 if withholds:
                     on_time &= ~receivers
                     late &= ~receivers
@@ -144,7 +144,7 @@ class Adversary(FaultyMachines):
             at_us - now_us, self._deliver_late if is_late else self.deliver, receiver, message
         )
 
-    def _plan_lie(self, lie: Message, receivers: int) -> None:
+    def _schedule_forgery(self, lie: Message, receivers: int) -> None:
         """Schedule a forged message without delay. It thus overtakes the true message, and all
         receivers get several forgeries in the same order."""
         for process in self._processes:
@@ -236,11 +236,11 @@ class Adversary(FaultyMachines):
         if self._keeper is not None:
             self.is_over = process is not self._keeper and process.decided >= self._keeper.decided
         elif self._moves.keeps_secret and self._absent.spare:
-            self._keep_secret(process, cause)
+            self._hide_decision(process, cause)
         else:
             self.is_over = all(node.decided >= self._index for node in self.kernel.honest)
 
-    def _keep_secret(self, keeper: Process, cause: object) -> None:
+    def _hide_decision(self, keeper: Process, cause: object) -> None:
         """Cut off the node that has just decided, and stop the phase that made it decide."""
         stream = self.stream
         self._keeper = keeper

@@ -72,11 +72,11 @@ class Liar:
 
         self._phases[true.kind] += 1
         count = stream.between(3, 5) if has_secret else stream.between(1, 2)
-        variants = [self._changes(liar, true) for _ in range(count)]
+        variants = [self._draw_changes(liar, true) for _ in range(count)]
         lies = []
         for changes in sorted(variants, key=lambda variant: self._mildness(true, variant)):
             if changes and (lie := self._lies.tell(liar, true, changes)):
-                lies.append((lie, self._receivers(liar)))
+                lies.append((lie, self._draw_receivers(liar)))
         self._told[phase] = lies, stream.chance(25 * PERCENT)
         return self._told[phase]
 
@@ -94,7 +94,7 @@ class Liar:
             self._affected[kind] = self._stream.chance(60 * PERCENT)
         return self._affected[kind]
 
-    def _receivers(self, liar: Process) -> int:
+    def _draw_receivers(self, liar: Process) -> int:
         if self._stream.chance(75 * PERCENT):
             return EVERYONE
         processes = self._kernel.processes.values()
@@ -102,7 +102,7 @@ class Liar:
             peer for peer in processes if peer is not liar and self._stream.bits(1)
         )
 
-    def _changes(self, liar: Process, true: Message) -> list[Change]:
+    def _draw_changes(self, liar: Process, true: Message) -> list[Change]:
         """Draw the changes of one lie."""
         stream, reading = self._stream, self._lies.read(true)
         changes = self._copied_fields(liar, true) if stream.chance(70 * PERCENT) else []
@@ -128,7 +128,7 @@ class Liar:
         )
 
         # Choose among the outermost differing fields, except those that hold the round or index.
-        paths = {name: reading.paths[name] for name in self._differing(reading, source)}
+        paths = {name: reading.paths[name] for name in self._differing_fields(reading, source)}
         outer = [name for name in paths if not _is_inside(paths[name], paths.values())]
         outer = [name for name in outer if not _is_label(reading.values[name], true)]
         count = stream.pick((1, 1, 1, 2, len(outer)))
@@ -144,7 +144,7 @@ class Liar:
                 names += [field for field in kept if stream.chance(80 * PERCENT)]
         return [(name, source) for name in names]
 
-    def _differing(self, reading: Reading, other: Message) -> list[str]:
+    def _differing_fields(self, reading: Reading, other: Message) -> list[str]:
         theirs = self._lies.read(other).values
         return [name for name, value in reading.values.items() if theirs.get(name, value) != value]
 

@@ -16,7 +16,7 @@ from typing import Final
 import msgspec
 
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults.byzantine import ALTER
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
@@ -70,7 +70,7 @@ def allowed_moves(base: Scenario, model: FaultModel, *, is_byzantine: bool) -> f
         if not (is_byzantine and model.byzantine and is_listed):
             moves.discard(behaviour)
     # A node without a disk can't restart. It can only stay down, which isolating it covers already.
-    if not declared(base).has_disk:
+    if not protocol_declaration(base).has_disk:
         moves -= {"restart", "slow-disk", "torn-write"}
     return frozenset(moves)
 

@@ -96,18 +96,18 @@ class Rounds:
 
     def audience(self, message: Message) -> int:
         """The processes that hear a message's sender in its round."""
-        round_ = self._round_of(message)
+        round_ = self._round_key(message)
         if round_ not in self._audiences:
             self._audiences[round_] = self._draw_audiences()
         return self._audiences[round_][message.sender]
 
     def fate(self, message: Message) -> Fate:
-        phase = message.index, self._round_of(message), message.kind
+        phase = message.index, self._round_key(message), message.kind
         if phase not in self._fates:
-            self._fates[phase] = self._draw_fate(*phase[1:])
+            self._fates[phase] = self._draw_delivery(*phase[1:])
         return self._fates[phase]
 
-    def _round_of(self, message: Message) -> int:
+    def _round_key(self, message: Message) -> int:
         """The key under which the choices for a message's round are stored. With ``moves.period``,
         stormy rounds reuse earlier choices, whose keys are negative to keep them from calm
         rounds."""
@@ -140,7 +140,7 @@ class Rounds:
 
     def _draw_partition(self) -> dict[str, int]:
         stream = self._stream
-        side = self._some_quorum() if stream.chance(80 * PERCENT) else self._half()
+        side = self._some_quorum() if stream.chance(80 * PERCENT) else self._random_mask()
         # Two quorums may share just one honest node. As a bridge it hears both sides, so safety
         # then depends on its remembering its votes.
         inside = [
@@ -162,17 +162,17 @@ class Rounds:
         if way == "both":
             return {first.name: (others, 0), second.name: (others, 0)}
         if way == "split":
-            half = self._half()
+            half = self._random_mask()
             return {first.name: (half & others, 0), second.name: (~half & others, 0)}
         # The passive twin is usually deaf too, so that it later acts as if it had missed the round.
-        active = self._take_turns((first, second))
+        active = self._pick_next_twin((first, second))
         passive = second if active is first else first
         return {
             active.name: (others, 0),
             passive.name: (0, passive.bit if stream.chance(70 * PERCENT) else 0),
         }
 
-    def _draw_fate(self, round_: int, kind: str) -> Fate:
+    def _draw_delivery(self, round_: int, kind: str) -> Fate:
         stream, moves = self._stream, self.moves
         if self.stormy <= 0:
             return Fate()
@@ -201,7 +201,7 @@ class Rounds:
                 (EVERYONE, 0),
                 (EVERYONE, single),
                 (EVERYONE, quorum),
-                (EVERYONE, self._half()),
+                (EVERYONE, self._random_mask()),
                 (single, 0),
             )
         )
@@ -229,15 +229,15 @@ class Rounds:
     def _some_quorum(self) -> int:
         """A quorum of validators, with one copy of each twin."""
         chosen = self._stream.sample(self._copies, self._quorum)
-        return mask_of(map(self._take_turns, chosen))
+        return mask_of(map(self._pick_next_twin, chosen))
 
-    def _take_turns(self, copies: Sequence[Process]) -> Process:
+    def _pick_next_twin(self, copies: Sequence[Process]) -> Process:
         """Pick the twin that speaks next: usually not the last speaker, which knows more."""
         others = [copy for copy in copies if copy is not self._last_speaker.get(copy.id)]
         speaker = self._stream.pick(others if others and self._stream.bits(3) else copies)
         self._last_speaker[speaker.id] = speaker
         return speaker
 
-    def _half(self) -> int:
+    def _random_mask(self) -> int:
         """A random mask, which includes each process with probability one half."""
         return self._stream.bits(max(process.bit for process in self._processes).bit_length())

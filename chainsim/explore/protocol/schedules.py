@@ -29,11 +29,11 @@ from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.replay import Recovery
 from chainsim.users_protocols.protocol_run.run import PROTOCOL_ERRORS, Finished
 from consensus.types import max_byzantine
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults.byzantine import ALTER
 from scenarios.market.committee import keyless_committee
 from scenarios.schema import Scenario
-from scenarios.support.rng import Stream, derive
+from scenarios.support.rng import Stream, derive_bytes
 
 SETUP_EVENTS: Final = 50
 """The cost, in events, that is charged for starting a run. Without it, a protocol that does nothing
@@ -111,7 +111,7 @@ class Runs:
         moves = draw_moves(allowed, stream, self._profile.rounds)
         byzantine: tuple[str, ...] = ()
         if moves.twins or moves.lying:
-            byzantine = _byzantine(scenario, stream, first="")
+            byzantine = _draw_byzantine(scenario, stream, first="")
         return _run_kernel(
             Kernel(scenario, byzantine), lambda run: Adversary(run, moves, allowed, stream).run()
         )
@@ -127,7 +127,7 @@ class Runs:
             first = ""
             if turn is not None and self._profile.first_proposer in ids:
                 first = ids[(ids.index(self._profile.first_proposer) + turn) % len(ids)]
-            byzantine = _byzantine(scenario, stream, first)
+            byzantine = _draw_byzantine(scenario, stream, first)
         return _run_kernel(
             Kernel(scenario, byzantine),
             lambda run: DirectedRun(run, self._profile, allowed, choices).run(),
@@ -137,7 +137,7 @@ class Runs:
         """The random stream of a run, its scenario, and the moves that it may make."""
         stream = self._stream(name)
         scenario = self._scenario(self._size(stream), name)
-        allowed = allowed_moves(self._base, self._model, is_byzantine=_tolerated(scenario) > 0)
+        allowed = allowed_moves(self._base, self._model, is_byzantine=_max_faulty(scenario) > 0)
         return stream, scenario, allowed
 
     def _size(self, stream: Stream) -> int:
@@ -145,7 +145,7 @@ class Runs:
         sizes = self._model.sizes
         if not sizes:
             return 0
-        exponent = SIZE_EXPONENTS[declared(self._base).fault_model]
+        exponent = SIZE_EXPONENTS[protocol_declaration(self._base).fault_model]
         weight_sums = list(accumulate(SIZE_WEIGHT // size**exponent for size in sizes))
         return sizes[bisect_right(weight_sums, stream.below(weight_sums[-1]))]
 
@@ -155,7 +155,7 @@ class Runs:
     def _scenario(self, size: int, name: str) -> Scenario:
         """The base with a seed of its own, and with ``size`` validators unless that is 0."""
         scenario = resized(self._base, size) if size else self._base
-        return replace(scenario, seed=int.from_bytes(derive(self._seed, name, 4), "big"))
+        return replace(scenario, seed=int.from_bytes(derive_bytes(self._seed, name, 4), "big"))
 
 
 def _runs_until(make: Callable[[int], Finished], max_events: int) -> Iterator[Finished]:
@@ -169,15 +169,15 @@ def _runs_until(make: Callable[[int], Finished], max_events: int) -> Iterator[Fi
         yield finished
 
 
-def _tolerated(scenario: Scenario) -> int:
-    return max_byzantine(len(scenario.validators), declared(scenario).fault_bound)
+def _max_faulty(scenario: Scenario) -> int:
+    return max_byzantine(len(scenario.validators), protocol_declaration(scenario).fault_bound)
 
 
-def _byzantine(scenario: Scenario, stream: Stream, first: str) -> tuple[str, ...]:
+def _draw_byzantine(scenario: Scenario, stream: Stream, first: str) -> tuple[str, ...]:
     """Draw as many Byzantine validators as the protocol tolerates, with ``first`` among them."""
     ids = [validator.id for validator in scenario.validators]
     candidates = sorted(stream.sample(ids, len(ids)), key=lambda id_: id_ != first)
-    return tuple(sorted(candidates[: _tolerated(scenario)], key=ids.index))
+    return tuple(sorted(candidates[: _max_faulty(scenario)], key=ids.index))
 
 
 def _run_kernel(kernel: Kernel, drive: Callable[[Kernel], None]) -> Finished:

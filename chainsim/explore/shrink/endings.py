@@ -19,7 +19,7 @@ from chainsim.explore.shrink.step_order import StepOrder
 from chainsim.explore.shrink.steps import steps_of
 from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.network import Network
-from chainsim.users_protocols.protocol_run.replay import Replay, scenario_of
+from chainsim.users_protocols.protocol_run.replay import Replay, replay_scenario_of
 from chainsim.users_protocols.protocol_run.run import PROTOCOL_ERRORS, run_steps
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
@@ -79,4 +79,4 @@ def _end_healthily(
                 network.resume(process)
         network.max_events = kernel.events + EVENTS_PER_LINK * len(kernel.ids) ** 2
         network.run()
-    return scenario_of(kernel) if kernel.judge.has_failed else None
+    return replay_scenario_of(kernel) if kernel.judge.has_failed else None

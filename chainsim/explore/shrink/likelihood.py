@@ -97,7 +97,7 @@ OnProgress = Callable[[int, int], None]
 """Called with (points done, points in all); may raise ``Interrupted``."""
 
 
-def likelihood(
+def failure_likelihood(
     scenario: Scenario,
     check: str,
     executor: Executor,
@@ -139,7 +139,7 @@ def likelihood(
     try:
         # First measure evenly over the whole run, then more densely where the curve rises most.
         measure_at(coarse)
-        measure_at(_between(*curve().rise, extra))
+        measure_at(_times_between(*curve().rise, extra))
     except (Interrupted, Abandoned):
         if not point_at:
             raise
@@ -151,7 +151,7 @@ def likelihood(
     return msgspec.structs.replace(done, events=original.between(first.at_us, last.at_us))
 
 
-def _between(first: Point, last: Point, count: int) -> list[int]:
+def _times_between(first: Point, last: Point, count: int) -> list[int]:
     """Return up to ``count`` evenly spaced times between two points."""
     width_us = last.at_us - first.at_us
     return sorted({first.at_us + width_us * k // (count + 1) for k in range(1, count + 1)})
@@ -159,7 +159,7 @@ def _between(first: Point, last: Point, count: int) -> list[int]:
 
 def _measure_all(task: Task, moments: list[int], executor: Executor) -> Iterator[Point]:
     """Measure a point for each of the times on the executor, and yield them as they finish."""
-    futures = {executor.submit(measure, task, at_us) for at_us in moments}
+    futures = {executor.submit(measure_point, task, at_us) for at_us in moments}
     try:
         while futures:
             done, futures = wait(futures, POLL_S, FIRST_COMPLETED)
@@ -172,7 +172,7 @@ def _measure_all(task: Task, moments: list[int], executor: Executor) -> Iterator
             future.cancel()
 
 
-def measure(task: Task, at_us: int) -> Point:
+def measure_point(task: Task, at_us: int) -> Point:
     """Count how many reruns still fail if their random choices are redrawn from ``at_us`` on."""
     fails = sum(outcome.fails_like(task.failure) for outcome in _reruns(task, at_us))
     return Point(at_us=at_us, runs=task.tries, fails=fails)
@@ -181,7 +181,7 @@ def measure(task: Task, at_us: int) -> Point:
 def _reruns(task: Task, at_us: int) -> Iterator[Outcome]:
     if task.scenario.schedule is None:
         for number in range(task.tries):
-            yield reseeded(task.scenario, at_us, number, task.failure.check)
+            yield run_reseeded(task.scenario, at_us, number, task.failure.check)
         return
     beginning = Beginning(task.scenario, at_us)
     for number in range(task.tries):
@@ -189,7 +189,7 @@ def _reruns(task: Task, at_us: int) -> Iterator[Outcome]:
         yield outcome_of_steps(beginning.continued(number))
 
 
-def reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Outcome:
+def run_reseeded(scenario: Scenario, at_us: int, number: int, check: str = "") -> Outcome:
     """Run the scenario, and switch to the ``number``-th alternative random streams at ``at_us``.
 
     If ``check`` is given, the run ends at its violation, and other optional checks are skipped.
@@ -227,12 +227,12 @@ class _OriginalRun:
         self.failed_us = max(1, self._first_us.get(self.failure.check, self._last_us))
 
     def _listen(self, recorder: Recorder) -> None:
-        recorder.subscribe(Violation, self._violated)
+        recorder.subscribe(Violation, self._on_violation)
         recorder.subscribe(Reached, self._reached)
-        recorder.subscribe(FaultChanged, self._fault)
-        recorder.subscribe(NodeChanged, self._node)
+        recorder.subscribe(FaultChanged, self._on_fault)
+        recorder.subscribe(NodeChanged, self._on_node)
 
-    def _violated(self, record: Violation) -> None:
+    def _on_violation(self, record: Violation) -> None:
         self._first_us.setdefault(record.check, record.at_us)
 
     def _note(self, record: Record, text: str, *, is_important: bool = True) -> None:
@@ -248,11 +248,11 @@ class _OriginalRun:
         place = f"round {record.view}" + (f", {record.sequence}" if record.sequence else "")
         self._note(record, f"{record.node} sends {record.type} ({place})", is_important=False)
 
-    def _fault(self, record: FaultChanged) -> None:
+    def _on_fault(self, record: FaultChanged) -> None:
         hit = f" of {', '.join(record.nodes)}" if record.nodes else ""
         self._note(record, f"{record.kind}{hit} {'begins' if record.active else 'ends'}")
 
-    def _node(self, record: NodeChanged) -> None:
+    def _on_node(self, record: NodeChanged) -> None:
         self._note(record, f"{record.node} {record.state}")
 
     def between(self, first_us: int, last_us: int) -> tuple[str, ...]:

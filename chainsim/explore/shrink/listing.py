@@ -21,10 +21,10 @@ from chainsim.explore.sweep.outcome import Found
 from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.support.text.amounts import Units, scenario_units
-from chainsim.support.text.columns import aligned
+from chainsim.support.text.columns import align_columns
 from nodes.ledger.transactions import BODIES
 from scenarios.schema import Scenario
-from scenarios.syntax.toml_writer import inline, to_document
+from scenarios.syntax.toml_writer import to_document, to_inline_toml
 from scenarios.values.money import Amount, parse_amount
 from scenarios.values.units import show_duration
 from scenarios.workload.bodies import convert_fields, unit_of
@@ -68,9 +68,11 @@ def fault_lines(scenario: Scenario) -> list[str]:
     tables = [to_document(fault, brief=True) for fault in scenario.faults[:MAX_LINES]]
     rows = []
     for table in tables:
-        fields = (f"{name}={inline(value)}" for name, value in table.items() if name != "kind")
+        fields = (
+            f"{name}={to_inline_toml(value)}" for name, value in table.items() if name != "kind"
+        )
         rows.append((table["kind"], ", ".join(fields)))
-    return [line.rstrip() for line in aligned(rows)] + _omitted_line(len(scenario.faults))
+    return [line.rstrip() for line in align_columns(rows)] + _omitted_line(len(scenario.faults))
 
 
 def step_lines(scenario: Scenario) -> list[str]:
@@ -87,13 +89,14 @@ def step_lines(scenario: Scenario) -> list[str]:
             show_duration(step.at),
             "+".join((step.from_, *step.cosigners)),
             step.tx,
-            _details(step, units, auctioned),
+            _format_step_fields(step, units, auctioned),
         )
         for step in steps[:MAX_LINES]
     ]
     time_width = max((len(time) for time, *_ in rows), default=0)
     lines = [
-        line.rstrip() for line in aligned([(time.rjust(time_width), *rest) for time, *rest in rows])
+        line.rstrip()
+        for line in align_columns([(time.rjust(time_width), *rest) for time, *rest in rows])
     ]
     # Verbs are actions such as ``pay``, which stand for one or more transactions.
     verbs = [
@@ -113,7 +116,7 @@ def _omitted_line(count: int) -> list[str]:
     return [f"and {count - MAX_LINES} more"] if count > MAX_LINES else []
 
 
-def _details(step: Step, units: Units, auctioned: Mapping[Any, Any]) -> str:
+def _format_step_fields(step: Step, units: Units, auctioned: Mapping[Any, Any]) -> str:
     """Format a step's fields as ``name=value, …``, with amounts in readable units."""
     # A bare number is an amount of the bond series that the step names, defines or bids for.
     named = (step.body.get(name) for name in ("series", "scope"))
@@ -131,10 +134,10 @@ def _details(step: Step, units: Units, auctioned: Mapping[Any, Any]) -> str:
     approvals = step.approvals and to_document(step.approvals, brief=True)
     envelope |= {"step_reference": step.reference, "approvals": approvals}
     body = convert_fields(BODIES[step.tx], step.body, readable)
-    return ", ".join(_fields(body | envelope))
+    return ", ".join(_format_fields(body | envelope))
 
 
-def _fields(table: dict[str, Any]) -> Iterator[str]:
+def _format_fields(table: dict[str, Any]) -> Iterator[str]:
     """Each field as ``name=value``, except unset ones, keys and hashes."""
     for name, value in table.items():
         if value is None or value is False or value in ("", {}) or name.endswith(("_key", "_hash")):
@@ -148,7 +151,7 @@ def _fields(table: dict[str, Any]) -> Iterator[str]:
 
 def _format_value(value: Any) -> str:
     if isinstance(value, dict):
-        return "{" + ", ".join(_fields(value)) + "}"
+        return "{" + ", ".join(_format_fields(value)) + "}"
     if isinstance(value, list | tuple):
         items = [_format_value(item) for item in value[:MAX_ITEMS]]
         return "[" + ", ".join([*items, "…"] if len(value) > MAX_ITEMS else items) + "]"

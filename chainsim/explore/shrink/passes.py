@@ -21,12 +21,12 @@ from chainsim.explore.generate.faults.reconfiguration import without_idle_observ
 from chainsim.explore.generate.leaders import with_leaders
 from chainsim.explore.generate.model import without_lost_nodes
 from consensus.types import max_faulty
-from nodes.byzantine import traits_of
-from scenarios.derived_facts import conduct, declared
+from nodes.byzantine import behaviour_traits
+from scenarios.derived_facts import conduct, protocol_declaration
 from scenarios.faults import Fault
 from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.market.genesis import has_assets, make_genesis
-from scenarios.plan.submissions import of_workload, plan_of
+from scenarios.plan.submissions import plan_of, workload_submissions
 from scenarios.schema import ClientSettings, Consensus, ConsensusLimits, Disk, Scenario
 from scenarios.support.keys import Keys
 from scenarios.tables.qbft_spec import Qbft
@@ -63,7 +63,7 @@ def spelt_out(scenario: Scenario) -> Scenario:
     workloads = list(scenario.workload)
     for index, workload in enumerate(scenario.workload):
         if isinstance(workload, Transfers | Market):
-            planned = of_workload(scenario, genesis, keys, index)
+            planned = workload_submissions(scenario, genesis, keys, index)
             workloads[index] = Script(steps=tuple(step_of(item, keys) for item in planned))
     return with_workloads(scenario, workloads)
 
@@ -116,7 +116,7 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario without unused nodes, then with fewer validators, down to the
     smallest set that tolerates one fault."""
     yield without_lost_nodes(without_idle_intruder(without_idle_observers(scenario)))
-    if max_faulty(len(scenario.validators) - 1, declared(scenario).fault_bound) < 1:
+    if max_faulty(len(scenario.validators) - 1, protocol_declaration(scenario).fault_bound) < 1:
         return
     for gone in reversed(scenario.validators):
         validators = tuple(v for v in scenario.validators if v is not gone)
@@ -128,7 +128,7 @@ def fewer_validators(scenario: Scenario) -> Iterator[Scenario]:
         yield without_lost_nodes(replace(scenario, validators=validators, faults=faults))
 
 
-def shorten(scenario: Scenario) -> Iterator[Scenario]:
+def shorter_duration(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario with a shorter duration."""
     for divisor in (8, 4, 2):
         yield replace(scenario, duration=max(1, scenario.duration // divisor))
@@ -140,11 +140,11 @@ def narrow_windows(scenario: Scenario) -> Iterator[Scenario]:
         for name in ("for_", "downtime"):
             length_us = getattr(fault, name, None)
             if length_us is not None and length_us > 2 * ROUND_US:
-                yield with_changed_fault(scenario, index, {name: _rounded(length_us // 2)})
+                yield with_changed_fault(scenario, index, {name: _round_down_us(length_us // 2)})
         for name in ("at", "for_"):
             at_us = getattr(fault, name)
             if at_us is not None and at_us % ROUND_US:
-                yield with_changed_fault(scenario, index, {name: _rounded(at_us)})
+                yield with_changed_fault(scenario, index, {name: _round_down_us(at_us)})
 
 
 def fewer_nodes(scenario: Scenario) -> Iterator[Scenario]:
@@ -166,7 +166,7 @@ def fewer_views(scenario: Scenario) -> Iterator[Scenario]:
     """
     for index, fault in enumerate(scenario.faults):
         groups = getattr(fault, "groups", ())
-        if not traits_of(getattr(fault, "behaviour", "")).HAS_TWIN or len(groups) <= 2:
+        if not behaviour_traits(getattr(fault, "behaviour", "")).HAS_TWIN or len(groups) <= 2:
             continue
         # Keep only the first pairs, but never just one pair with an empty side.
         for kept in range(2, len(groups), 2):
@@ -221,7 +221,7 @@ def default_limits(scenario: Scenario) -> Iterator[Scenario]:
         yield replace(scenario, genesis=replace(scenario.genesis, policies=policies))
 
 
-def default_rules(scenario: Scenario) -> Iterator[Scenario]:
+def default_protocol_options(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario without a list of leaders, or with fewer of QBFT's options."""
     consensus = scenario.consensus
     if consensus.leaders:
@@ -267,9 +267,9 @@ PASSES: Final[dict[str, Pass]] = {
     "less work": drop_workload,
     "fewer validators": fewer_validators,
     "default limits": default_limits,
-    "default rules": default_rules,
+    "default rules": default_protocol_options,
     "plain requests": plain_requests,
-    "less time": shorten,
+    "less time": shorter_duration,
     "simpler faults": simpler_faults,
     "fewer views": fewer_views,
     "fewer nodes": fewer_nodes,
@@ -292,7 +292,7 @@ def size_of(scenario: Scenario) -> int:
     return len(scenario.faults) + len(scenario.validators) + len(plan_of(scenario)) + options
 
 
-def _rounded(time_us: int) -> int:
+def _round_down_us(time_us: int) -> int:
     return max(ROUND_US, time_us // ROUND_US * ROUND_US)
 
 
@@ -301,7 +301,7 @@ def _without_node(fault: Fault, gone: str) -> Fault | None:
     changes: dict[str, Any] = {}
     for name in (*TARGETS, "receivers", "bridge", "groups", "members", "order", *IN_STAGES):
         value = getattr(fault, name, None)
-        left = _without(value, gone)
+        left = _without_id(value, gone)
         if left == value:
             continue
         if not left and name in TARGETS:
@@ -315,8 +315,8 @@ def _without_node(fault: Fault, gone: str) -> Fault | None:
     return changed_fault(fault, changes) if changes else fault
 
 
-def _without(value: Any, gone: str) -> Any:
+def _without_id(value: Any, gone: str) -> Any:
     """Remove the id ``gone`` from nested tuples; return None if ``value`` is that id itself."""
     if isinstance(value, tuple):
-        return tuple(_without(item, gone) for item in value if item != gone)
+        return tuple(_without_id(item, gone) for item in value if item != gone)
     return None if value == gone else value

@@ -17,7 +17,7 @@ from chainsim.explore.protocol.adversary import Adversary
 from chainsim.explore.protocol.moves import allowed_moves, draw_moves
 from chainsim.explore.shrink.steps import steps_of
 from chainsim.users_protocols.protocol_run.kernel import Kernel
-from chainsim.users_protocols.protocol_run.replay import Names, Replay, scenario_of
+from chainsim.users_protocols.protocol_run.replay import Names, Replay, replay_scenario_of
 from chainsim.users_protocols.protocol_run.run import PROTOCOL_ERRORS, Finished, run_steps
 from chainsim.users_protocols.protocol_run.turns import turns_of
 from scenarios.schema import Scenario
@@ -45,7 +45,7 @@ class Beginning:
         """(arrival time, delivery) of each message that was in flight at the moment."""
         if not at_us:  # at time 0 nothing is kept
             return
-        for index, step in enumerate(steps_of(scenario_of(kernel))):
+        for index, step in enumerate(steps_of(replay_scenario_of(kernel))):
             if ends_us[index] <= at_us:
                 self._steps.append(step)
             elif isinstance(step, Deliver):
@@ -64,12 +64,12 @@ class Beginning:
                 Replay(kernel).take_all(tuple(self._steps))
                 if not kernel.judge.has_failed:
                     stream = Stream(self._scenario.seed, f"when/{self._at_us}/{number}")
-                    self._adversary(kernel, stream).run()
+                    self._new_adversary(kernel, stream).run()
         except PROTOCOL_ERRORS as error:
             return Finished(kernel, error)
         return Finished(kernel)
 
-    def _adversary(self, kernel: Kernel, stream: Stream) -> Adversary:
+    def _new_adversary(self, kernel: Kernel, stream: Stream) -> Adversary:
         """Create an adversary with newly drawn moves, ready to continue the kernel's run."""
         model = model_of(self._scenario)
         allowed = allowed_moves(self._scenario, model, is_byzantine=bool(kernel.byzantine))

@@ -25,9 +25,9 @@ from chainsim.explore.shrink.step_shrinker import StepShrinker
 from chainsim.explore.shrink.steps import steps_of
 from chainsim.explore.sweep.outcome import Found, Outcome, Runner, judges_of, run_scenario
 from chainsim.simulation.status import Progress
-from chainsim.support.stopping import Abandoned, checkpoint, grace, left_s, time_limit
+from chainsim.support.stopping import Abandoned, checkpoint, grace_period, time_left_s, time_limit
 from consensus.types import max_byzantine
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
 
@@ -117,19 +117,19 @@ def shrink(
     run_observed = partial(run_scenario, further=judges_of(scenario, check), progress=count)
     if cuts is not None:
         run_observed = partial(run_observed, listen=cuts.listen)
-    with grace():  # let this run go a little past the deadline
+    with grace_period():  # let this run go a little past the deadline
         outcome = (run or run_observed)(scenario)
     failure = outcome.failure(check)
-    run = run or _limited(judges_of(scenario, failure.check), MAX_GROWTH * max(messages))
+    run = run or _limited_runner(judges_of(scenario, failure.check), MAX_GROWTH * max(messages))
     # A user's own check, such as for a minimum balance, can also be broken by removing a payment.
     # So if the failure needed faults, require that each candidate still passes without them.
     is_users_check = failure.check in (scenario.expect.checks or ())
-    needs_faults = is_users_check and _holds_without_faults(scenario, failure, run)
+    needs_faults = is_users_check and _passes_without_faults(scenario, failure, run)
 
     def still_fails(candidate: Scenario, result: Outcome) -> bool:
         if not result.fails_like(failure):
             return False
-        return not needs_faults or _holds_without_faults(candidate, failure, run)
+        return not needs_faults or _passes_without_faults(candidate, failure, run)
 
     work = Shrinker(scenario, outcome, still_fails, run, budget, tell)
     complete = work.minimise(cuts.candidates(scenario, failure.check) if cuts else ())
@@ -146,7 +146,7 @@ def shrink(
     )
 
 
-def _holds_without_faults(scenario: Scenario, failure: Found, run: Runner) -> bool:
+def _passes_without_faults(scenario: Scenario, failure: Found, run: Runner) -> bool:
     """Whether the scenario is free of ``failure`` once its faults are removed. False if it has no
     faults, or can't be run without them."""
     undisturbed = msgspec.structs.replace(scenario, faults=())
@@ -162,7 +162,7 @@ def _shrink_steps(
     scenario: Scenario, check: str, budget: ShrinkBudget, tell: OnProgress | None
 ) -> Shrunk:
     """Shrink a run of the protocol alone."""
-    with grace():
+    with grace_period():
         failure = run_scenario(scenario).failure(check)
 
     def on_run(name: str) -> None:
@@ -173,7 +173,7 @@ def _shrink_steps(
     work = StepShrinker(scenario, failure, budget, on_run)
     with time_limit(budget.left_s):
         complete = work.minimise()
-    with grace():
+    with grace_period():
         outcome = run_scenario(work.scenario)
     return Shrunk(
         scenario=work.scenario,
@@ -188,12 +188,12 @@ def _shrink_steps(
     )
 
 
-def _limited(further: tuple[str, ...], max_messages: int) -> Runner:
+def _limited_runner(further: tuple[str, ...], max_messages: int) -> Runner:
     """Returns a runner with the optional checks ``further`` that abandons a run after
     ``max_messages``."""
 
     def progress(so_far: Progress) -> None:
-        if so_far.messages > max_messages or left_s() <= 0:
+        if so_far.messages > max_messages or time_left_s() <= 0:
             raise Abandoned
 
     return partial(run_scenario, further=further, progress=progress)
@@ -232,7 +232,7 @@ class Shrinker:
             any(self._try_candidate(cut, "large cuts") for cut in cuts)
             self._try_candidate(spelt_out(self.scenario), "single transactions")
             while self.simplify(PASSES):
-                if not self._with_other_seeds():
+                if not self._try_other_seeds():
                     return True
         except Abandoned:
             pass
@@ -241,20 +241,20 @@ class Shrinker:
     def simplify(self, passes: Mapping[str, Pass]) -> bool:
         """Repeat ``passes`` until none applies; False if a limit came first."""
         try:
-            while sum(self._pass(name, simpler) for name, simpler in passes.items()):
+            while sum(self._run_pass(name, simpler) for name, simpler in passes.items()):
                 pass
         except Abandoned:
             return False
         return True
 
-    def _pass(self, name: str, simpler: Pass) -> bool:
+    def _run_pass(self, name: str, simpler: Pass) -> bool:
         """Apply one kind of simplification while the failure persists; True if it ever applied."""
         better = False
         while any(self._try_candidate(candidate, name) for candidate in simpler(self.scenario)):
             better = True
         return better
 
-    def _with_other_seeds(self) -> bool:
+    def _try_other_seeds(self) -> bool:
         """Retry rejected candidates under other seeds; return whether one fails.
 
         A race that needs an extra fault under one seed may not need it under another.
@@ -273,7 +273,7 @@ class Shrinker:
         if candidate == self.scenario:
             return False
         key = msgspec.msgpack.encode(candidate)
-        if key in self._refused or not self._allowed(candidate):
+        if key in self._refused or not self._is_allowed(candidate):
             return False
         outcome = self._outcome_of(candidate)
         if outcome is not None and self._keeps(candidate, outcome):
@@ -293,14 +293,14 @@ class Shrinker:
                 self.runs += 1
                 outcome = self._run(candidate)
             except Abandoned:
-                if left_s() <= 0:
+                if time_left_s() <= 0:
                     raise
                 self._budget.count_run(MAX_GROWTH * MIN_MESSAGES)  # it has sent at least these
                 return None
         self._budget.count_run(outcome.events)
         return outcome
 
-    def _allowed(self, candidate: Scenario) -> bool:
+    def _is_allowed(self, candidate: Scenario) -> bool:
         """Whether a candidate is valid, and stays within the fault budget if the original did."""
         if self._within_budget and not _is_within_budget(candidate):
             return False
@@ -311,5 +311,5 @@ class Shrinker:
 
 
 def _is_within_budget(scenario: Scenario) -> bool:
-    allowed = max_byzantine(len(scenario.validators), declared(scenario).fault_bound)
+    allowed = max_byzantine(len(scenario.validators), protocol_declaration(scenario).fault_bound)
     return len(hostile_in(scenario)) <= allowed

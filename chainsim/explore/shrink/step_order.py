@@ -51,11 +51,11 @@ class StepOrder:
 
     def sorted(self) -> list[int]:
         """Returns the places of all steps in an equivalent order, phase by phase."""
-        return self._linear(list(self._of_node.values()))
+        return self._merge_sequences(list(self._of_node.values()))
 
     def needed_for(self, last: int) -> set[int]:
         """The step at ``last``, and all that must precede it."""
-        needs = self._needs(list(self._of_node.values()))
+        needs = self._predecessors(list(self._of_node.values()))
         needed = {last}
         for place in range(last, -1, -1):
             if place in needed:
@@ -72,10 +72,10 @@ class StepOrder:
                 if self._ranks[earlier] > self._ranks[later]:
                     moved = [place for place in places if place != later]
                     moved.insert(moved.index(earlier), later)
-                    if order := self._linear([moved, *others]):
+                    if order := self._merge_sequences([moved, *others]):
                         yield order
 
-    def _needs(self, sequences: Sequence[list[int]]) -> dict[int, list[int]]:
+    def _predecessors(self, sequences: Sequence[list[int]]) -> dict[int, list[int]]:
         """Map each step to those that must directly precede it, given each node's sequence."""
         needs = {place: list(causes) for place, causes in enumerate(self._causes)}
         for sequence in sequences:
@@ -83,10 +83,10 @@ class StepOrder:
                 needs[later].append(earlier)
         return needs
 
-    def _linear(self, sequences: Sequence[list[int]]) -> list[int]:
+    def _merge_sequences(self, sequences: Sequence[list[int]]) -> list[int]:
         """Merge the nodes' sequences into one order. Deliveries go by rank, and other steps come as
         late as possible. Returns [] if the dependencies have a cycle."""
-        needs = self._needs(sequences)
+        needs = self._predecessors(sequences)
         try:
             possible = list(TopologicalSorter(needs).static_order())
         except CycleError:

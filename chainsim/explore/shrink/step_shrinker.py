@@ -23,7 +23,7 @@ from chainsim.explore.shrink.step_order import StepOrder
 from chainsim.explore.shrink.steps import PASSES, steps_of, with_steps, without_times
 from chainsim.explore.sweep.outcome import Found, outcome_of_steps
 from chainsim.support.stopping import Abandoned, checkpoint
-from chainsim.users_protocols.protocol_run.replay import scenario_of
+from chainsim.users_protocols.protocol_run.replay import replay_scenario_of
 from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.loading.cross_field_rules.schedule import schedule_problems
 from scenarios.schema import Scenario
@@ -62,16 +62,16 @@ class StepShrinker:
             # adds the steps of that recovery to the schedule.
             self.scenario = self._try(self.scenario, recovers=True) or self.scenario
             self._simplify()
-            self._sort()
+            self._sort_steps()
             self._end_healthily()
-            self._sort()
+            self._sort_steps()
             self._simplify()  # another order may need fewer steps
         except Abandoned:
             return False
         return True
 
     def _simplify(self) -> None:
-        while sum(self._pass(name, simpler) for name, simpler in PASSES.items()):
+        while sum(self._run_pass(name, simpler) for name, simpler in PASSES.items()):
             pass
 
     def _end_healthily(self) -> None:
@@ -87,7 +87,7 @@ class StepShrinker:
         finally:
             self.scenario = best
 
-    def _sort(self) -> None:
+    def _sort_steps(self) -> None:
         """Group the steps by phase of the protocol, for readability, while the run still fails."""
         for _ in range(MAX_SWAPS):
             order = StepOrder(run_steps(self.scenario, recovers=False).kernel)
@@ -100,7 +100,7 @@ class StepShrinker:
             else:
                 return
 
-    def _pass(self, name: str, simpler: Callable[[Scenario], Iterator[Scenario]]) -> bool:
+    def _run_pass(self, name: str, simpler: Callable[[Scenario], Iterator[Scenario]]) -> bool:
         """Try each candidate of a pass once; True if any was kept."""
         before = self.scenario
         refused = 0
@@ -136,7 +136,7 @@ class StepShrinker:
         if not outcome_of_steps(finished).fails_like(self._failure):
             self._rejected.add(digest)
             return None
-        taken = scenario_of(finished.kernel)
+        taken = replay_scenario_of(finished.kernel)
         # A run records the time of each step. Drop the times again if the candidate had none.
         has_times = recovers or any(step.at is not None for step in steps_of(candidate))
         return taken if has_times else next(without_times(taken))

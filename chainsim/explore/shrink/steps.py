@@ -38,7 +38,7 @@ def with_steps(scenario: Scenario, steps: Iterable[Step]) -> Scenario:
     return replace(scenario, schedule=replace(scenario.schedule, steps=tuple(steps)))
 
 
-def _without(scenario: Scenario, places: Iterable[int]) -> Scenario:
+def _without_steps(scenario: Scenario, places: Iterable[int]) -> Scenario:
     gone = set(places)
     return with_steps(
         scenario, (step for place, step in enumerate(steps_of(scenario)) if place not in gone)
@@ -55,8 +55,8 @@ def without_byzantine(scenario: Scenario) -> Iterator[Scenario]:
         second_only = [step for step in schedule.steps if id_ not in nodes_in(step)]
         for steps in (
             first_only,
-            _renamed(second_only, {twin: id_}),
-            _renamed(schedule.steps, {twin: id_}),
+            _rename_nodes(second_only, {twin: id_}),
+            _rename_nodes(schedule.steps, {twin: id_}),
         ):
             honest = tuple(
                 step for step in steps if not (needs_byzantine(step) and step.node == id_)
@@ -104,7 +104,7 @@ def groups(scenario: Scenario) -> Iterator[list[int]]:
 def without_groups(scenario: Scenario) -> Iterator[Scenario]:
     """Remove steps that belong together."""
     for places in groups(scenario):
-        yield _without(scenario, places)
+        yield _without_steps(scenario, places)
 
 
 def without_ranges(scenario: Scenario) -> Iterator[Scenario]:
@@ -113,7 +113,7 @@ def without_ranges(scenario: Scenario) -> Iterator[Scenario]:
     length = max(1, count // 8)
     while length:
         for end in range(count, 0, -length):
-            yield _without(scenario, range(max(0, end - length), end))
+            yield _without_steps(scenario, range(max(0, end - length), end))
         length //= 2
 
 
@@ -126,13 +126,13 @@ def fewer_rounds(scenario: Scenario) -> Iterator[Scenario]:
         values = sorted({getattr(name, label) for name in names})
         for length in range(min(len(ids), len(values)), 0, -1):
             for start in values[:-1]:
-                cut = _cut(steps, label, start, length)
+                cut = _cut_and_renumber(steps, label, start, length)
                 yield with_steps(scenario, cut)
                 if label == "round" and start in values[:2] and length < len(ids):
-                    yield _rotated(with_steps(scenario, cut), length)
+                    yield _rotate_validators(with_steps(scenario, cut), length)
 
 
-def _cut(steps: Sequence[Step], label: str, start: int, length: int) -> list[Step]:
+def _cut_and_renumber(steps: Sequence[Step], label: str, start: int, length: int) -> list[Step]:
     """Remove ``length`` rounds or indexes from ``start`` on, and renumber the later ones.
 
     ``label`` is "round" or "index". Steps that boot a node or give it a value to propose stay,
@@ -159,18 +159,18 @@ def _cut(steps: Sequence[Step], label: str, start: int, length: int) -> list[Ste
     return kept
 
 
-def _rotated(scenario: Scenario, places: int) -> Scenario:
+def _rotate_validators(scenario: Scenario, places: int) -> Scenario:
     """Rename each validator to the one that comes ``places`` earlier in the list, cyclically."""
     assert scenario.schedule is not None
     ids = [validator.id for validator in scenario.validators]
     names = {id_: ids[place - places] for place, id_ in enumerate(ids)}
     byzantine = tuple(names[id_] for id_ in scenario.schedule.byzantine)
     names |= {old + TWIN: new + TWIN for old, new in names.items()}
-    steps = _renamed(steps_of(scenario), names)
+    steps = _rename_nodes(steps_of(scenario), names)
     return replace(scenario, schedule=spec.Schedule(byzantine=byzantine, steps=tuple(steps)))
 
 
-def _renamed(steps: Iterable[Step], nodes: dict[str, str]) -> list[Step]:
+def _rename_nodes(steps: Iterable[Step], nodes: dict[str, str]) -> list[Step]:
     renamed = []
     for old in steps:
         step = _with_names(old, lambda name: replace(name, from_=nodes.get(name.from_, name.from_)))
@@ -196,12 +196,12 @@ def simpler_steps(scenario: Scenario) -> Iterator[Scenario]:
     """Change one step to a simpler one."""
     steps = steps_of(scenario)
     for place, step in enumerate(steps):
-        for simpler in _simpler(step):
+        for simpler in _simpler_variants(step):
             if simpler != step:
                 yield with_steps(scenario, (*steps[:place], simpler, *steps[place + 1 :]))
 
 
-def _simpler(step: Step) -> Iterator[Step]:
+def _simpler_variants(step: Step) -> Iterator[Step]:
     if isinstance(step, spec.HandledStep):
         yield replace(step, crash_after=None)
     if isinstance(step, spec.Reboot):

@@ -14,13 +14,13 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.strategies.aimed import DECIDED, Aimer, Sending
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
+from chainsim.explore.sweep.outcome import Outcome, run_scenario, with_seed_and_scenario
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.status import Progress
 from chainsim.support.stopping import checkpoint
 from consensus.messages import Message, Reply, Request
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import Fault
 from scenarios.faults.base import SENT
 from scenarios.schema import Scenario
@@ -37,10 +37,10 @@ def run_aimed(job: Job, seed: int, scenario: Scenario, kind: type[Aimer] = Aimer
     # ``outcome.found`` lists the violations. An undecided run ended with open requests and no
     # verdict. If it has no digest either, it was aborted for lack of progress, and isn't repeated.
     if outcome.undecided and not outcome.found and not outcome.digest:
-        outcome = in_sweep(outcome, seed, scenario)
+        outcome = with_seed_and_scenario(outcome, seed, scenario)
     elif outcome.found or outcome.undecided:
         replay = run_scenario(scenario, memoise=True, further=job.further, gives_up=True)
-        outcome = in_sweep(replay, seed, scenario)
+        outcome = with_seed_and_scenario(replay, seed, scenario)
     return replace(outcome, aimed_runs=1)
 
 
@@ -48,7 +48,7 @@ def aim(job: Job, scenario: Scenario, kind: type[Aimer] = Aimer) -> tuple[Outcom
     """Run a scenario while injecting faults; return the outcome and the scenario plus faults."""
     aimer = kind(scenario, job.model)
     faults = list(scenario.faults)
-    consensus_types = set(declared(scenario).types) - {Request.TYPE, Reply.TYPE}
+    consensus_types = set(protocol_declaration(scenario).types) - {Request.TYPE, Reply.TYPE}
 
     def begin(simulation: Simulation) -> None:
         world = simulation.world

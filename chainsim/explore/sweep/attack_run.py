@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from chainsim.explore.generate.strategies.business import business_of
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
+from chainsim.explore.sweep.outcome import Outcome, run_scenario, with_seed_and_scenario
 from chainsim.results.history.request_log import RequestRow
 from chainsim.runs.build import Simulation
 from chainsim.runs.long_runs.progress_limit import NoProgress
@@ -48,7 +48,7 @@ class MeteredRun:
         # it.
         if self.is_over_budget:
             outcome = replace(outcome, undecided=False, effect=Effect(over_budget=True))
-        self.outcome: Final = in_sweep(outcome, seed, scenario)
+        self.outcome: Final = with_seed_and_scenario(outcome, seed, scenario)
 
     @property
     def events(self) -> int:

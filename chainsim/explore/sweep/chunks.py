@@ -21,14 +21,14 @@ from chainsim.explore.mutants import planted
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.node_lines import NodeLines
-from chainsim.explore.sweep.outcome import Outcome, in_sweep
+from chainsim.explore.sweep.outcome import Outcome, with_seed_and_scenario
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.recorded_failures import rejudge
 from chainsim.explore.sweep.strategies import STRATEGIES, scenario_of
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
-from chainsim.support.stopping import Abandoned, abandonable, time_limit
+from chainsim.support.stopping import Abandoned, periodic_checkpoints, time_limit
 from chainsim.users_protocols.external import commands
 from chainsim.users_protocols.external.session import DETERMINISM_GAPS
 from scenarios.schema import Scenario
@@ -122,12 +122,12 @@ def run_chunk(
     lists_lines = STRATEGIES[job.strategy].lists_lines
     watch = node_lines.watch(job.base.consensus.protocol) if lists_lines else nullcontext()
     try:
-        with time_limit(limit_s), gc_disabled(), planted(job.mutant), watch, abandonable():
+        with time_limit(limit_s), gc_disabled(), planted(job.mutant), watch, periodic_checkpoints():
             if job.backwards and count == 1:
                 # Running seeds backwards exposes state that leaks from one run into the next. A
                 # single seed has no order to reverse, so it gets a preceding run instead.
-                _run(job, first, count, proposed, ())
-            outcomes = _run(job, first, count, proposed, recorded)
+                _run_seeds(job, first, count, proposed, ())
+            outcomes = _run_seeds(job, first, count, proposed, recorded)
     except Abandoned:
         raise Interrupted from None
     busy_ns = wall_clock.cpu_ns() - start_ns + max(0, commands.cpu_ns() - children_ns)
@@ -167,7 +167,7 @@ def run_chunk(
     )
 
 
-def _run(
+def _run_seeds(
     job: Job, first: int, count: int, proposed: tuple[Scenario, ...], recorded: tuple[Outcome, ...]
 ) -> list[Outcome]:
     """Run the seeds, and return their outcomes in the order of seeds."""
@@ -179,7 +179,7 @@ def _run(
         outcome = STRATEGIES[job.strategy].run(job, seed, scenario)
         if job.counted(outcome).found and not outcome.scenario:
             # Keep the whole scenario, because a later release may draw other faults for the seed.
-            outcome = in_sweep(outcome, seed, scenario)
+            outcome = with_seed_and_scenario(outcome, seed, scenario)
         if seed in earlier_failures:
             outcome = rejudge(job, earlier_failures[seed], outcome)
         outcomes.append(outcome)

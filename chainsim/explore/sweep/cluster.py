@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from typing import Any, Final
 
 from chainsim.explore.sweep.cluster_code import Code, admitted, fingerprint, joint_fingerprint
-from chainsim.explore.sweep.cluster_workers import ClusterWorkers, start_line
+from chainsim.explore.sweep.cluster_workers import ClusterWorkers, start_workers_hint
 
 PREFIX: Final = "dask:"
 """The start of a value of ``--executor`` that names a cluster."""
@@ -40,7 +40,7 @@ def dask_executor(
         raise NoCluster(
             'dask.distributed isn\'t installed: in a clone, run pip install ".[cluster]"'
         ) from None
-    _silence()
+    _silence_dask_logs()
     code = Code(fingerprint(), protocols, joint_fingerprint(protocols))
     try:
         connect: Any = distributed.Client
@@ -65,16 +65,16 @@ def _first_workers(
     except OSError as error:
         raise NoCluster(f"the scheduler at {address} is gone: {_first_line(error)}") from None
     if not workers and not refused:
-        raise NoCluster(f"the cluster has no workers; {start_line(address)}")
+        raise NoCluster(f"the cluster has no workers; {start_workers_hint(address)}")
     if not workers:
         worker, why = next(iter(refused.items()))
-        raise NoCluster(f"worker {worker} {why}; {start_line(address)}")
+        raise NoCluster(f"worker {worker} {why}; {start_workers_hint(address)}")
     for worker, why in refused.items():
         say(f"Worker {worker} gets no seeds: it {why}.")
     return workers
 
 
-def _silence() -> None:
+def _silence_dask_logs() -> None:
     """Suppress dask's logged tracebacks; the sweep reports a lost connection itself."""
     for name in ("distributed", "distributed.client"):
         logger = logging.getLogger(name)

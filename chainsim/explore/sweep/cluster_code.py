@@ -15,9 +15,9 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from chainsim.explore.sweep.cluster_process import in_new_process, in_process_for
+from chainsim.explore.sweep.cluster_process import call_in_new_process, call_in_process_for
 from chainsim.support.exit_codes import Interrupted
-from chainsim.support.stopping import Abandoned, cancellable
+from chainsim.support.stopping import Abandoned, cancel_when
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, Fingerprint, fingerprint_of
 from consensus.errors import ConfigurationError
 
@@ -68,7 +68,7 @@ def admitted(
     # Some runs plant a deliberate bug by patching modules, which would affect all other threads.
     refused = {worker: "has more than one thread" for worker, n in threads.items() if n > 1}
     asked = [worker for worker in threads if worker not in refused]
-    answers = client.run(_objection, code, workers=asked, on_error="return") if asked else {}
+    answers = client.run(_why_cannot_run, code, workers=asked, on_error="return") if asked else {}
     accepted = []
     for worker, answer in answers.items():
         if isinstance(answer, OSError):
@@ -83,16 +83,16 @@ def admitted(
     return frozenset(accepted), refused
 
 
-def _objection(code: Code) -> str:
+def _why_cannot_run(code: Code) -> str:
     """On a worker, say why it can't run ``code``; empty if it can."""
     if code.protocols and fingerprint() == code.chainsim:
         # The worker itself must not import the user's code, or it would keep that version for good.
-        objection: str = in_new_process(_difference, code)
+        objection: str = call_in_new_process(_describe_difference, code)
         return objection
-    return _difference(code)
+    return _describe_difference(code)
 
 
-def _difference(code: Code) -> str:
+def _describe_difference(code: Code) -> str:
     """Say how the code that this process runs differs from ``code``; empty if it doesn't."""
     if fingerprint() != code.chainsim:
         return "has another version of chainsim: its runs would differ"
@@ -122,10 +122,11 @@ def call_verified(code: Code, fn: Callable[..., Any], *args: Any) -> tuple[Any, 
     worker = get_worker()
     task = worker.state.tasks[worker.get_current_task()]
     try:
-        with cancellable(lambda: task.state == "cancelled"):
+        with cancel_when(lambda: task.state == "cancelled"):
             if code.protocols:
-                # The user's code runs in a child process, for the reason given in ``_objection``.
-                return in_process_for(code, worker.executors, _call, code, fn, *args), None
+                # The user's code runs in a child process, for the reason given in
+                # ``_why_cannot_run``.
+                return call_in_process_for(code, worker.executors, _call, code, fn, *args), None
             return _call(code, fn, *args), None
     except Abandoned:
         return None, Interrupted()
@@ -135,6 +136,6 @@ def call_verified(code: Code, fn: Callable[..., Any], *args: Any) -> tuple[Any, 
 
 
 def _call(code: Code, fn: Callable[..., Any], *args: Any) -> Any:
-    if difference := _difference(code):
+    if difference := _describe_difference(code):
         raise BrokenExecutor(f"a worker has changed during the sweep, and now {difference}")
     return fn(*args)

@@ -33,33 +33,33 @@ class _Process(Workers):
         self.code: Final = code
 
 
-def in_new_process(fn: Callable[..., Any], *args: Any) -> Any:
+def call_in_new_process(fn: Callable[..., Any], *args: Any) -> Any:
     """Call a function in a process that has imported nothing yet."""
     with _Process() as process:
         return WithoutMain(process).submit(fn, *args).result()
 
 
-def in_process_for(
+def call_in_process_for(
     code: object, executors: dict[str, Executor], fn: Callable[..., Any], *args: Any
 ) -> Any:
     """Call a function in the child process for ``code``, which identifies a version of the user's
     code. The process is kept among the worker's ``executors`` for later calls."""
     process = executors.get(NAME)
     if not isinstance(process, _Process) or process.code != code:
-        _end(executors)
+        _end_child_process(executors)
         process = executors[NAME] = _Process(code)
     try:
         future = WithoutMain(process).submit(fn, *args)
         while not wait([future], POLL_S).done:
             checkpoint()  # raises if the task was cancelled
     except BaseException:  # the call was cancelled, and only the end of its process stops it
-        _end(executors)
+        _end_child_process(executors)
         raise
     if isinstance(future.exception(), BrokenExecutor):  # the process died, or has stale code
-        _end(executors)
+        _end_child_process(executors)
     return future.result()
 
 
-def _end(executors: dict[str, Executor]) -> None:
+def _end_child_process(executors: dict[str, Executor]) -> None:
     if (process := executors.pop(NAME, None)) is not None:
         process.__exit__(None, None, None)  # unlike shutdown(), this ends a busy process too

@@ -25,7 +25,7 @@ ANSWER_S: Final = 60
 """The time-out for a reply from the scheduler."""
 
 
-def start_line(address: str) -> str:
+def start_workers_hint(address: str) -> str:
     """Return a hint with the shell command that starts dask workers for this scheduler."""
     return f"start workers with: dask worker {address} --nthreads 1"
 
@@ -91,7 +91,7 @@ class ClusterWorkers(Executor):
             remote = self._executor.submit(call_verified, self._code, *arguments,
                                           workers=sorted(self._workers))  # fmt: skip
         except Exception as error:  # dask raises various types on a lost connection
-            raise BrokenExecutor(self._fail_all(self._no_scheduler())) from error
+            raise BrokenExecutor(self._fail_all(self._scheduler_gone_message())) from error
         self._calls[future] = _Call(arguments, remote, self._workers)
         remote.add_done_callback(lambda done: self._on_remote_done(future, done))
 
@@ -102,7 +102,7 @@ class ClusterWorkers(Executor):
             if call is None or call.remote is not remote:
                 return  # handed to others meanwhile
             if remote.cancelled():
-                self._fail_all(self._no_scheduler())
+                self._fail_all(self._scheduler_gone_message())
                 return
             del self._calls[future]
         if not future.set_running_or_notify_cancel():
@@ -135,7 +135,7 @@ class ClusterWorkers(Executor):
                 future.set_exception(BrokenExecutor(self._broken))
         return self._broken
 
-    def _no_scheduler(self) -> str:
+    def _scheduler_gone_message(self) -> str:
         return f"the scheduler at {self._address} is gone"
 
     def _monitor(self) -> None:
@@ -147,13 +147,13 @@ class ClusterWorkers(Executor):
                 self._update_workers(remote)
             except Exception:  # dask raises various types on a lost connection
                 if not self._end.is_set():
-                    self._fail_all(self._no_scheduler())
+                    self._fail_all(self._scheduler_gone_message())
                 return
             if self._workers:
                 seen_ns = wall_clock.now_ns()
             elif wall_clock.seconds_since(seen_ns) >= WORKER_WAIT_S:
                 others = " that may run seeds" if remote else ""
-                self._fail_all(f"no workers{others} are left; {start_line(self._address)}")
+                self._fail_all(f"no workers{others} are left; {start_workers_hint(self._address)}")
 
     def _update_workers(self, remote: Mapping[str, int]) -> None:
         """Verify new workers, and resubmit the calls whose workers are all gone. ``remote`` maps

@@ -55,7 +55,7 @@ class _Both(Future[Any]):
         self._pair: Final = (first, second)
         self._left = 2
         for future in self._pair:
-            future.add_done_callback(self._one_is_done)
+            future.add_done_callback(self._on_one_done)
 
     def cancel(self) -> bool:
         """Cancel both executions of the batch; False if they have already begun."""
@@ -66,7 +66,7 @@ class _Both(Future[Any]):
         first.cancel()
         return done
 
-    def _one_is_done(self, _future: Future[Chunk]) -> None:
+    def _on_one_done(self, _future: Future[Chunk]) -> None:
         with self._condition:
             self._left -= 1
             if self._left:
@@ -78,10 +78,10 @@ class _Both(Future[Any]):
         except BaseException as error:
             self.set_exception(error)
         else:
-            self.set_result(compared(first, second))
+            self.set_result(with_digest_mismatches(first, second))
 
 
-def compared(first: Chunk, second: Chunk) -> Chunk:
+def with_digest_mismatches(first: Chunk, second: Chunk) -> Chunk:
     """Return the first of two runs of the same seeds, failing the seeds whose digests differ."""
     pairs = zip(first.digests, second.digests, strict=False)
     differing = [seed for seed, (one, other) in enumerate(pairs, first.first) if one != other]

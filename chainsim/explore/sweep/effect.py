@@ -88,7 +88,9 @@ def effect_of(result: RunResult, metric: str) -> Effect:
     if any(impact.value_escaped for impact in measures.tables.settlements.impacts):
         money = result.money
         escaped = {impact.asset: impact.value_escaped or 0 for impact in money.impacts}
-        signs = msgspec.structs.replace(signs, escaped=escaped, escaped_text=wording.escaped(money))
+        signs = msgspec.structs.replace(
+            signs, escaped=escaped, escaped_text=wording.escaped_phrase(money)
+        )
     name, _, asset = metric.partition(":")
     figure = money_figure(name, result.money, asset) if asset else measures.figures.get(name)
     if figure is None:

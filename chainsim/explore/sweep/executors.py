@@ -31,7 +31,7 @@ from chainsim.support.system.cores import available_cores
 from chainsim.users_protocols.external import hash_seed
 from consensus.declaring.external import command_of
 from scenarios.schema import Scenario
-from scenarios.user_code.users_code import UsersCode, code_in
+from scenarios.user_code.users_code import UsersCode, users_code_of_all
 
 OnFallback = Callable[[str], None] | None
 """A callback for the note that local workers can't start, so that the work stays in this process.
@@ -88,7 +88,7 @@ def workers(
     seed = hash_seed.of(*(scenario.consensus.protocol for scenario in scenarios))
     is_automatic = jobs is None
     if jobs is None:
-        jobs = _default_jobs(where, code_in(scenarios, drawn), twice=twice)
+        jobs = _default_jobs(where, users_code_of_all(scenarios, drawn), twice=twice)
     # Spawned processes would run the user's script again; ``WithoutMain`` prevents that.
     if where == LOCAL and twice:
         one, other = HASH_SEEDS if seed is None else (str(seed), str(seed))
@@ -109,7 +109,7 @@ def workers(
             raise Refused("--jobs applies only to local workers; leave it out on a cluster")
         if seed is not None:
             say(f"If the protocol loops over sets, the workers also need PYTHONHASHSEED={seed}.")
-        protocols = _for_cluster(code_in(scenarios, drawn))
+        protocols = _cluster_class_names(users_code_of_all(scenarios, drawn))
         if not where.startswith(PREFIX):
             raise Refused(f'--executor: expected {LOCAL} or {PREFIX}ADDRESS, got "{where}"')
         try:
@@ -128,7 +128,7 @@ def _default_jobs(where: str, code: UsersCode, *, twice: bool) -> int:
     return max(1, available_cores() // processes_per_job)
 
 
-def _for_cluster(code: UsersCode) -> tuple[str, ...]:
+def _cluster_class_names(code: UsersCode) -> tuple[str, ...]:
     """The sorted names of the user's classes. Raises ``Refused`` if a cluster can't run one."""
     for name, kind in code.items():
         if command_of(name) is not None:
@@ -142,7 +142,7 @@ def require_importable(
     scenarios: Iterable[Scenario], jobs: int, drawn: Collection[str] = ()
 ) -> None:
     """Raises ``Refused`` if workers would need a class from the user's script or notebook."""
-    for name, kind in code_in(scenarios, drawn).items():
+    for name, kind in users_code_of_all(scenarios, drawn).items():
         if jobs > 1 and name.startswith("__main__:"):
             raise Refused(
                 f"worker processes can't import {name}: move the {kind} into a module, or use "

@@ -108,10 +108,10 @@ class Findings:
             if group := self._groups.get(outcome.key):
                 group.count += 1
             else:
-                self._groups[outcome.key] = _group(outcome)
+                self._groups[outcome.key] = _new_group(outcome)
 
 
-def _group(outcome: Outcome) -> Group:
+def _new_group(outcome: Outcome) -> Group:
     first = outcome.worst
     return Group(
         check=first.check,

@@ -30,7 +30,7 @@ from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external import hash_seed
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, joint_digest, program_digest
-from scenarios.derived_facts import is_long
+from scenarios.derived_facts import is_long_run
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
@@ -108,7 +108,7 @@ def job_digest(job: Job) -> str:
         parts += (job.goal, job.origin)
         # Releases up to 0.10.0 drew other attacks for long scenarios, so don't match their
         # journals.
-        if is_long(job.base):
+        if is_long_run(job.base):
             parts.append("around the business")
     return sha256(msgspec.json.encode(parts)).hexdigest()
 
@@ -269,7 +269,7 @@ class Line(msgspec.Struct, frozen=True):
     """The version of chainsim that wrote the line; empty up to 0.16.0."""
 
 
-def as_begun(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool = True) -> Job:
+def resumable_job(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool = True) -> Job:
     """Return the variant of ``job`` that has a journal to resume, or else ``job`` itself.
 
     The sweep may have been begun without the optional checks, or with the committee sizes that an
@@ -297,7 +297,7 @@ def folder_of(runs: Path, job: Job) -> Path:
     return runs / f"{_stem(job)}-{job_digest(job)[:8]}"
 
 
-def namesakes(runs: Path, job: Job) -> list[Path]:
+def similar_sweep_folders(runs: Path, job: Job) -> list[Path]:
     """The folders of other sweeps with the same strategy and name of the base."""
     own_folder = folder_of(runs, job)
     return sorted(folder for folder in runs.glob(f"{_stem(job)}-{'?' * 8}") if folder != own_folder)

@@ -43,7 +43,7 @@ class JournalFile:
 
     def restart(self, header: msgspec.Struct) -> None:
         """Drop all lines, and write the header."""
-        self._opened().truncate(0)
+        self._open_file().truncate(0)
         self.append(header)
 
     def resume(self) -> None:
@@ -58,11 +58,11 @@ class JournalFile:
             self._file.close()
 
     def _write(self, line: bytes) -> None:
-        file = self._opened()
+        file = self._open_file()
         file.write(line + b"\n")
         file.flush()
 
-    def _opened(self) -> BinaryIO:
+    def _open_file(self) -> BinaryIO:
         if self._file is None:
             self._file = self.path.open("ab")
         return self._file

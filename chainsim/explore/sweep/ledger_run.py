@@ -22,19 +22,19 @@ from msgspec import msgpack
 from msgspec.structs import replace
 
 from chainsim.checks.context import CheckContext, LedgerStatus, RunEnd
-from chainsim.checks.money.stored import differences
+from chainsim.checks.money.stored import state_differences
 from chainsim.checks.safety.exactly_once import ExactlyOnce
 from chainsim.checks.safety.replayed import Replayed
 from chainsim.checks.suite import RANKS, CheckSuite
 from chainsim.checks.users import UsersCheck
 from chainsim.explore.generate.market.accusations import byzantine_validator
 from chainsim.explore.generate.market.disorder import drawn_out
-from chainsim.explore.generate.market.ledger import as_script, planned, seeded
+from chainsim.explore.generate.market.ledger import as_script, planned_submissions, seeded
 from chainsim.explore.generate.market.obstruction import Blocks, Obstructor
 from chainsim.explore.generate.market.probing import Prober
 from chainsim.explore.generate.market.small_market import few_deals, small_market
 from chainsim.explore.sweep.coverage import Transactions, own_verdicts
-from chainsim.explore.sweep.outcome import DETAIL, Found, Outcome, broken, unexpected
+from chainsim.explore.sweep.outcome import DETAIL, Found, Outcome, broken, unexpected_violations
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.results.history.final_state import balances_of
 from chainsim.results.tables.settlements.rows.register import Register
@@ -47,7 +47,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.succession import opening_balances
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.replies import MAX_NUMBER
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import context_of
@@ -122,7 +122,7 @@ def _run_with_checks(scenario: Scenario, without: str, blocks: Callable[[_Run], 
             run = _Run(scenario, without)
             violations = run.execute(blocks(run))
     except Exception as error:
-        before = () if run is None else unexpected(scenario, run.suite.so_far())
+        before = () if run is None else unexpected_violations(scenario, run.suite.so_far())
         return replace(outcome, found=(broken(error, scenario), *before))
     judged = (
         check
@@ -140,7 +140,7 @@ def _run_with_checks(scenario: Scenario, without: str, blocks: Callable[[_Run], 
     )
 
 
-def needed_for(failure: Found, scenario: Scenario) -> list[str]:
+def needed_disturbances(failure: Found, scenario: Scenario) -> list[str]:
     """Return the ``DISTURBANCES`` without which the scenario no longer shows ``failure``."""
     return [
         disturbance
@@ -155,7 +155,7 @@ class _Run:
     def __init__(self, scenario: Scenario, without: str) -> None:
         keys = Keys(scenario.seed, "fast")
         genesis = make_genesis(scenario, keys)
-        verifier, protocol = keys.scheme.verifier(), declared(scenario)
+        verifier, protocol = keys.scheme.verifier(), protocol_declaration(scenario)
         stream = Stream(scenario.seed, "explore/ledger")
         self._scenario: Final = scenario
         self._keys: Final = keys
@@ -193,7 +193,7 @@ class _Run:
 
     def planned(self) -> Blocks:
         """The blocks of the scenario's workloads."""
-        plan = planned(self._scenario, self.ledger.genesis, self._keys)
+        plan = planned_submissions(self._scenario, self.ledger.genesis, self._keys)
         return (list(block) for _, block in groupby(plan, attrgetter("at_us")))
 
     def probed(self) -> Blocks:
@@ -224,7 +224,7 @@ class _Run:
             sent += block
             yield block
             is_due = self.ledger.height % COMPARE_EVERY == 0
-            if is_due and any(differences(books, self.ledger.entries())):
+            if is_due and any(state_differences(books, self.ledger.entries())):
                 return
 
     def execute(self, blocks: Blocks) -> tuple[Found, ...]:
@@ -247,7 +247,7 @@ class _Run:
         )
         problems += ledger.audit()
         wrong = (Found(STATE, "money", problem[:DETAIL]) for problem in problems[:1])
-        return (*unexpected(self._scenario, self.suite.finish(end)), *wrong)
+        return (*unexpected_violations(self._scenario, self.suite.finish(end)), *wrong)
 
     def _execute(self, batch: Batch) -> None:
         record, _ = self.chain.execute(batch, batch.time_us)
@@ -312,10 +312,10 @@ class _Clients:
                 return replace(request, cosignatures=(*request.cosignatures, extra))
             case 6:  # meant for another chain
                 return replace(request, chain=other.digest)
-        return replace(request, operation=_tampered(request.operation, other, stream))
+        return replace(request, operation=_corrupt_operation(request.operation, other, stream))
 
 
-def _tampered(operation: bytes, other: Request, stream: Stream) -> bytes:
+def _corrupt_operation(operation: bytes, other: Request, stream: Stream) -> bytes:
     """Corrupt one approval of an encoded transaction; if it has none, its fields or its length."""
     transaction = decode(operation)
     if transaction is None:

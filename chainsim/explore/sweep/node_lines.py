@@ -20,7 +20,7 @@ from functools import lru_cache
 from inspect import getattr_static, getmodule
 from typing import Any, Final
 
-from chainsim.explore.sweep.probes import FLAGS, ProbedFile, probing
+from chainsim.explore.sweep.probes import FLAGS, ProbedFile, install_probes
 from chainsim.users_protocols.external.imports import EXAMPLES
 from chainsim.users_protocols.external.protocol_code import files_of_class
 from consensus.declaring.external import command_of
@@ -53,7 +53,7 @@ class NodeLines:
         # The protocol may be given as a factory function, which has no base classes.
         classes: Classes = getattr(find_protocol(protocol), "__mro__", ())
         files = _cached_files(protocol, classes) if classes else _authors_files(protocol)
-        with probing(files):
+        with install_probes(files):
             yield
         at_import = _called_at_import(files)
         own_modules = _own_modules(protocol, classes, files)
@@ -71,7 +71,7 @@ class NodeLines:
             outermost = name.partition(".<locals>")[0]
             unexecuted_lines = sorted(line for line in lines if not file.namespace[FLAGS][line])
             is_entered = len(unexecuted_lines) < len(lines)
-            if is_entered or _is_expected(outermost, file.namespace, classes, at_import):
+            if is_entered or _should_have_run(outermost, file.namespace, classes, at_import):
                 if outermost in file.missed:  # it could not be instrumented
                     self.unwatched.add(f"{file.name}:{name}")
                 else:
@@ -120,7 +120,7 @@ def _called_at_import(files: list[ProbedFile]) -> set[str]:
     return set(called)
 
 
-def _is_expected(
+def _should_have_run(
     function: str, namespace: dict[str, Any], classes: Classes, at_import: set[str]
 ) -> bool:
     """Whether a function that never ran should be reported, because runs ought to call it."""

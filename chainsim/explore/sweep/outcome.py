@@ -34,13 +34,13 @@ from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.results.judging.expectations import tolerated
-from chainsim.results.judging.outcome import is_named, is_undecided
+from chainsim.results.judging.outcome import is_undecided, name_selects_check
 from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.long_runs.progress_limit import NoProgress, with_progress_limit
 from chainsim.runs.users_code.digest_guard import ForeignDigest
 from chainsim.runs.users_code.lost_checks import lost_checks_note
-from chainsim.runs.users_code.users_errors import origin_of
+from chainsim.runs.users_code.users_errors import error_origin
 from chainsim.simulation.status import Progress, messages
 from chainsim.support.guard import EndlessLoop
 from chainsim.support.stopping import Abandoned, checkpoint
@@ -137,7 +137,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     undecided: bool = False
     """Whether the run reached its cap on messages with requests open and no liveness verdict."""
     unjudged: tuple[str, ...] = ()
-    """The ``PROPERTY_KINDS`` of which no check reached a verdict; see ``_unjudged``."""
+    """The ``PROPERTY_KINDS`` of which no check reached a verdict; see ``_unjudged_kinds``."""
     ledger_runs: int = 0
     """The number of runs on a ledger alone that belong to the seed."""
     transactions: int = 0
@@ -195,7 +195,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
                 "each violation counts)"
             )
         for found in (self.worst, *self.found):
-            if not check or is_named(check, found.check, found.kind):
+            if not check or name_selects_check(check, found.check, found.kind):
                 return found
         raise NothingFails(f"it violates {self.found[0].check}, not {check}")
 
@@ -281,16 +281,16 @@ def run_scenario(
             return outcome(found=(broken(in_check, scenario),))
         if isinstance(error, NoProgress):
             assert simulation is not None
-            so_far = list(_judged_so_far(simulation))
+            so_far = list(_checks_judged_so_far(simulation))
             return outcome(
-                found=unexpected(scenario, before),
+                found=unexpected_violations(scenario, before),
                 undecided=True,
-                unjudged=_unjudged(scenario, so_far),
+                unjudged=_unjudged_kinds(scenario, so_far),
                 coverage=seen + own_verdicts(scenario, so_far),
             )
-        found = broken(error, scenario), *unexpected(scenario, before)
+        found = broken(error, scenario), *unexpected_violations(scenario, before)
         return outcome(found=_with_disk_use(found, simulation.session if simulation else None))
-    found = _with_disk_use(unexpected(scenario, result.checks), simulation.session)
+    found = _with_disk_use(unexpected_violations(scenario, result.checks), simulation.session)
     outcome = partial(outcome, events=simulation.world.events)
     simulation.discard()
     if result.nondeterminism:
@@ -307,7 +307,7 @@ def run_scenario(
         deliveries=sum(result.messages.delivered.values()),
         coverage=coverage.seen(result.messages, result.checks) + own_verdicts(scenario, judged),
         undecided=is_undecided(result),
-        unjudged=_unjudged(scenario, judged),
+        unjudged=_unjudged_kinds(scenario, judged),
         effect=effect_of(result, metric) if metric else None,
     )
 
@@ -320,13 +320,13 @@ def outcome_of_steps(finished: Finished) -> Outcome:
     return Outcome(
         seed=kernel.scenario.seed,
         digest=finished.digest,
-        found=_with_disk_use((*errors, *unexpected(kernel.scenario, checks)), kernel),
+        found=_with_disk_use((*errors, *unexpected_violations(kernel.scenario, checks)), kernel),
         kinds=(ALONE,),
         validators=len(kernel.ids),
         height=len(kernel.log),
         deliveries=kernel.deliveries,
         coverage=tuple(f"claim:{rule}" for check in checks for rule in check.claim_rules),
-        unjudged=_unjudged(kernel.scenario, (check for check in checks if check.judged)),
+        unjudged=_unjudged_kinds(kernel.scenario, (check for check in checks if check.judged)),
     )
 
 
@@ -337,7 +337,7 @@ def _with_disk_use(found: tuple[Found, ...], run: Session | Kernel | None) -> tu
     return found
 
 
-def _unjudged(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tuple[str, ...]:
+def _unjudged_kinds(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tuple[str, ...]:
     """The kinds of property that the ``judged`` checks leave untested. Safety counts as tested only
     by the agreement check, because a protocol that does nothing passes the other safety checks."""
     tested = {
@@ -346,14 +346,14 @@ def _unjudged(scenario: Scenario, judged: Iterable[Check | CheckResult]) -> tupl
     return tuple(kind for kind in property_kinds(scenario) if kind not in tested)
 
 
-def _judged_so_far(simulation: Simulation) -> Iterator[Check]:
+def _checks_judged_so_far(simulation: Simulation) -> Iterator[Check]:
     """The checks with a verdict on a run that was given up. Liveness has one only at the end."""
     for check in simulation.suite.checks:
         if check.kind != "liveness" and not check.unjudged():
             yield check
 
 
-def in_sweep(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
+def with_seed_and_scenario(outcome: Outcome, seed: int, scenario: Scenario) -> Outcome:
     """Return the run's outcome with ``seed`` set and, unless it passed, its scenario as TOML."""
     toml = resolved_toml(scenario) if outcome.found or outcome.undecided else ""
     return msgspec.structs.replace(outcome, seed=seed, scenario=toml)
@@ -376,20 +376,20 @@ def broken(error: Exception, scenario: Scenario) -> Found:
     if isinstance(error, ChildFailure):
         # A handler that hangs or exceeds a limit is stopped at an arbitrary line.
         cause = error.__cause__ if error.kind in ("panic", "misuse") else None
-        exception = "" if cause is None else _where_in_node(cause)
+        exception = "" if cause is None else _error_location_in_node(cause)
         found = Found(CHILD_FAILURE, "error", str(error), error.kind, exception=exception)
         return msgspec.structs.replace(found, needs_hash_seed=error.needs_hash_seed)
     if isinstance(error, ForeignDigest | ReturnedValue):
         return Found(BROKEN, "error", str(error), category="interface")
     if isinstance(error, EndlessLoop):
         # An error with a cause doesn't name its source line itself, so add that.
-        detail = f"{_where(error, scenario)}: {error}" if error.__cause__ else str(error)
+        detail = f"{_error_location(error, scenario)}: {error}" if error.__cause__ else str(error)
         return Found(BROKEN, "error", detail[:DETAIL], category=ENDLESS)
-    place = _where(error, scenario)
+    place = _error_location(error, scenario)
     return Found(BROKEN, "error", f"{place}: {error}"[:DETAIL], category=place)
 
 
-def unexpected(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found, ...]:
+def unexpected_violations(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found, ...]:
     """Return the violations that the scenario doesn't expect, with missed deadlines last."""
     found = (
         violation
@@ -420,17 +420,17 @@ def fault_kinds(scenario: Scenario) -> tuple[str, ...]:
     return tuple(sorted({getattr(fault, "behaviour", fault.kind) for fault in scenario.faults}))
 
 
-def _where(error: Exception, scenario: Scenario) -> str:
+def _error_location(error: Exception, scenario: Scenario) -> str:
     """The type of an exception, and its last line in the user's code, or else in any code."""
     last = traceback.extract_tb(error.__traceback__)[-1]
     function, file, line = last.name, last.filename, last.lineno
-    if origin := origin_of(error, users_code(scenario)):
+    if origin := error_origin(error, users_code(scenario)):
         _, function, file, line = origin
     place = f"{function} ({PurePath(file).name}:{line})"
     return f"{type(error).__name__} in {place}"
 
 
-def _where_in_node(error: BaseException) -> str:
+def _error_location_in_node(error: BaseException) -> str:
     """The type of a ``Node``'s exception, and its last line in the node or a library that it wraps.
     Different bugs end in the same line of chainsim or of Python, so those lines don't count."""
     places = []
@@ -468,4 +468,6 @@ def judges(scenario: Scenario) -> tuple[str, ...]:
 
 def judges_of(scenario: Scenario, check: str) -> tuple[str, ...]:
     """Return the optional checks needed to reproduce a failure of ``check`` (empty: any check)."""
-    return tuple(name for name in judges(scenario) if not check or is_named(check, name, "safety"))
+    return tuple(
+        name for name in judges(scenario) if not check or name_selects_check(check, name, "safety")
+    )

@@ -19,12 +19,12 @@ from multiprocessing import get_context, parent_process
 from typing import Any, Final
 
 from chainsim.support import standard_streams, wall_clock
-from chainsim.support.guard import outgoing
-from chainsim.support.stopping import Abandoned, left_s, signals_postponed
+from chainsim.support.guard import picklable_error
+from chainsim.support.stopping import Abandoned, signals_postponed, time_left_s
 from chainsim.support.system import own_python
 from chainsim.support.system.children import MAX_WORKERS
 from chainsim.support.system.signals import sigint_blocked
-from chainsim.users_protocols.external.commands import allowed, call_allowing
+from chainsim.users_protocols.external.commands import allowed_commands, call_allowing
 
 FORECAST_S: Final = 2.0
 """Forecasts of the remaining work are ignored for this long, since the first seeds are slow."""
@@ -57,14 +57,15 @@ class Workers(ProcessPoolExecutor):
         count = min(count, MAX_WORKERS)
         self._import_path: Final = own_python.import_path()
         # This starts multiprocessing's resource tracker, which must outlive a SIGHUP to the group.
-        with signals_postponed(), _starting(), own_python.spawning(self._import_path):
+        with signals_postponed(), _starting(), own_python.spawn_with_path(self._import_path):
             super().__init__(count, mp_context=get_context("spawn"), initializer=_prepare_worker)
 
     def submit(self, fn: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Future[Any]:
         """Submit a task; any worker process that it spawns ignores Ctrl-C."""
-        with sigint_blocked(), _starting(), own_python.spawning(self._import_path):
-            # ``allowed()`` passes on the external commands that the user has allowed to run.
-            return super().submit(_call_in_worker, allowed(), fn, *args, **kwargs)
+        with sigint_blocked(), _starting(), own_python.spawn_with_path(self._import_path):
+            # ``allowed_commands()`` passes on the external commands that the user has allowed to
+            # run.
+            return super().submit(_call_in_worker, allowed_commands(), fn, *args, **kwargs)
 
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
         if not self._pending_work_items:
@@ -152,8 +153,8 @@ def workers_if_possible(
         with ExitStack() as attempt:
             pool = WithoutMain(attempt.enter_context(Workers(count)))
             probes = [pool.submit(os.getpid) for _ in range(count)]
-            done, unanswered = wait(probes, min(START_S, left_s()))
-            if left_s() <= 0 or not (unanswered or any(probe.exception() for probe in done)):
+            done, unanswered = wait(probes, min(START_S, time_left_s()))
+            if time_left_s() <= 0 or not (unanswered or any(probe.exception() for probe in done)):
                 # Keep the pool open, and let the caller's ``resources`` close it.
                 resources.push(attempt.pop_all())
                 return pool
@@ -174,7 +175,7 @@ def _call_in_worker(*args: Any, **kwargs: Any) -> Any:
     try:
         return call_allowing(*args, **kwargs)
     except Exception as error:
-        if (sent := outgoing(error)) is error:
+        if (sent := picklable_error(error)) is error:
             raise
         raise sent from error
 

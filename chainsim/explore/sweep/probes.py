@@ -35,14 +35,14 @@ class ProbedFile(ast.NodeTransformer):
         """Function -> those that it calls, all by bare name; "" is the module's top level."""
         self._function = self._prefix = ""
         # Compile the file without and with probes, and pair the functions by name and first line.
-        plain = _functions(compile(source, path, "exec", dont_inherit=True))
+        plain = _nested_code(compile(source, path, "exec", dont_inherit=True))
         tree = ast.parse(source)
         ast.fix_missing_locations(self.generic_visit(tree))
-        probed = dict(_functions(compile(tree, path, "exec", dont_inherit=True)))
+        probed = dict(_nested_code(compile(tree, path, "exec", dont_inherit=True)))
         self.probed: Final = {code: probed.get(place, code) for place, code in plain}
         """A function's original code object -> its replacement with probes."""
         self.missed: set[str] = set()
-        """The functions that the last ``probing`` did not find as the file defines them."""
+        """The functions that the last ``install_probes`` did not find as the file defines them."""
 
     @property
     def namespace(self) -> dict[str, Any]:
@@ -82,7 +82,7 @@ class ProbedFile(ast.NodeTransformer):
 
 
 @contextmanager
-def probing(files: list[ProbedFile]) -> Iterator[None]:
+def install_probes(files: list[ProbedFile]) -> Iterator[None]:
     """Clear the flags of some files, and give their functions probes during a block."""
     # The garbage collector knows every function, whichever decorator, property or table holds it.
     gc.unfreeze()  # it would skip the objects that ``gc_disabled`` has frozen
@@ -107,9 +107,9 @@ def probing(files: list[ProbedFile]) -> Iterator[None]:
             function.__code__ = code
 
 
-def _functions(outer: CodeType) -> Iterator[tuple[tuple[str, int], CodeType]]:
+def _nested_code(outer: CodeType) -> Iterator[tuple[tuple[str, int], CodeType]]:
     """Yield ((qualified name, first line), code) for all code that is nested in ``outer``."""
     for code in outer.co_consts:
         if isinstance(code, CodeType):
             yield (code.co_qualname, code.co_firstlineno), code
-            yield from _functions(code)
+            yield from _nested_code(code)

@@ -27,11 +27,11 @@ from chainsim.explore.sweep.outcome import (
 from chainsim.explore.sweep.reach import Reach, reach_of
 from chainsim.support.stopping import checkpoint
 from chainsim.users_protocols.protocol_run.kernel import Kernel
-from chainsim.users_protocols.protocol_run.replay import scenario_of
+from chainsim.users_protocols.protocol_run.replay import replay_scenario_of
 from chainsim.users_protocols.protocol_run.run import Finished, run_steps
 from consensus.declaring.external import Packet, command_of
 from consensus.declaring.lookup import is_external
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 
@@ -46,7 +46,9 @@ def protocol_base(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """The scenario from which a seed's runs take their settings. Raises ``CantDraw``."""
     if not is_external(base.consensus.protocol):
         raise CantDraw("only a chainsim.Node or an external protocol can run alone")
-    if not allowed_moves(base, model, is_byzantine=declared(base).fault_model == "byzantine"):
+    if not allowed_moves(
+        base, model, is_byzantine=protocol_declaration(base).fault_model == "byzantine"
+    ):
         moves = allowed_moves(base, FaultModel(), is_byzantine=True)
         kinds = sorted({kind for move in moves for kind in KINDS[move]})
         raise CantDraw(f"its moves need one of the fault kinds {', '.join(kinds)}")
@@ -94,7 +96,7 @@ def _faults_seen(kernel: Kernel) -> set[str]:
 def _replay_failure(finished: Finished, outcome: Outcome) -> Outcome:
     """Replay a failing run from its recorded steps, and attach them to the outcome as a scenario.
     If the replay doesn't fail alike, report the protocol as nondeterministic instead."""
-    scenario = scenario_of(finished.kernel)
+    scenario = replay_scenario_of(finished.kernel)
     again = outcome_of_steps(run_steps(scenario, recovers=False))
     found = outcome.found
     if not again.fails_like(outcome.worst):

@@ -63,15 +63,15 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
                     so_far = unexecuted.get(function, lines)
                     unexecuted[function] = tuple(line for line in lines if line in so_far)
         return Reach(
-            runs_by_size=_sum(self.runs_by_size, other.runs_by_size),
+            runs_by_size=_add_counts(self.runs_by_size, other.runs_by_size),
             decided=self.decided + other.decided,
-            runs_by_round=_sum(self.runs_by_round, other.runs_by_round),
+            runs_by_round=_add_counts(self.runs_by_round, other.runs_by_round),
             traced=sum(reach.traced for reach in watched),
             unexecuted=unexecuted,
             watched_seeds=self.watched_seeds + other.watched_seeds,
             unwatched=tuple(sorted(unwatched)),
             uncopyable=tuple(sorted({*self.uncopyable, *other.uncopyable})),
-            undirected=_sum(self.undirected, other.undirected),
+            undirected=_add_counts(self.undirected, other.undirected),
         )
 
     def with_lines(self, lines: NodeLines, seeds: int) -> Reach:
@@ -86,7 +86,7 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
         )
 
 
-def _sum(left: dict[_Key, int], right: dict[_Key, int]) -> dict[_Key, int]:
+def _add_counts(left: dict[_Key, int], right: dict[_Key, int]) -> dict[_Key, int]:
     return dict(sorted((Counter(left) + Counter(right)).items()))
 
 

@@ -16,7 +16,7 @@ from typing import Final
 from chainsim.explore.protocol.schedules import Undirected
 from chainsim.explore.sweep.reach import Reach
 from chainsim.support.text.quantities import plural
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 PLACES_SHOWN: Final = 20
 """The maximum number of code locations in one list."""
@@ -56,14 +56,14 @@ def reach_lines(reach: Reach, runs: int, seeds: int, *, is_node: bool) -> Iterat
         yield f"sizes, decisions and rounds are unknown for {older} from an older journal"
     if reach.runs:
         sizes = ", ".join(f"{count:,} with {size}" for size, count in reach.runs_by_size.items())
-        yield f"runs of the protocol alone: {sizes} validators; {_depth(reach)}"
+        yield f"runs of the protocol alone: {sizes} validators; {_describe_depth(reach)}"
     if is_node and (reach.runs or reach.watched_seeds):
-        yield _unexecuted(reach, seeds)
+        yield _describe_unexecuted(reach, seeds)
     if reach.unwatched:
         yield f"not watched (imported late, edited or rewritten): {first_listed(reach.unwatched)}"
 
 
-def _depth(reach: Reach) -> str:
+def _describe_depth(reach: Reach) -> str:
     """Says how many runs reached a decision, and the highest consensus round that half of the runs,
     and a tenth of them, got to."""
     text = f"{reach.decided:,} of {reach.runs:,} decided ({100 * reach.decided // reach.runs} %)"
@@ -77,7 +77,7 @@ def _depth(reach: Reach) -> str:
     return text
 
 
-def _unexecuted(reach: Reach, seeds: int) -> str:
+def _describe_unexecuted(reach: Reach, seeds: int) -> str:
     """Lists the lines of the user's code that no run executed, as ``file:3-5,9 (function)``."""
     if not reach.unexecuted:
         return "lines never executed: unknown, since no function of your files was watched"
@@ -88,7 +88,7 @@ def _unexecuted(reach: Reach, seeds: int) -> str:
     for name, lines in reach.unexecuted.items():
         if lines:
             file, _, function = name.rpartition(":")
-            places.append(f"{file}:{_ranges(lines)} ({function.replace('.<locals>', '')})")
+            places.append(f"{file}:{_format_ranges(lines)} ({function.replace('.<locals>', '')})")
     files = sorted({name.rpartition(":")[0] for name in reach.unexecuted})
     if places:
         return f"{heading}: {first_listed(places)}"
@@ -97,10 +97,10 @@ def _unexecuted(reach: Reach, seeds: int) -> str:
 
 def first_listed(names: Sequence[str], limit: int = PLACES_SHOWN) -> str:
     """Lists the first ``limit`` names, and says where the others are."""
-    return listed(names, limit, " and {:,} more (see --json)")
+    return join_capped(names, limit, " and {:,} more (see --json)")
 
 
-def _ranges(lines: tuple[int, ...]) -> str:
+def _format_ranges(lines: tuple[int, ...]) -> str:
     """Format sorted line numbers as ranges, such as "3-5,9"."""
     firsts = [line for line in lines if line - 1 not in lines]
     lasts = [line for line in lines if line + 1 not in lines]

@@ -25,7 +25,7 @@ from chainsim.explore.sweep.outcome import DETAIL, SEVERITY, Outcome, fault_kind
 from chainsim.results.storage.run_folder import SCENARIO, SUMMARY
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
-from scenarios.loading.stage1_read.saved_by import repeats_finds_of, with_header
+from scenarios.loading.stage1_read.saved_by import repeats_finds_of, with_release_header
 from scenarios.schema import Scenario
 
 
@@ -80,7 +80,7 @@ def load_recorded(toml: str, release: str) -> Scenario | None:
     if not toml:
         return None
     try:
-        return load_text(with_header(toml, release))
+        return load_text(with_release_header(toml, release))
     except ScenarioErrors:  # a data file may be gone, or the protocol may rule out a fault by now
         return None
 

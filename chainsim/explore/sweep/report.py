@@ -31,16 +31,16 @@ from chainsim.explore.sweep.runner import Sweep, rounded_rate
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.explore.sweep.untried import (
     attacks_not_made,
+    faults_not_drawn,
     features_ruled_out,
     never_claimed,
     never_seen,
-    not_drawn,
     strategies_not_tried,
 )
 from chainsim.explore.sweep.worst import Worst
-from chainsim.support.exit_codes import ExitCode, decisive
+from chainsim.support.exit_codes import ExitCode, decisive_exit_code
 from consensus.declaring.external import command_of
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 
 
 class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
@@ -216,7 +216,7 @@ def report(job: Job, first_seed: int, varied: dict[str, str], sweep: Sweep) -> S
         not_judged=tuple(name for name, judged in required.items() if not judged),
         undecided_seeds=tuple(sweep.undecided),
         excluded_features=features_ruled_out(job.base),
-        opaque=declared(job.base).opaque,
+        opaque=protocol_declaration(job.base).opaque,
         unjudged_by_kind=dict(sorted(sweep.unjudged.items())),
         ledger_runs=sweep.ledger_runs,
         nothing_decided=sweep.nothing_decided,
@@ -233,13 +233,13 @@ def report(job: Job, first_seed: int, varied: dict[str, str], sweep: Sweep) -> S
         reach=sweep.reach if sweep.reach.runs or sweep.reach.watched_seeds else None,
         is_piped=command_of(job.base.consensus.protocol) is not None,
         own_checks={name: sweep.coverage[OWN_CHECK + name] for name in expect.checks or ()},
-        unspecified=_unspecified(job),
-        not_drawn=not_drawn(job),
-        determinism_not_tested=_determinism_not_tested(job, sweep),
+        unspecified=_why_no_specification(job),
+        not_drawn=faults_not_drawn(job),
+        determinism_not_tested=_why_not_repeated(job, sweep),
     )
 
 
-def _determinism_not_tested(job: Job, sweep: Sweep) -> str:
+def _why_not_repeated(job: Job, sweep: Sweep) -> str:
     """Say why no run was repeated in a new process; empty if one was."""
     if job.digests and sweep.runs:  # ``--twice`` has repeated every seed
         return ""
@@ -249,7 +249,7 @@ def _determinism_not_tested(job: Job, sweep: Sweep) -> str:
     return max(sweep.determinism_gaps)
 
 
-def _unspecified(job: Job) -> Unspecified | None:
+def _why_no_specification(job: Job) -> Unspecified | None:
     """Say why PBFT's specification didn't judge the runs; None if it did or had none to judge."""
     if SPECIFICATION in job.further or not STRATEGIES[job.strategy].has_network:
         return None
@@ -271,4 +271,4 @@ def exit_code(sweep: Sweep) -> ExitCode:
         codes.append(ExitCode.INTERNAL)
     elif sweep.interrupted:
         codes.append(ExitCode.INTERRUPTED)
-    return decisive(codes)
+    return decisive_exit_code(codes)

@@ -44,9 +44,9 @@ from chainsim.support.stopping import (
     POLL_S,
     Abandoned,
     checkpoint,
-    grace,
+    grace_period,
     is_interrupted,
-    left_s,
+    time_left_s,
     time_limit,
 )
 from consensus.declaring.lookup import is_external
@@ -243,11 +243,11 @@ class _Dispatcher:
         """The journal's failures whose seeds have no result in this sweep yet."""
         strategy = STRATEGIES[job.strategy]
         is_long = strategy.is_long or is_external(job.base.consensus.protocol)
-        is_timed = left_s() < inf
+        is_timed = time_left_s() < inf
         self._always_singly = is_timed or is_long
         self._on_progress = tell
         self._sweep = Sweep()
-        self._spans = _spans(first, last, journal, self._goes_singly)
+        self._spans = _chunk_spans(first, last, journal, self._submits_single_seeds)
         self._due: tuple[int, int] | None = next(self._spans, None)
         """The next chunk to hand out, as (first seed, count)."""
         if search is None and strategy.feedback is not None:
@@ -280,16 +280,16 @@ class _Dispatcher:
         self._wind_up()
         if not self._stopped:
             self._judge_unreached()
-        if left_s() <= 0 and not (self._stopped or self._sweep.interrupted):
+        if time_left_s() <= 0 and not (self._stopped or self._sweep.interrupted):
             self._sweep.seeds_left = self._total - self._sweep.runs
         self._sweep.wall_ns = wall_clock.now_ns() - self._start_ns
         return self._sweep
 
     def _run_all(self) -> None:
         while self._fill_queue() or self._pending:
-            self._collect()
+            self._collect_chunks()
             self._report_progress()
-            if self._stopped or left_s() <= 0:
+            if self._stopped or time_left_s() <= 0:
                 return
 
     def _wind_up(self) -> None:
@@ -313,13 +313,13 @@ class _Dispatcher:
         still fail. If no time is left for that, the recorded failure counts."""
         for recorded in self._unreached.values():
             failure: Outcome | None = recorded
-            with suppress(Abandoned), grace():
+            with suppress(Abandoned), grace_period():
                 checkpoint()
                 failure = rerun_failure(self._job, recorded)
             if failure is not None:
                 self._sweep.add_unreached(failure)
 
-    def _goes_singly(self) -> bool:
+    def _submits_single_seeds(self) -> bool:
         """Whether to hand out seeds one by one. That is done if seeds may take long, because a
         whole chunk would then show no progress, and Ctrl-C would lose much work."""
         totals = self._sweep
@@ -335,7 +335,7 @@ class _Dispatcher:
         fresh = totals.runs - totals.resumed
         if fresh > 0 and self._due is not None:
             seed_s = wall_clock.seconds_since(self._start_ns) / fresh
-            executor.expect(min(left_s(), seed_s * (self._total - totals.runs)))
+            executor.expect(min(time_left_s(), seed_s * (self._total - totals.runs)))
         return self._capacity if executor.has_workers else 1
 
     def _fill_queue(self) -> bool:
@@ -349,7 +349,7 @@ class _Dispatcher:
             if span is None or (search is not None and not search.may_begin(span[0])):
                 return False
             saved = self._journal.done(*span) if self._journal is not None else None
-            if saved is None and left_s() <= 0:
+            if saved is None and time_left_s() <= 0:
                 return False
             self._due = next(self._spans, None)
             seeds = range(span[0], sum(span))
@@ -369,12 +369,12 @@ class _Dispatcher:
         recorded = tuple(self._unreached[seed] for seed in seeds if seed in self._unreached)
         try:
             return self._executor.submit(
-                run_chunk, self._job, first, count, proposed, left_s(), recorded
+                run_chunk, self._job, first, count, proposed, time_left_s(), recorded
             )
         except (BrokenExecutor, OSError) as error:
-            raise _ExecutorLost(_describe(error)) from None
+            raise _ExecutorLost(_describe_error(error)) from None
 
-    def _collect(self) -> None:
+    def _collect_chunks(self) -> None:
         done, _ = wait(self._pending, timeout=POLL_S, return_when=FIRST_COMPLETED)
         for future in done:
             number, first, count = self._pending.pop(future)
@@ -393,7 +393,7 @@ class _Dispatcher:
         try:
             return future.result()
         except (BrokenExecutor, CancelledError, OSError) as error:
-            raise _ExecutorLost(_describe(error)) from None
+            raise _ExecutorLost(_describe_error(error)) from None
 
     def _merge(self, number: int, chunk: Chunk) -> None:
         """Merge a finished chunk, and any later ones that waited for it, in the order of seeds."""
@@ -416,12 +416,12 @@ class _Dispatcher:
             self._on_progress(self._sweep)
 
 
-def _describe(error: BaseException) -> str:
+def _describe_error(error: BaseException) -> str:
     name = "" if type(error) is BrokenExecutor else f"{type(error).__name__}: "
     return f"{name}{error}".rstrip(": ").splitlines()[0]
 
 
-def _spans(
+def _chunk_spans(
     first: int, last: int, journal: Journal | None, singly: Callable[[], bool]
 ) -> Iterator[tuple[int, int]]:
     """Split seeds into chunks (first seed, count). The boundaries are fixed, so that they match the

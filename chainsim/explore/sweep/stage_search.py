@@ -22,11 +22,11 @@ import msgspec
 
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies.schedules import STAGE, continued, schedule
-from chainsim.explore.sweep.outcome import Outcome, in_sweep, of_series, run_scenario
+from chainsim.explore.sweep.outcome import Outcome, of_series, run_scenario, with_seed_and_scenario
 from chainsim.simulation.faults.stages import Cues
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, Persisted, Reached, Signed
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 
@@ -125,16 +125,16 @@ def search_stages(
     digest and coverage of all runs. ``further`` names optional checks to add. Raises ``CantDraw``
     if the scenario allows no such faults."""
     outcomes: list[Outcome] = []
-    max_deliveries = MAX_DELIVERIES[declared(base).fault_model]
-    for scenario, outcome in searched(base, model, seed, further):
-        outcomes.append(in_sweep(outcome, seed, scenario))
+    max_deliveries = MAX_DELIVERIES[protocol_declaration(base).fault_model]
+    for scenario, outcome in run_stage_schedules(base, model, seed, further):
+        outcomes.append(with_seed_and_scenario(outcome, seed, scenario))
         is_long = sum(run.deliveries for run in outcomes) > max_deliveries
         if outcome.found or outcome.undecided or is_long:
             break
     return msgspec.structs.replace(of_series(outcomes, seed), stage_runs=len(outcomes))
 
 
-def searched(
+def run_stage_schedules(
     base: Scenario, model: FaultModel, seed: int, further: tuple[str, ...]
 ) -> Iterator[tuple[Scenario, Outcome]]:
     """Run the schedules of one seed's search, and yield each with its outcome."""

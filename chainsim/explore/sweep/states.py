@@ -51,16 +51,16 @@ class ProtocolStates:
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(Reached, self._reached)
-        recorder.subscribe(Executed, self._executed)
-        recorder.subscribe(Installed, self._executed)
-        recorder.subscribe(NodeChanged, self._node)
-        recorder.subscribe(TimerExpired, self._timer)
+        recorder.subscribe(Executed, self._on_executed)
+        recorder.subscribe(Installed, self._on_executed)
+        recorder.subscribe(NodeChanged, self._on_node)
+        recorder.subscribe(TimerExpired, self._on_timer)
 
-    def _of(self, node: str) -> _Validator:
+    def _state_of(self, node: str) -> _Validator:
         return self._validators.setdefault(node, _Validator())
 
     def _reached(self, record: Reached) -> None:
-        validator = self._of(record.node)
+        validator = self._state_of(record.node)
         match record.event:
             case "view-change-started":
                 validator.view, validator.changing = record.view, True
@@ -71,29 +71,29 @@ class ProtocolStates:
                 validator.prepared = max(validator.prepared, record.sequence)
             case "committed":
                 validator.committed = max(validator.committed, record.sequence)
-        self._note(record.event, validator)
+        self._record_state(record.event, validator)
 
-    def _executed(self, record: Executed | Installed) -> None:
-        validator = self._of(record.node)
+    def _on_executed(self, record: Executed | Installed) -> None:
+        validator = self._state_of(record.node)
         # ``Installed`` is a state transfer, and "null" a block without transactions.
         validator.executed = record.sequence
         empty = isinstance(record, Executed) and not record.transactions
         kind = "installed" if isinstance(record, Installed) else "null" if empty else "executed"
-        self._note(kind, validator)
+        self._record_state(kind, validator)
 
-    def _node(self, record: NodeChanged) -> None:
+    def _on_node(self, record: NodeChanged) -> None:
         known = self._validators.get(record.node)
         if known is not None:  # clients have no entry
             known.up = record.state in ("up", "resumed")
-            self._note(record.state, known)
+            self._record_state(record.state, known)
 
-    def _timer(self, record: TimerExpired) -> None:
+    def _on_timer(self, record: TimerExpired) -> None:
         known = self._validators.get(record.node)
         name = record.key.partition(":")[0]
         if known is not None and name in TIMERS:
-            self._note(name, known)
+            self._record_state(name, known)
 
-    def _note(self, event: str, subject: _Validator) -> None:
+    def _record_state(self, event: str, subject: _Validator) -> None:
         """Record the state after an event at the validator ``subject``."""
         validators = list(self._validators.values())
         view = max(validator.view for validator in validators)
@@ -102,7 +102,7 @@ class ProtocolStates:
         state = (event, _progress(subject), _position(subject, view, height), tuple(positions))
         number = self._known.get(state)
         if number is None:
-            number = self._known[state] = _number(state)
+            number = self._known[state] = _state_hash(state)
             self.seen[number] = None
 
 
@@ -123,7 +123,7 @@ def _progress(validator: _Validator) -> int:
     return 1 if validator.prepared > validator.executed else 0
 
 
-def _number(state: Any) -> int:
+def _state_hash(state: Any) -> int:
     """A number for a state, the same in every process. It has 63 bits, because JSON readers may not
     support more."""
     return int.from_bytes(sha256(msgspec.msgpack.encode(state)).digest()[:8], "big") >> 1

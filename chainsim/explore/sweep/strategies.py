@@ -17,7 +17,7 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.explore.generate.budget import CantDraw, explorable
+from chainsim.explore.generate.budget import CantDraw, scenario_for_search
 from chainsim.explore.generate.bursts import Generator
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.market.ledger import LEDGER, has_market, ledger
@@ -26,7 +26,7 @@ from chainsim.explore.generate.strategies import timed
 from chainsim.explore.generate.strategies.aimed import aimed_kinds, short_run
 from chainsim.explore.generate.strategies.byzzfuzz import byzzfuzz, byzzfuzz_kinds
 from chainsim.explore.generate.strategies.guided import Corpus
-from chainsim.explore.generate.strategies.locks import Splitter, locks_kinds, run_to_split
+from chainsim.explore.generate.strategies.locks import Splitter, locks_kinds, locks_scenario
 from chainsim.explore.generate.strategies.priorities import pct, pct_kinds
 from chainsim.explore.generate.strategies.schedules import schedule, schedule_kinds
 from chainsim.explore.generate.strategies.scripted import scripted_runs
@@ -38,7 +38,7 @@ from chainsim.explore.sweep.coverage import ATTACK
 from chainsim.explore.sweep.feedback import Feedback
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
-from chainsim.explore.sweep.outcome import Outcome, in_sweep, run_scenario
+from chainsim.explore.sweep.outcome import Outcome, run_scenario, with_seed_and_scenario
 from chainsim.explore.sweep.protocol_runs import protocol_base, run_schedules
 from chainsim.explore.sweep.search import AttackSearch
 from chainsim.explore.sweep.stage_search import search_stages
@@ -103,7 +103,7 @@ def _run_swarm(job: Job, seed: int, scenario: Scenario) -> Outcome:
         except CantDraw:
             continue
         part = replace(part, strategies=(name,))
-        outcome = part if outcome is None else _joined(outcome, part)
+        outcome = part if outcome is None else _merge_outcomes(outcome, part)
         if _has_failed(outcome):
             break
     return _with_scripted_runs(job, seed, outcome or _run_drawn(job, seed, scenario))
@@ -125,7 +125,9 @@ def _with_scripted_runs(job: Job, seed: int, outcome: Outcome) -> Outcome:
     for scenario in scripted_runs(job.base, job.model, seed, acted):
         if _has_failed(outcome):
             break
-        outcome = _joined(outcome, in_sweep(_run_drawn(job, seed, scenario), seed, scenario))
+        outcome = _merge_outcomes(
+            outcome, with_seed_and_scenario(_run_drawn(job, seed, scenario), seed, scenario)
+        )
     return outcome
 
 
@@ -139,10 +141,10 @@ def _run(job: Job, name: str, seed: int) -> Outcome:
             raise
         return _run(replace(job, base=replace(job.base, faults=())), name, seed)
     outcome = STRATEGIES[name].run(job, seed, scenario)
-    return outcome if outcome.scenario else in_sweep(outcome, seed, scenario)
+    return outcome if outcome.scenario else with_seed_and_scenario(outcome, seed, scenario)
 
 
-def _joined(outcome: Outcome, extra: Outcome) -> Outcome:
+def _merge_outcomes(outcome: Outcome, extra: Outcome) -> Outcome:
     """Merge the outcome of an ``extra`` run into that of its seed. Counts add up; the details come
     from a run that failed, or else from one that ended without a verdict (*undecided*)."""
     # A kind of check stays `unjudged` only if neither run exercised it. A run of only the ledger
@@ -182,7 +184,7 @@ def _run_ledger(job: Job, seed: int, scenario: Scenario) -> Outcome:
     if has_market(job.base):
         for market_run in MARKET_RUNS:
             if not outcome.found:
-                outcome = _joined(outcome, market_run(job.base, seed))
+                outcome = _merge_outcomes(outcome, market_run(job.base, seed))
     return outcome
 
 
@@ -192,7 +194,7 @@ def _run_with_states(job: Job, seed: int, scenario: Scenario) -> Outcome:
     outcome = run_scenario(
         scenario, memoise=True, listen=reached.listen, further=job.further, gives_up=True
     )
-    return replace(in_sweep(outcome, seed, scenario), states=tuple(reached.seen))
+    return replace(with_seed_and_scenario(outcome, seed, scenario), states=tuple(reached.seen))
 
 
 STRATEGIES: Final[dict[str, Strategy]] = {
@@ -211,7 +213,7 @@ STRATEGIES: Final[dict[str, Strategy]] = {
         feedback=lambda job: Corpus(job.base, job.model, job.origin),
     ),
     AIMED: Strategy(short_run, run_aimed, kinds=aimed_kinds),
-    LOCKS: Strategy(run_to_split, partial(run_aimed, kind=Splitter), kinds=locks_kinds),
+    LOCKS: Strategy(locks_scenario, partial(run_aimed, kind=Splitter), kinds=locks_kinds),
     STALE: Strategy(run_to_hold, partial(run_aimed, kind=Holder), kinds=stale_kinds, crashes=False),
     STAGES: Strategy(
         schedule,
@@ -256,7 +258,7 @@ WITH_NETWORK: Final = tuple(name for name in OFFERED if STRATEGIES[name].has_net
 
 def drawn(base: Scenario, strategy: str, model: FaultModel, seed: int) -> Scenario:
     """Generate a seed's scenario with a strategy, ignoring earlier results. Raises ``CantDraw``."""
-    return STRATEGIES[strategy].draw(explorable(base), model, seed)
+    return STRATEGIES[strategy].draw(scenario_for_search(base), model, seed)
 
 
 def scenario_of(job: Job, seed: int, toml: str = "") -> Scenario:

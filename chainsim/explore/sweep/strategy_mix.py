@@ -23,7 +23,7 @@ from chainsim.explore.generate.strategies.stale import stale_kinds
 from chainsim.explore.protocol.moves import allowed_moves
 from chainsim.explore.sweep.job import Job
 from consensus.declaring.lookup import is_external
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
 
@@ -75,26 +75,30 @@ def parts_of(job: Job, seed: int) -> list[tuple[str, int]]:
         seeds = ((seed * LEDGER_SEEDS + index) % MAX_SEED for index in range(LEDGER_SEEDS))
         return [(TIMED, seed), *((LEDGER, ledger_seed) for ledger_seed in seeds)]
     parts = _full_runs(job, seed)
-    if not runs_alone(base, job.model):
+    if not runs_protocol_alone(base, job.model):
         return parts
     return [*(part for part in parts if part[0] not in REPLACED), (PROTOCOL, seed)]
 
 
-def runs_alone(base: Scenario, model: FaultModel) -> bool:
+def runs_protocol_alone(base: Scenario, model: FaultModel) -> bool:
     """Whether each seed of a default sweep also runs the protocol alone."""
     if has_assets(base) or not is_external(base.consensus.protocol):
         return False
-    return bool(allowed_moves(base, model, is_byzantine=declared(base).fault_model == "byzantine"))
+    return bool(
+        allowed_moves(
+            base, model, is_byzantine=protocol_declaration(base).fault_model == "byzantine"
+        )
+    )
 
 
 def _full_runs(job: Job, seed: int) -> list[tuple[str, int]]:
     """The (strategy, seed) pairs of a seed's full simulations, with network and clients."""
     base = job.base
-    allowed = _allowed(job)
-    if "mangle" not in excluded_kinds(declared(base)):
+    allowed = _allowed_strategies(job)
+    if "mangle" not in excluded_kinds(protocol_declaration(base)):
         due = (name for name in allowed if seed % PERIODS[name] == PERIODS[name] - 1)
         return [(name, seed) for name in (TIMED, *due)]
-    turns = TURNS[declared(base).fault_model]
+    turns = TURNS[protocol_declaration(base).fault_model]
     turn = turns[seed % len(turns)]
     # If the job rules out this turn's strategy, fall back to ``aimed``, then to timed faults.
     if turn not in (TIMED, STAGES, *allowed):
@@ -107,20 +111,20 @@ def _full_runs(job: Job, seed: int) -> list[tuple[str, int]]:
     return [(TIMED, seed), (turn, seed)] if is_specific else [(turn, seed)]
 
 
-def suitable(base: Scenario) -> tuple[str, ...]:
+def suitable_strategies(base: Scenario) -> tuple[str, ...]:
     """The strategies that a thorough default sweep of the scenario's protocol includes."""
-    if runs_alone(base, FaultModel()):
+    if runs_protocol_alone(base, FaultModel()):
         return (*(name for name in _full_strategies(base) if name not in REPLACED), PROTOCOL)
     return _full_strategies(base)
 
 
 def _full_strategies(base: Scenario) -> tuple[str, ...]:
     """The strategies with full simulations that suit the scenario's protocol."""
-    names = dict.fromkeys(TURNS[declared(base).fault_model])
+    names = dict.fromkeys(TURNS[protocol_declaration(base).fault_model])
     return tuple(name for name in names if name != STALE or stale_kinds(base, FaultModel()))
 
 
-def _allowed(job: Job) -> list[str]:
+def _allowed_strategies(job: Job) -> list[str]:
     """The extra strategies that the job's protocol and fault model allow."""
     base, model = job.base, job.model
     is_restricted = model.kinds or model.behaviours or not model.byzantine

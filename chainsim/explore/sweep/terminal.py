@@ -38,13 +38,13 @@ from chainsim.explore.sweep.report import SweepReport
 from chainsim.explore.sweep.runner import LATE_LISTED
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.explore.sweep.worst import worst_lines
-from chainsim.report.terminal.layout import grid
-from chainsim.report.terminal.stall import observations
+from chainsim.report.terminal.layout import borderless_table
+from chainsim.report.terminal.stall import render_observations
 from chainsim.support.text.quantities import plural
 from chainsim.users_protocols.external.session import SEEMS_DISKLESS
 from consensus.claims import RULES
 from scenarios.support import shell
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 GROUPS_SHOWN = 12
 UNSEEN_SHOWN = 24
@@ -72,7 +72,7 @@ def render(
     if len(reports) > 1:
         # ``worst`` is set if the user searched for the most harmful attack, with ``--worst``.
         parts.append(_worst_table(reports) if reports[0].worst else _table(reports))
-        parts += (Text(remark, "yellow") for remark in _like_the_first(reports))
+        parts += (Text(remark, "yellow") for remark in _identical_sweep_lines(reports))
     for number, sweep in enumerate(reports):
         # A sweep is shown in full if it is the only one, found something, was cut short or needs a
         # remark. Any other sweep gets only its title, and the lines on what it covered.
@@ -84,11 +84,11 @@ def render(
         else:
             parts.append(Text(sweep.title))
             parts += _coverage_lines(sweep)
-    parts += (Text(f"  {remark}", "dim") for remark in _without_specification(reports))
+    parts += (Text(f"  {remark}", "dim") for remark in _no_specification_lines(reports))
     return Lines(*parts)
 
 
-def _like_the_first(reports: Sequence[SweepReport]) -> Iterator[str]:
+def _identical_sweep_lines(reports: Sequence[SweepReport]) -> Iterator[str]:
     """Yield a line for each sweep whose varied settings made no difference: its runs were exactly
     those of the first sweep."""
     first, *others = reports
@@ -97,7 +97,7 @@ def _like_the_first(reports: Sequence[SweepReport]) -> Iterator[str]:
             yield f"{sweep.title} ran exactly like the first row: no run shows the difference"
 
 
-def _without_specification(reports: Sequence[SweepReport]) -> Iterator[str]:
+def _no_specification_lines(reports: Sequence[SweepReport]) -> Iterator[str]:
     """Yield a line for each reason why sweeps were not compared with PBFT's specification."""
     # An ``opaque`` protocol hides its messages. No specification could apply, so it gets no line.
     for reason, wording in UNSPECIFIED.items():
@@ -115,7 +115,7 @@ def _varied_grid(paths: Sequence[str], *figures: str) -> Table:
     A heading that starts with ">" is aligned to the right. Long values are wrapped and never cut
     off, because two values may differ only at their ends.
     """
-    table = grid(*paths, *figures)
+    table = borderless_table(*paths, *figures)
     for column in table.columns:
         column.overflow = "fold"
     return table
@@ -160,7 +160,7 @@ def _render_sweep(sweep: SweepReport, program: str, flag: str, arguments: str) -
 
     The other arguments are those of ``render``; ``flag`` is this sweep's item of ``flags``.
     """
-    lines: list[RenderableType] = [_verdict(sweep)]
+    lines: list[RenderableType] = [_verdict_line(sweep)]
     if sweep.lost:  # the reason why the workers that run the seeds stopped; normally ""
         kept = "Finished seeds are kept: repeat the command with --resume."
         lines.append(Text(f"  Aborted: {sweep.lost}. {kept}", style="bold red"))
@@ -176,7 +176,7 @@ def _render_sweep(sweep: SweepReport, program: str, flag: str, arguments: str) -
     if sweep.worst and (sweep.runs or sweep.worst.baseline != Effect()):
         lines += worst_lines(sweep.worst, program, flag)
     if sweep.runs:
-        lines.append(Text(f"  {_statistics(sweep)}", style="dim"))
+        lines.append(Text(f"  {_statistics_line(sweep)}", style="dim"))
     return Lines(*lines, *_coverage_lines(sweep))
 
 
@@ -196,26 +196,26 @@ def _hints(group: Group, program: str, flag: str, arguments: str) -> Iterator[Te
     if group.needs_hash_seed and arguments:
         # The failure depends on Python's random hashing. Suggest the same sweep without that.
         prefix = shell.assignment("PYTHONHASHSEED", "0")
-        yield _copyable(f"  {prefix}{program} {arguments}")
+        yield _copyable_line(f"  {prefix}{program} {arguments}")
     elif group.repeat:
         # No saved run shows the failure, so the group brings its own command. "The ledger
         # alone" is a run that feeds transactions to a ledger, without network or consensus.
         where = " on the ledger alone" if group.ledger_only else ""
-        yield _copyable(f"  repeat it{where}: {group.repeat}")
+        yield _copyable_line(f"  repeat it{where}: {group.repeat}")
     elif group.shrunk:
         # The scenario was shrunk already, and ``shrunk`` is the path of the result.
         how = " (run it with --spec)" if group.check == SPECIFICATION else ""
         how = f" (run it with{flag})" if flag else how
-        yield _copyable(f"  smallest: {group.shrunk}{how}")
+        yield _copyable_line(f"  smallest: {group.shrunk}{how}")
     elif group.run_dir:
-        yield _copyable(f"  {program} shrink {folder}{flag}", "dim")
+        yield _copyable_line(f"  {program} shrink {folder}{flag}", "dim")
     # The second hint. A run of the consensus protocol without a ledger (``ALONE``) is shown by
     # running its shrunk scenario. Other runs are replayed from their folder.
     if group.shrunk and ALONE in group.faults:
-        yield _copyable(f"  {program} run {shell.quote(group.shrunk)}{flag}", "dim")
+        yield _copyable_line(f"  {program} run {shell.quote(group.shrunk)}{flag}", "dim")
     elif group.run_dir and (flag or group.kind in ("safety", "liveness")):
         which = shell.comment("the run before shrinking") if group.shrunk else ""
-        yield _copyable(f"  {program} replay {folder} --timeline{which}", "dim")
+        yield _copyable_line(f"  {program} replay {folder} --timeline{which}", "dim")
 
 
 def _coverage_lines(sweep: SweepReport) -> Iterator[Text]:
@@ -234,7 +234,7 @@ def _coverage_lines(sweep: SweepReport) -> Iterator[Text]:
     yield from (Text(f"  {caveat}", style="yellow") for caveat in caveats(sweep))
 
 
-def _copyable(text: str, style: str = "") -> Text:
+def _copyable_line(text: str, style: str = "") -> Text:
     """Return a line that is never wrapped, so that the user can copy its path or command."""
     return Text(text, style, no_wrap=True, overflow="ignore")
 
@@ -262,7 +262,7 @@ def _unfinished_or_late_seeds(sweep: SweepReport) -> Iterator[str]:
     if sweep.interrupted_seeds:
         # The line on the time limit has its own advice on how to continue.
         advice = "" if sweep.seeds_left else "; continue with --resume"
-        yield f"interrupted and not judged: {_seeds(sweep.interrupted_seeds)}{advice}"
+        yield f"interrupted and not judged: {_format_seeds(sweep.interrupted_seeds)}{advice}"
     if sweep.seeds_left:
         done = f"{sweep.runs:,} of {sweep.runs + sweep.seeds_left:,} seeds"
         yield f"the time limit ended the sweep after {done}; {_how_to_continue(sweep)}"
@@ -332,7 +332,7 @@ def _untested_or_undecided(sweep: SweepReport) -> Iterator[str]:
         yield (
             f"liveness is not judged in {len(undecided):,} of {sweep.runs:,} seeds, whose runs "
             f"ended with open requests, at the cap on messages or where no bound applies "
-            f"({_seeds(undecided)}){saved}"
+            f"({_format_seeds(undecided)}){saved}"
         )
 
 
@@ -365,16 +365,16 @@ def _how_to_continue(sweep: SweepReport) -> str:
     )
 
 
-def _seeds(seeds: Sequence[int]) -> str:
-    return "seeds " + listed(seeds, LATE_LISTED, " …")
+def _format_seeds(seeds: Sequence[int]) -> str:
+    return "seeds " + join_capped(seeds, LATE_LISTED, " …")
 
 
 def headline(sweep: SweepReport) -> str:
     """The sweep's result in one line."""
-    return _verdict(sweep).plain
+    return _verdict_line(sweep).plain
 
 
-def _verdict(sweep: SweepReport) -> Text:
+def _verdict_line(sweep: SweepReport) -> Text:
     """Return the sweep's first line: red if a seed failed, green for a full pass, and yellow if
     nothing failed but the result is incomplete."""
     # Find the last seed of the range. ``runs`` counts only finished seeds. If 10 seeds finished,
@@ -421,10 +421,10 @@ def _failure_lines(group: Group) -> Iterator[RenderableType]:
     if shown.seems_diskless:  # a node restarted, but the protocol had written nothing to disk
         yield Padding(Text(f"note: {SEEMS_DISKLESS}", "yellow"), (0, 0, 0, 2))
     if shown.stall:  # the diagnosis of a run that stopped making progress
-        yield observations(shown.stall.observations)
+        yield render_observations(shown.stall.observations)
 
 
-def _statistics(sweep: SweepReport) -> str:
+def _statistics_line(sweep: SweepReport) -> str:
     """Return the line of statistics: the sweep's speed, its runs of each kind, and their hash."""
     # ``resumed`` counts the seeds that were not run now, but read from an earlier sweep's journal.
     rate = (

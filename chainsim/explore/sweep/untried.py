@@ -13,12 +13,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from chainsim.explore.generate.budget import Budget
-from chainsim.explore.generate.declared import excluded_in, excluded_kinds, swept
+from chainsim.explore.generate.declared import excluded_kinds, kinds_excluded_in, sweep_declaration
 from chainsim.explore.generate.faults.other_nodes import FAULT_ON, node_kinds_drawn
 from chainsim.explore.generate.fixed_set import has_fixed_set
 from chainsim.explore.generate.market.ledger import has_market
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
-from chainsim.explore.generate.options import why_rules_stay
+from chainsim.explore.generate.options import why_options_are_fixed
 from chainsim.explore.sweep.coverage import (
     ATTACK,
     IMMUTABLE,
@@ -30,14 +30,14 @@ from chainsim.explore.sweep.coverage import (
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.explore.sweep.strategies import STRATEGIES
-from chainsim.explore.sweep.strategy_mix import suitable
+from chainsim.explore.sweep.strategy_mix import suitable_strategies
 from consensus.claims import RULES
 from consensus.declaration import LEADER_ELECTED
 from consensus.declaring.external import Packet
 from consensus.declaring.lookup import PROTOCOLS
 from consensus.types import max_byzantine
-from nodes.byzantine import is_users
-from scenarios.derived_facts import declared
+from nodes.byzantine import is_user_attack
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults.byzantine import ALTER
 from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario
@@ -51,13 +51,13 @@ def strategies_not_tried(job: Job, sweep: Sweep) -> tuple[str, ...]:
     mixes strategies, as it does by default, and has recorded which ones it used."""
     if not STRATEGIES[job.strategy].mixes or sweep.unrecorded:
         return ()
-    return tuple(name for name in suitable(job.base) if not sweep.strategies[name])
+    return tuple(name for name in suitable_strategies(job.base) if not sweep.strategies[name])
 
 
 def never_claimed(job: Job, sweep: Sweep) -> tuple[str, ...]:
     """The kinds of claim that the protocol made in no run. Empty if that is unknown, or if the
     protocol is a built-in one or a variant of it, which makes no claims."""
-    if not declared(job.base).is_hosted or sweep.unrecorded or not sweep.deliveries:
+    if not protocol_declaration(job.base).is_hosted or sweep.unrecorded or not sweep.deliveries:
         return ()
     return tuple(rule for rule in RULES if not sweep.coverage[f"claim:{rule}"])
 
@@ -65,7 +65,7 @@ def never_claimed(job: Job, sweep: Sweep) -> tuple[str, ...]:
 def attacks_not_made(job: Job, sweep: Sweep) -> dict[str, str]:
     """Map each attack that a user would expect, but that the sweep never made, to the reason."""
     missing = _not_made_on_protocol(job, sweep)
-    if not declared(job.base).has_disk:
+    if not protocol_declaration(job.base).has_disk:
         missing["restarts"] = "the protocol declares that it has no disk"
     for name, kind in users_code(job.base, job.model.behaviours).items():
         if kind == "behaviour" and not sweep.coverage[ATTACK + name]:
@@ -77,7 +77,7 @@ def _not_made_on_protocol(job: Job, sweep: Sweep) -> dict[str, str]:
     """Map the attacks that couldn't be made on a user's own protocol to the reason."""
     if job.base.consensus.protocol in PROTOCOLS or not STRATEGIES[job.strategy].has_network:
         return {}
-    protocol = swept(job.base, job.model)
+    protocol = sweep_declaration(job.base, job.model)
     missing = _byzantine_gaps(job, sweep) if protocol.fault_model == "byzantine" else {}
     has_forged = any(name.startswith(MUTABLE) for name in sweep.coverage)
     if has_forged and LEADER_ELECTED not in sweep.coverage and not sweep.schedules:
@@ -95,7 +95,10 @@ def _not_made_on_protocol(job: Job, sweep: Sweep) -> dict[str, str]:
 
 def _byzantine_gaps(job: Job, sweep: Sweep) -> dict[str, str]:
     """Map the Byzantine attacks that were never made on a user's protocol to the reason."""
-    protocol, n = declared(job.base), max(job.model.sizes, default=len(job.base.validators))
+    protocol, n = (
+        protocol_declaration(job.base),
+        max(job.model.sizes, default=len(job.base.validators)),
+    )
     if not max_byzantine(n, protocol.fault_bound):
         needed = protocol.fault_bound.fewest(1)
         return {"Byzantine validators": f"the protocol needs {needed} validators to tolerate one"}
@@ -123,34 +126,34 @@ def _byzantine_gaps(job: Job, sweep: Sweep) -> dict[str, str]:
     return {"forged messages": f"no finished run had the behaviour {ALTER}"}
 
 
-def not_drawn(job: Job) -> dict[str, str]:
+def faults_not_drawn(job: Job) -> dict[str, str]:
     """Map the faults and options that the settings of this sweep rule out to the reason."""
     strategy = STRATEGIES[job.strategy]
     if job.goal or not strategy.has_network:  # a search for the worst attack, or ledger-only runs
         return {}
-    base, model, protocol = job.base, job.model, declared(job.base)
+    base, model, protocol = job.base, job.model, protocol_declaration(job.base)
     missing = {}
     if model.kinds or not strategy.hits_all_nodes:
-        kinds = ", ".join(_kinds(job) or model.kinds)
+        kinds = ", ".join(_drawable_kinds(job) or model.kinds)
         missing["other kinds of faults"] = f"the sweep is limited to {kinds}"
     if protocol.fault_model == "crash":
         missing["Byzantine validators"] = "the protocol tolerates only crashes"
     elif model.behaviours and _draws_attackers(job):
         missing["other behaviours"] = f"the sweep is limited to {', '.join(model.behaviours)}"
-    if protocol.qbft_rules and (reason := why_rules_stay(base)):
+    if protocol.qbft_rules and (reason := why_options_are_fixed(base)):
         missing["other options of QBFT"] = reason
     return missing
 
 
-def _kinds(job: Job) -> tuple[str, ...]:
+def _drawable_kinds(job: Job) -> tuple[str, ...]:
     """The fault kinds that the sweep may draw."""
-    excluded = excluded_in(job.base) | excluded_kinds(swept(job.base, job.model))
+    excluded = kinds_excluded_in(job.base) | excluded_kinds(sweep_declaration(job.base, job.model))
     kinds = STRATEGIES[job.strategy].kinds(job.base, job.model)
     return tuple(kind for kind in kinds if kind not in excluded)
 
 
 def _draws_attackers(job: Job) -> bool:
-    return BYZANTINE in _kinds(job) and job.model.byzantine > 0
+    return BYZANTINE in _drawable_kinds(job) and job.model.byzantine > 0
 
 
 def features_ruled_out(base: Scenario) -> tuple[str, ...]:
@@ -179,21 +182,21 @@ def _wanted_attacks(job: Job) -> Iterator[str]:
     """Yield the coverage names of the built-in behaviours that the sweep could have used.
     ``attacks_not_made`` reports the behaviours that the user wrote."""
     behaviours = behaviours_of(job.model) if _draws_attackers(job) else ()
-    for name in possible(behaviours, declared(job.base)):
-        if not is_users(name):
+    for name in possible(behaviours, protocol_declaration(job.base)):
+        if not is_user_attack(name):
             yield ATTACK + name
 
 
 def _wanted_options(job: Job) -> Iterator[str]:
     """Yield the coverage names of QBFT's options, if the sweep is allowed to vary them."""
-    if declared(job.base).qbft_rules and not why_rules_stay(job.base):
+    if protocol_declaration(job.base).qbft_rules and not why_options_are_fixed(job.base):
         yield from (OPTION + name for name in Qbft.__struct_fields__)
 
 
 def _wanted_faults(job: Job) -> tuple[str, ...]:
     """The coverage names of the protocol events and faults that the sweep should produce."""
-    protocol = declared(job.base)
-    strategy, kinds = STRATEGIES[job.strategy], _kinds(job)
+    protocol = protocol_declaration(job.base)
+    strategy, kinds = STRATEGIES[job.strategy], _drawable_kinds(job)
     faults = [f"fault:{kind}" for kind in kinds]
     impossible = {
         *(() if BYZANTINE in kinds else ("misbehaviour",)),

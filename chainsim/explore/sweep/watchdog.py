@@ -45,4 +45,4 @@ def watchdog(progress: Callable[[], object]) -> AbstractContextManager[None]:
             waited_s = (ticks - changed_at) * stopping.TICK_S
             raise EndlessLoop(f"virtual time stood still for {waited_s:g} s of CPU time in {place}")
 
-    return stopping.abandonable(on_tick)
+    return stopping.periodic_checkpoints(on_tick)

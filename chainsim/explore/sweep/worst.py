@@ -114,7 +114,7 @@ def worst_lines(worst: Worst, program: str, flag: str) -> Iterator[RenderableTyp
         yield from _attack_lines(worst.escape, program, flag)
     if worst.over_budget_files:
         yield Text("\nTo finish the first attacks that exceeded the budget, which may take long:")
-        yield from (_command(file, program, flag) for file in worst.over_budget_files[:SHOWN])
+        yield from (_command_line(file, program, flag) for file in worst.over_budget_files[:SHOWN])
     yield Text()
 
 
@@ -124,10 +124,10 @@ def _attack_lines(attack: WorstAttack, program: str, flag: str) -> Iterator[Rend
     for sentence, fault in zip(attack.description, attack.faults, strict=True):
         yield Padding(Text(sentence), (0, 0, 0, 5), expand=False)
         yield Padding(Text(fault, "dim"), (0, 0, 0, 7), expand=False)
-    yield _command(attack.file, program, flag)
+    yield _command_line(attack.file, program, flag)
 
 
-def _command(file: str, program: str, flag: str) -> Text:
+def _command_line(file: str, program: str, flag: str) -> Text:
     return Text(f"     {program} run {shell.quote(file)}{flag}", no_wrap=True, overflow="ignore")
 
 

@@ -24,7 +24,7 @@ from consensus.declaration import Declaration
 from consensus.encoding import encode
 from consensus.types import Digest
 from nodes.block import Block
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 ARCHIVE: Final = Path("archive", "blocks")
 """The path of the block archive within a validator's folder."""
@@ -57,7 +57,7 @@ class Archive:
         )
         self._scanned: Final = self.path.stat().st_size if self.path.is_file() else 0
         """The size of the file when it was indexed."""
-        self._entries: Final = _scan(self.path)
+        self._entries: Final = _index_records(self.path)
         self._end = max((entry.end for entry in self._entries.values()), default=0)
         self._synced = self._end
         self._buffer: Final = bytearray()
@@ -92,7 +92,7 @@ class Archive:
             return None
         with self.path.open("rb") as file:
             data = read_at(file, entry.end - entry.start, entry.start)
-        return decoded(data[_BLOCK_AT:], self.decoder) if _record_at(data, 0) else None
+        return decode_or_none(data[_BLOCK_AT:], self.decoder) if _record_at(data, 0) else None
 
     def open(self) -> None:
         """Prepares for writing: creates the file, or cuts off its torn tail."""
@@ -131,7 +131,7 @@ class Archive:
                 self._synced += len(data)
 
 
-def _scan(path: Path) -> dict[int, _Entry]:
+def _index_records(path: Path) -> dict[int, _Entry]:
     """Indexes the valid records of an archive by height."""
     entries: dict[int, _Entry] = {}
     if not path.is_file() or not path.stat().st_size:

@@ -29,7 +29,7 @@ from nodes import merkle
 from nodes.block import Block
 from nodes.chain_spec import ChainSpec
 from nodes.validator import Validator
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 PREFIX: Final = b"\0archive"
 MAX_BLOCKS: Final = 32
@@ -86,17 +86,17 @@ class Backfill:
 
     async def take(self, sender: NodeId, payload: bytes) -> None:
         """Handles a frame that begins with ``PREFIX``. Raises ``InvalidFrame``."""
-        frame = decoded(payload.removeprefix(PREFIX), _FRAMES)
+        frame = decode_or_none(payload.removeprefix(PREFIX), _FRAMES)
         if frame is None:
             raise InvalidFrame("invalid archive message")
         if isinstance(frame, _Fetch):
             await trio.sleep(PAUSE_S)
-            self._send(sender, "archive", PREFIX + encode(self._piece(frame)))
+            self._send(sender, "archive", PREFIX + encode(self._answer_piece(frame)))
         elif self._asked == (sender, frame.request):
             self._asked = None
             self._answers.send_nowait(frame)
 
-    def _piece(self, request: _Fetch) -> _Piece:
+    def _answer_piece(self, request: _Fetch) -> _Piece:
         blocks: list[bytes] = []
         while len(blocks) < MAX_BLOCKS and sum(map(len, blocks)) < ANSWER_BYTES:
             if (block := self._archive.get(request.last - len(blocks))) is None:
@@ -113,17 +113,17 @@ class Backfill:
             had_gaps = bool(wanted)
             for peer in peers():
                 for last in sorted(wanted, reverse=True):
-                    await self._fill(peer, last)
+                    await self._fill_gap(peer, last)
             if had_gaps and not wanted:
                 log.info("archive-complete")
 
-    async def _fill(self, peer: NodeId, last: int) -> None:
+    async def _fill_gap(self, peer: NodeId, last: int) -> None:
         while last in self._archive.wanted:
-            if not (count := self._add(await self._ask(peer, last), last)):
+            if not (count := self._archive_blocks(await self._fetch_blocks(peer, last), last)):
                 return
             last -= count
 
-    async def _ask(self, peer: NodeId, last: int) -> list[bytes]:
+    async def _fetch_blocks(self, peer: NodeId, last: int) -> list[bytes]:
         """Fetches a peer's answer piece by piece; [] if it is too slow, too large or invalid."""
         data = bytearray()
         self._answers, self._answered = trio.open_memory_channel[_Piece](1)
@@ -134,33 +134,33 @@ class Backfill:
                 piece = await self._answered.receive()
                 data += piece.data
                 if piece.is_last:
-                    return decoded(bytes(data), _ANSWERS) or []
+                    return decode_or_none(bytes(data), _ANSWERS) or []
         return []
 
-    def _add(self, answer: list[bytes], last: int) -> int:
+    def _archive_blocks(self, answer: list[bytes], last: int) -> int:
         """Archives a peer's blocks up to the first invalid or known one; returns their number."""
         for count, data in enumerate(answer):
-            block = decoded(data, self._archive.decoder)
+            block = decode_or_none(data, self._archive.decoder)
             if block is None or self._archive.wanted.get(last - count) != block.header.hash:
                 return count
             epoch = block.header.epoch
             # The checkpoint that ends an epoch names the validators of the next one.
             ends = self._node.full.states_since(max(0, epoch - 1))
-            committee = committees(self._spec, (end.state for end in ends)).get(epoch)
-            if committee is None or not is_valid(block, committee, self._spec):
+            committee = committees_by_epoch(self._spec, (end.state for end in ends)).get(epoch)
+            if committee is None or not is_valid_block(block, committee, self._spec):
                 return count
             self._archive.add(block)
         return len(answer)
 
 
-def committees(spec: ChainSpec, states: Iterable[CheckpointState]) -> dict[int, Committee]:
+def committees_by_epoch(spec: ChainSpec, states: Iterable[CheckpointState]) -> dict[int, Committee]:
     """The validator sets of genesis and of trusted checkpoints, by epoch."""
     first = spec.genesis.committee
     members = {state.epoch: state.members for state in states}
     return {epoch: first.successor(epoch, ids) for epoch, ids in members.items()} | {0: first}
 
 
-def is_valid(block: Block, committee: Committee, spec: ChainSpec) -> bool:
+def is_valid_block(block: Block, committee: Committee, spec: ChainSpec) -> bool:
     """Whether ``committee`` certified the block's batch, and the header matches its receipts. Votes
     don't sign the header, so only the hash chain or execution can authenticate it."""
     header, certificate = block.header, block.certificate

@@ -18,7 +18,7 @@ from typing import Final
 
 import trio
 
-from chainsim.processes.deployed.cosigning.request_text import printable
+from chainsim.processes.deployed.cosigning.request_text import escape_control_chars
 from chainsim.processes.deployed.queries import until
 from chainsim.processes.driver import Driver
 from chainsim.processes.gate import Follower, Gate
@@ -89,7 +89,7 @@ async def seat_warnings(client: Driver, operations: Iterable[bytes], timeout_us:
 
 def _warning(gate: Gate, update: ValidatorUpdate) -> str:
     """The warning for one new validator; "" if a quorum reports it as current, with its key."""
-    committee, name = gate.committee, printable(update.validator)
+    committee, name = gate.committee, escape_control_chars(update.validator)
     if update.validator in committee:  # the ledger refuses a second seat
         return ""
     # Reason -> the validators that don't confirm the node. Their ids complete the phrase, as in

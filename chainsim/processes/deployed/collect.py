@@ -51,7 +51,7 @@ from chainsim.processes.deployed.folder import (
     Folder,
     Unusable,
     is_folder,
-    later_release_of,
+    later_release_hint,
     require_same_network,
 )
 from chainsim.processes.deployed.history import SILENT_US, History
@@ -126,7 +126,7 @@ class Collection:
     def __init__(self, paths: Sequence[Path], error_us: int) -> None:
         """``paths`` are node folders or their parents. ``error_us`` is the maximum skew between the
         clocks of any two machines."""
-        folders = _folders(paths)
+        folders = _load_folders(paths)
         self.folder: Final = folders[0]
         ledger_nodes = self.folder.spec.directory
         stored = {
@@ -140,7 +140,7 @@ class Collection:
         ]
         complete = [history for history in validators if history.is_complete]
         survey = _survey(clients, complete, self.folder)
-        self.cut: Final = _restore(complete, survey, stored)
+        self.cut: Final = _restore_traces(complete, survey, stored)
         """Validators whose journals lost their ends; their blocks come from the archives."""
         if self.cut:
             survey = _survey(clients, complete, self.folder)
@@ -169,7 +169,7 @@ class Collection:
             client.gave_up(survey.requests[client.node]) for client in self.clients
         )
         self.cut_clients: Final = [
-            client.node for client in clients if _lost_records(client, survey)
+            client.node for client in clients if _has_lost_records(client, survey)
         ]
         """Clients whose journals lost requests or results."""
         given = {client.node for client in clients}
@@ -222,7 +222,7 @@ class Collection:
         ordered.listen(lenient)
         admissions = Admissions(self.folder.spec.genesis.committee, self.validators)
         waits = Waits(judge.context, self.folder.spec.directory, self._unrecorded, self._origin_us)
-        for record in _lenient(self._feed(judge, admissions, waits), self._error_us + 1):
+        for record in _lenient(self._feed_checks(judge, admissions, waits), self._error_us + 1):
             lenient.take(record)
         judge.measurement.choose_branch()
         ordered.restart(judge.suite.chain.branch)
@@ -252,7 +252,7 @@ class Collection:
         self.real_calendar = judge.measurement.settlements.real_calendar()
         return Played(scenario, judge, result)
 
-    def _feed(self, judge: _Judge, admissions: Admissions, waits: Waits) -> Iterator[Record]:
+    def _feed_checks(self, judge: _Judge, admissions: Admissions, waits: Waits) -> Iterator[Record]:
         """Yields the merged records, and passes them to ``judge`` and ``waits``. Stops that are no
         outages are kept from the judge: the final shutdowns, and those of idle clients."""
         for client in self.clients:
@@ -319,12 +319,12 @@ class Collection:
 
 def _survey(clients: Sequence[History], validators: Sequence[History], folder: Folder) -> Survey:
     """Checks the traces for gaps and clock skew, without validators whose traces begin late."""
-    survey = Survey(folder.spec, [*clients, *validators], later_release_of(folder))
+    survey = Survey(folder.spec, [*clients, *validators], later_release_hint(folder))
     in_time = [history for history in validators if history.node not in survey.late]
     return survey if len(in_time) == len(validators) else Survey(folder.spec, [*clients, *in_time])
 
 
-def _lost_records(client: History, survey: Survey) -> bool:
+def _has_lost_records(client: History, survey: Survey) -> bool:
     """Whether a client's requests or results are missing merely because its trace was truncated.
 
     That is not so if the client's separate log of sent requests (``INTENTS``) lacks one too."""
@@ -339,7 +339,7 @@ def _stored_blocks(folder: Folder) -> list[Block]:
     return [record for record in checked_records(folder)[1] if isinstance(record, Block)]
 
 
-def _restore(
+def _restore_traces(
     validators: Sequence[History], survey: Survey, recent: Mapping[NodeId, list[Block]]
 ) -> list[NodeId]:
     """Restores the ends of truncated traces from the block archives; returns the ids of the
@@ -370,7 +370,7 @@ def _restore(
     return [history.node for history, heights in lost.items() if heights]
 
 
-def _folders(paths: Sequence[Path]) -> list[Folder]:
+def _load_folders(paths: Sequence[Path]) -> list[Folder]:
     """Loads the folders at or directly inside ``paths``. Each then knows all nodes that any of
     them knows, since some validators may have joined later."""
     by_id: dict[NodeId, Folder] = {}

@@ -17,7 +17,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.processes.deployed.archive import Archive
-from chainsim.processes.deployed.folder import DATA, Folder, Unusable, later_release_of
+from chainsim.processes.deployed.folder import DATA, Folder, Unusable, later_release_hint
 from chainsim.results.storage.run_folder import GENESIS, SCENARIO
 from consensus.declaring.lookup import declaration_of
 from consensus.effects import Area
@@ -51,9 +51,9 @@ def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
         path = folder.path / DATA / folder.id / area
         data = path.read_bytes() if path.is_file() else b""
         payloads = wal.read(data, folder.id, area, wal.Mark(0, 0, 0), _ANYTHING).records
-        records = tuple(wal.decoded(payload, format_.decoder) for payload in payloads)
+        records = tuple(wal.decode_or_none(payload, format_.decoder) for payload in payloads)
         if None in records:  # the checksums are right, so this is another format and not damage
-            raise _wrong_protocol(folder, _writer(area, payloads))
+            raise _wrong_protocol_error(folder, _writing_protocol(area, payloads))
         areas.append(records)
     log, blocks = areas
     # If the vote log was compacted, all records may decode under both protocols. The blocks still
@@ -64,7 +64,7 @@ def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
         if isinstance(record, Block)
     }
     if folder.spec.protocol in _BUILT_IN and writers and folder.spec.protocol not in writers:
-        raise _wrong_protocol(folder, f'"{writers.pop()}"')
+        raise _wrong_protocol_error(folder, f'"{writers.pop()}"')
     _check_chain(folder, log, blocks)
     return log, blocks
 
@@ -92,18 +92,18 @@ def check_archive(folder: Folder, archive: Archive) -> None:
     _check_chain(folder, tuple(archive.get(height) for height in archive.heights[:1]))
 
 
-def _wrong_protocol(folder: Folder, writer: str) -> Unusable:
+def _wrong_protocol_error(folder: Folder, writer: str) -> Unusable:
     return Unusable(
         f'{folder.path / SCENARIO}: consensus.protocol is "{folder.spec.protocol}", but '
         f"{folder.path / DATA} was written by {writer}. {_RESTORE}"
     )
 
 
-def _writer(area: Any, payloads: tuple[Any, ...]) -> str:
+def _writing_protocol(area: Any, payloads: tuple[Any, ...]) -> str:
     """Names, for a message, the protocol under which all of a file's records decode."""
     for name in _BUILT_IN:
         decoder = formats(declaration_of(name))[area].decoder
-        if all(wal.decoded(payload, decoder) is not None for payload in payloads):
+        if all(wal.decode_or_none(payload, decoder) is not None for payload in payloads):
             return f'"{name}"'
     return "another protocol or a later release"
 
@@ -121,7 +121,7 @@ def _check_chain(folder: Folder, *files: tuple[Any, ...]) -> None:
                 f"describes the network {own_chain[:8].hex()}, "
                 f"but the folder has the data of {chain[:8].hex()}"
             )
-            if hint := later_release_of(folder):
+            if hint := later_release_hint(folder):
                 raise OtherGenesis(f"the genesis {mismatch}{hint}")
             raise OtherGenesis(f"{folder.path / GENESIS} was changed: it {mismatch}. {_RESTORE}")
 
@@ -141,13 +141,13 @@ def shared_settings(folder: Folder) -> dict[str, str]:
     tables = tomllib.loads(resolved_toml(folder.scenario))
     settings = {"began": folder.settings.began.astimezone(datetime.UTC).isoformat()}
     for name in ("consensus", "clients"):
-        settings.update(_flattened(name, tables.get(name, {})))
+        settings.update(_flatten_setting(name, tables.get(name, {})))
     return settings
 
 
-def _flattened(name: str, value: object) -> Iterator[tuple[str, str]]:
+def _flatten_setting(name: str, value: object) -> Iterator[tuple[str, str]]:
     if isinstance(value, dict):
         for key, inner in value.items():
-            yield from _flattened(f"{name}.{key}", inner)
+            yield from _flatten_setting(f"{name}.{key}", inner)
     else:
         yield name, str(value)

@@ -38,7 +38,7 @@ def rotation_body(folder: Folder) -> str:
     return f'new_public_key = "{key.hex()}"'
 
 
-def rotates_to_next(folder: Folder, operation: bytes) -> bool:
+def is_rotation_to_next_key(folder: Folder, operation: bytes) -> bool:
     """Whether ``operation`` is a KEY_ROTATE to the party's next key."""
     transaction = decode(operation)
     if transaction is None or not isinstance(transaction.body, KeyRotate):
@@ -47,13 +47,13 @@ def rotates_to_next(folder: Folder, operation: bytes) -> bool:
     return signer is not None and signer.public_key == transaction.body.new_public_key
 
 
-def adopt_next(folder: Folder) -> None:
+def adopt_next_key(folder: Folder) -> None:
     """Makes the party's next key its current one. Raises ``OSError``."""
     (folder.path / NEXT_KEY).rename(folder.path / PARTY_KEY)
     sync_path(folder.path)
 
 
-def renew(folder: Folder) -> tuple[bytes, bool]:
+def renew_node_key(folder: Folder) -> tuple[bytes, bool]:
     """Adds a new node key; returns (its public key, whether the validator's vote log was lost).
 
     The vote log records what the validator has signed. Without it, the validator could contradict

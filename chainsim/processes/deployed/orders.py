@@ -28,7 +28,7 @@ from msgspec import inspect
 
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.support import wall_clock
-from chainsim.support.text.amounts import genesis_units, tokens_of
+from chainsim.support.text.amounts import genesis_units, token_decimals
 from consensus.crypto import Signer
 from consensus.encoding import digest_of
 from consensus.limits import MAX_OPERATION_BYTES
@@ -44,14 +44,14 @@ from scenarios.values.money import (
     CURRENCIES,
     NO_DECIMALS,
     Decimals,
-    as_loaded,
     asset_if_decimal,
+    decimal_places_of,
     parse_face,
-    places_of,
     plain_words,
     show_amount,
+    tokens_in_minor_units,
 )
-from scenarios.values.price_doubts import PRICE_FIELDS, price_doubt
+from scenarios.values.price_doubts import PRICE_FIELDS, price_basis_warning
 from scenarios.values.units import UnitError, parse_duration
 from scenarios.workload.bodies import convert_amounts, convert_fields, read_body, stated_units
 
@@ -106,7 +106,7 @@ def operation_of(
     ``rules_version`` and ``decimals`` are those of the chain's genesis. Times count from the
     deployment; ``order_of`` also takes timestamps and relative times.
     """
-    return _encode(type_name.upper(), _fields(body), rules_version, decimals, None, [])
+    return _encode(type_name.upper(), _parse_body(body), rules_version, decimals, None, [])
 
 
 def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: Any = None) -> Order:
@@ -122,7 +122,7 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
             body = msgspec.json.Encoder(decimal_format="number").encode(body).decode()
         except (TypeError, ValueError) as error:
             raise Unusable(f"body: {error}") from None
-    type_name, fields = type_name.upper(), _fields(body)
+    type_name, fields = type_name.upper(), _parse_body(body)
     written = digest_of("order", type_name, json.dumps(fields, sort_keys=True, default=str))
     warnings: list[str] = []
     relative = tuple(
@@ -135,7 +135,7 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
     else:
         now_us = wall_clock.calendar_us() - folder.began_us
         chain = ChainNow(folder.spec.genesis, now_us, folder.began_us)
-    version, tokens = chain.genesis.rules_version, tokens_of(chain.genesis)
+    version, tokens = chain.genesis.rules_version, token_decimals(chain.genesis)
     if type_name in BODIES:
         try:
             plain = partial(_plain_amount, chain.genesis, warnings)
@@ -143,7 +143,7 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
         except UnitError as error:
             raise Unusable(str(error)) from None
     for key in PRICE_FIELDS.get(type_name, ()):
-        if doubt := price_doubt(fields.get(key)):
+        if doubt := price_basis_warning(fields.get(key)):
             warnings.append(f"body.{key}: {doubt}")
     operation = _encode(type_name, fields, version, tokens, chain, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:
@@ -184,7 +184,7 @@ def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Dec
         amount, currency = face
         unknown = f"{amount.asset} is not in the genesis, so its currency can't be checked"
         # A wrong currency would change the amount only if the decimal places differ.
-        if len({places_of(code, tokens) for code in (currency, *genesis.currencies)}) > 1:
+        if len({decimal_places_of(code, tokens) for code in (currency, *genesis.currencies)}) > 1:
             raise UnitError(f'{unknown}; if it is {currency}, write "{show_amount(amount)}"')
         if {*genesis.currencies} != {currency}:
             warnings.append(unknown)
@@ -233,12 +233,12 @@ def read_orders(folder: Folder | ChainNow, path: Path) -> list[Order]:
         text = read_unicode(path)
     except UnicodeError:
         raise Unusable(f"{path} can't be read: save it as UTF-8") from None
-    if not (items := list(_items(path, text))) and text.strip() != "[]":
+    if not (items := list(_decode_items(path, text))) and text.strip() != "[]":
         raise Unusable(f"{path} has no transactions")
     return orders_of(folder, items)
 
 
-def _items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
+def _decode_items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
     """Yields (location for error messages, decoded JSON) for each transaction in a file's text."""
     is_array = text.lstrip().startswith("[")
     for number, part in enumerate([text] if is_array else text.split("\n"), 1):
@@ -256,7 +256,7 @@ def _items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
             yield f"{path}, line {number}", value
 
 
-def _fields(body: str) -> Any:
+def _parse_body(body: str) -> Any:
     """Parses a body as JSON, or else as an inline TOML table. The outer braces are optional."""
     body = body.strip()
     table = body if body.startswith("{") else f"{{{body}}}"
@@ -291,7 +291,7 @@ def _encode(
             with suppress(ValueError):
                 return base64.b64decode(value, validate=True).hex()
         if name.endswith("_us") and chain is not None:
-            return _block_time(f"body.{key}", value, chain, warnings)
+            return _block_time_us(f"body.{key}", value, chain, warnings)
         return value
 
     if isinstance(fields.get("body"), dict):
@@ -301,7 +301,7 @@ def _encode(
     if type_name in BODIES:
         fields = convert_fields(BODIES[type_name], fields, convert)
         try:
-            fields = convert_amounts(type_name, fields, as_loaded, decimals)
+            fields = convert_amounts(type_name, fields, tokens_in_minor_units, decimals)
         except UnitError as error:
             raise Unusable(str(error)) from None
     # Under rules version 1, most currencies are typed in minor units. ``from_minor`` rewrites those
@@ -324,7 +324,7 @@ def _encode(
     return operation
 
 
-def _block_time(place: str, value: Any, chain: ChainNow, warnings: list[str]) -> int:
+def _block_time_us(place: str, value: Any, chain: ChainNow, warnings: list[str]) -> int:
     """Converts a time to microseconds since the deployment, and warns if it has passed."""
     now_us, hint = chain.now_us, ""
     if isinstance(value, str) and re.match(r"\d{4}-\d\d-\d\d", value):

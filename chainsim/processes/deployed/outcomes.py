@@ -45,11 +45,11 @@ def final_result(intent: Intent, number: int, outcome: Outcome) -> Result:
     """Returns the result of an executed request; for a repetition, that of the first request."""
     sent = decode(to_sign(intent))
     if sent and (first := references.repeated(sent, outcome.code, outcome.detail)):
-        return replace(result_from(first), repeated=True)
+        return replace(first_use_result(first), repeated=True)
     return Result(number=number, chain=intent.chain, **msgspec.structs.asdict(outcome))
 
 
-def result_from(first: Referenced) -> Result:
+def first_use_result(first: Referenced) -> Result:
     """Converts the ledger's record of a reference's first use into a ``Result``."""
     fields = msgspec.structs.asdict(first)
     del fields["content"]
@@ -72,20 +72,20 @@ def looked_up(
 
     ``result`` is the intent's result so far. ``first`` is the ledger's record of the first use, and
     ``paid`` is the transaction of that use, if a validator supplied it."""
-    sent, earlier = decode(intent.operation), named(result_from(first), paid)
+    sent, earlier = decode(intent.operation), named(first_use_result(first), paid)
     assert sent is not None, "a call with a reference has encoded its transaction"
     if paid is not None and paid.type == sent.type:
         # Take the relative times from the first transaction, so that only the other fields count.
         times = {name: getattr(paid.body, name, None) for name in intent.relative}
         times = {name: time_us for name, time_us in times.items() if time_us is not None}
         sent = replace(sent, body=replace(sent.body, **times))
-    if references.content_of(sent) == first.content:
+    if references.content_hash(sent) == first.content:
         return replace(earlier, repeated=True)
     earlier = replace(earlier, reference=intent.reference, repeated=True)
     return replace(result, code=E_DUP, detail=references.CONFLICT, first=earlier)
 
 
-def unsent(order: Order) -> Result:
+def unsent_result(order: Order) -> Result:
     """Returns the result of a transaction that timed out behind other calls, and was never sent."""
     return named(Result(reference=order.reference), decode(order.operation))
 
@@ -94,18 +94,18 @@ def named(result: Result, transaction: Transaction | None) -> Result:
     """Fills in the transaction's type and fields in ``result``, unless it has them."""
     if transaction is None or result.type:
         return result
-    body = _hexadecimal(msgspec.to_builtins(transaction.body, builtin_types=(bytes,)))
-    # ``_hexadecimal`` drops fields that are None. In a change of a security's holder limits, None
-    # means that the limit is lifted, so put those fields back.
+    body = _with_hex_bytes(msgspec.to_builtins(transaction.body, builtin_types=(bytes,)))
+    # ``_with_hex_bytes`` drops fields that are None. In a change of a security's holder limits,
+    # None means that the limit is lifted, so put those fields back.
     if isinstance(transaction.body, SeriesRestrict):
         body |= dict.fromkeys(transaction.body.lifted, LIFTED)
     return replace(result, type=body.pop("type"), body=body)
 
 
-def _hexadecimal(value: Any) -> Any:
+def _with_hex_bytes(value: Any) -> Any:
     """Copies nested data with bytes as hexadecimal text, and without the fields that are None."""
     if isinstance(value, dict):
-        return {key: _hexadecimal(item) for key, item in value.items() if item is not None}
+        return {key: _with_hex_bytes(item) for key, item in value.items() if item is not None}
     if isinstance(value, list | tuple):
-        return [_hexadecimal(item) for item in value]
+        return [_with_hex_bytes(item) for item in value]
     return value.hex() if isinstance(value, bytes) else value

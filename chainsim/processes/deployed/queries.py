@@ -35,7 +35,7 @@ from nodes.ledger.store.kinds import ACCOUNT, PAYMENT, REFERENCE
 from nodes.ledger.transactions import MAX_REFERENCE, Transaction, decode
 from nodes.ledger.values.records import Referenced
 from nodes.validator import Validator
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 MARK: Final = b"\xc1"
 """The first byte of queries and answers. Other messages are MessagePack, which never uses it."""
@@ -114,7 +114,7 @@ def _signing_bytes(role: Role, asker: NodeId, question: Question, answer: Answer
 async def respond(driver: ArchivingDriver, asker: NodeId, payload: bytes) -> None:
     """Answers an admitted peer's question, if this validator can. Raises ``InvalidFrame``."""
     role, node, party = driver.role, driver.validator, asker.partition(".")[0]
-    question = decoded(payload[1:], _QUESTIONS)
+    question = decode_or_none(payload[1:], _QUESTIONS)
     if question is None or asker != driver.gate.client_of(party):
         raise InvalidFrame("invalid question")
     in_force = (key for key in role.signers if node.committee.holds(node.id, key.public_key))
@@ -142,7 +142,7 @@ def answer_of(node: Validator, party: str, question: Question) -> Answer | None:
             raise InvalidFrame("invalid question") from None
         reader = None if party in node.committee else party  # a validator may see everything
         due = routine.due_on(node.ledger, until, reader)
-        return Answer(height, due=routine.with_costs(node.ledger, due, reader))
+        return Answer(height, due=routine.with_amounts_owed(node.ledger, due, reader))
     if question.kind == "balance":
         return Answer(height, holdings=_holdings(node, party, question.subject, height))
     return Answer(height, receipt=_receipt(node, party, question.subject, height))
@@ -227,7 +227,7 @@ class Inquiry:
 
     def take(self, sender: NodeId, payload: bytes) -> None:
         """Counts an answer if a committee member signed it for this query."""
-        driver, reply = self._driver, decoded(payload[1:], _ANSWERS)
+        driver, reply = self._driver, decode_or_none(payload[1:], _ANSWERS)
         committee = driver.gate.committee
         if reply is None or sender not in committee:
             return
@@ -271,11 +271,11 @@ class Inquiry:
                     await trio.sleep(POLL_S)
                     continue
                 lowest = max(lowest, *tips)
-            if self._agreed(lowest) is None:
+            if self._agreed_answer(lowest) is None:
                 for height in self._asked:
                     self._ask(height)
             with trio.move_on_after(wait_s):
-                while (answer := self._agreed(lowest)) is None:
+                while (answer := self._agreed_answer(lowest)) is None:
                     await trio.sleep(POLL_S)
                 return answer
             wait_s = min(2 * wait_s, 2.0)
@@ -283,7 +283,7 @@ class Inquiry:
     def transaction(self, first: Referenced) -> Transaction | None:
         """Returns the transaction to which a receipt belongs; None if no validator has sent it."""
         sent = filter(None, map(decode, self._operations.values()))
-        return next((tx for tx in sent if references.content_of(tx) == first.content), None)
+        return next((tx for tx in sent if references.content_hash(tx) == first.content), None)
 
     def payment(self, answer: Answer) -> PaymentState | None:
         """Returns the state of the queued payment in ``answer``, if enough validators agree."""
@@ -297,7 +297,7 @@ class Inquiry:
         for validator in self._driver.endpoint.connected:
             self._driver.endpoint.send(validator, KIND, payload)
 
-    def _agreed(self, lowest: int) -> Answer | None:
+    def _agreed_answer(self, lowest: int) -> Answer | None:
         """Returns the latest answer at or above ``lowest`` that enough validators gave, if any."""
         needed = self._driver.role.spec.clients.replies_needed(self._driver.gate.committee)
         votes = Counter(answer for answers in self._answers.values() for answer in answers.values())

@@ -21,9 +21,9 @@ import msgspec
 from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Result
-from chainsim.processes.deployed.outcomes import named, result_from
+from chainsim.processes.deployed.outcomes import first_use_result, named
 from chainsim.processes.deployed.queries import Answer, Holding, Kind, PaymentState, only_as_number
-from chainsim.processes.deployed.submit import OperatorClient, client_of
+from chainsim.processes.deployed.submit import OperatorClient, client_role
 from chainsim.support import event_loop
 from chainsim.support.text.hints import GivesHints
 from nodes.ledger.request_checks import references
@@ -70,7 +70,7 @@ def once(
     folder: Folder, read: Callable[[OperatorClient], Awaitable[T]], *, signals: bool = True
 ) -> T:
     """Opens a client, blocks until ``read(client)`` has finished, and returns its result."""
-    with OperatorClient.opened(folder, client_of(folder, ())) as client:
+    with OperatorClient.opened(folder, client_role(folder, ())) as client:
         client.takes_signals = signals
         return event_loop.run(lambda: read(client))
 
@@ -128,10 +128,10 @@ async def receipt(
         if not stored.code:
             return Lookup(answer.height, None)
         return Lookup(answer.height, stored, found_by=found_by)
-    result = named(result_from(remote), client.transaction_of(remote))
+    result = named(first_use_result(remote), client.transaction_of(remote))
     # If the receipt is for the transaction that the folder recorded, add its details from there.
     sent = decode(intent.operation) if intent else None
-    if sent and remote.content in (b"", references.content_of(sent)):
+    if sent and remote.content in (b"", references.content_hash(sent)):
         result.type, result.body = stored.type, stored.body
     result.reference = str(key) if remote.content else stored.reference
     if remote.content and isinstance(key, str):

@@ -86,7 +86,7 @@ def due_on(ledger: Ledger, until: datetime.date, party: str | None = None) -> Du
     return Due(day, until, tuple(steps), queue.waiting if queue else 0)
 
 
-def with_costs(ledger: Ledger, due: Due, party: str | None = None) -> Due:
+def with_amounts_owed(ledger: Ledger, due: Due, party: str | None = None) -> Due:
     """Adds to each coupon and redemption the amount owed and the issuer's shortfall of cash. With
     ``party``, this is done only where that party is the issuer or may send the step."""
     # ``left`` is the cash of each (account, currency) that remains after the earlier steps.
@@ -119,7 +119,7 @@ def count_overdue(folder: Folder, ledger: Ledger) -> int:
     return sum(due.is_overdue(step, today) for step in due.steps)
 
 
-def file_text(steps: list[DueStep], height: int) -> str:
+def submit_file_text(steps: list[DueStep], height: int) -> str:
     """Returns the text for ``submit --file`` of the steps listed at ``height``; ``[]`` if none."""
     lines = []
     for step in steps:

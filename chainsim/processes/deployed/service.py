@@ -42,7 +42,7 @@ from consensus.types import NodeId
 from nodes.ledger.request_checks.unknown_rules import UnknownRules
 from nodes.repair import Repair, ReplayDiffers
 from nodes.validator import BLOCKS_KEPT, Validator
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 RETRY_S: Final = 1.0
 """Delay between attempts to write to a full disk."""
@@ -60,7 +60,7 @@ _LEVELS: Final = {
 """The log level of each protocol event that matters to operators; the others get ``debug``."""
 
 
-def role_of(folder: Folder) -> Role:
+def validator_role(folder: Folder) -> Role:
     """Builds the validator of a deployment folder, with its keys. Raises ``Unusable``."""
     # A validator is *muted* if it has stopped voting after a miscalculation. If that happened under
     # release 0.4.0 or earlier, ``Repair`` may correct its disk at boot, and let it vote again.
@@ -219,7 +219,7 @@ class Service(monitoring.Monitored):
     def _on_notes(self, peer: NodeId, data: bytes) -> None:
         """Handles a peer's handshake data. Warns of settings that differ from ours, and stops if
         the peer has seen a vote of ours that our vote log lacks."""
-        notes = decoded(data, _NOTES) if self.gate.has_right(peer) else None
+        notes = decode_or_none(data, _NOTES) if self.gate.has_right(peer) else None
         if notes is None:
             self.archivists.discard(peer)
             self.differing.pop(peer, None)
@@ -232,7 +232,7 @@ class Service(monitoring.Monitored):
                 here, there = ours.get(name, "default"), theirs.get(name, "default")
                 log.warning("settings-differ", peer=peer, setting=name, here=here, there=there)
         self.differing[peer] = names
-        if isinstance(vote := decoded(notes.vote, self._protocol.decoder), Signed):
+        if isinstance(vote := decode_or_none(notes.vote, self._protocol.decoder), Signed):
             self._on_evidence(self._votes.evidence(peer, [vote]))
 
     def _received(self, sender: NodeId, message: Message, size: int) -> None:

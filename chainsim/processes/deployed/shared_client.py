@@ -23,11 +23,11 @@ from chainsim.processes.deployed.cosigning.signers_needed import check_new_valid
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Intent, Result
 from chainsim.processes.deployed.orders import Order
-from chainsim.processes.deployed.submit import OperatorClient, client_of, cosigning_keys
+from chainsim.processes.deployed.submit import OperatorClient, client_role, cosigning_keys
 from chainsim.processes.driver import Role
 from chainsim.processes.journal import Journal
 from nodes.client import Client
-from nodes.ledger.transactions import type_of
+from nodes.ledger.transactions import operation_type_name
 
 WATCH_S: Final = 0.1
 """How often the calls' time limits are checked. Any new result restarts all of them."""
@@ -40,7 +40,7 @@ ROTATION: Final = (
 @asynccontextmanager
 async def connected(folder: Folder) -> AsyncIterator[SharedClient]:
     """Locks the folder, and runs its client. Raises ``Unusable`` and ``OSError``."""
-    with SharedClient.opened(folder, client_of(folder, ())) as client:
+    with SharedClient.opened(folder, client_role(folder, ())) as client:
         try:
             async with trio.open_nursery() as nursery:
                 client.start(nursery)
@@ -72,7 +72,8 @@ class SharedClient(OperatorClient):
     def start(self, nursery: trio.Nursery) -> None:
         super().start(nursery)
         if any(
-            type_of(intent.operation) == "KEY_ROTATE" for intent in self.intents.open(self.chain)
+            operation_type_name(intent.operation) == "KEY_ROTATE"
+            for intent in self.intents.open(self.chain)
         ):
             raise Unusable(ROTATION)
         nursery.start_soon(self._watch_calls)
@@ -95,7 +96,7 @@ class SharedClient(OperatorClient):
     ) -> list[Result]:
         """Sends transactions, and waits for their results. Raises ``Unusable`` and ``OSError``."""
         for order in orders:
-            if type_of(order.operation) == "KEY_ROTATE":
+            if operation_type_name(order.operation) == "KEY_ROTATE":
                 raise Unusable(ROTATION)
             check_new_validator(self.folder, order.operation, cosigners)
         signers = cosigning_keys(self.folder, cosigners)
@@ -112,7 +113,7 @@ class SharedClient(OperatorClient):
                 await self._queue(call, to_send, tuple(signers), timeout_us)
             await self._await_results(call)
         if not call:  # it timed out while it waited behind other calls
-            return [outcomes.unsent(order) for order in orders]
+            return [outcomes.unsent_result(order) for order in orders]
         results = [self.result_of(intent) for intent in call]
         for intent, result in zip(call, results, strict=True):
             result.repeated |= intent.ticket in sent_before

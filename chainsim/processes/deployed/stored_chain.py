@@ -14,7 +14,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.chain.comparison import block_difference
-from chainsim.chain.origin import describe_chain
+from chainsim.chain.origin import build_origin
 from chainsim.chain.rows import all_receipts, block_rows
 from chainsim.chain.source import Damage, Slot
 from chainsim.chain.verdict import Problem
@@ -44,7 +44,7 @@ class StoredChain:
         self.folder: Final = folder
         spec = folder.spec
         self.evidence_rules: Declaration | None = spec.declared
-        self.origin = describe_chain(
+        self.origin = build_origin(
             spec.genesis, spec.protocol, spec.declared, Ed25519Scheme(), is_seeded=False
         )
         if self.origin.vote_type is None:  # these votes are decoded by the protocol's own class
@@ -60,13 +60,13 @@ class StoredChain:
             [0, *self._archive.heights, *(record.header.height for record in self._records)]
         )
         """The last block that the validator is known to have reached."""
-        if not self._records or not all(map(self._has, range(1, self.height + 1))):
+        if not self._records or not all(map(self._has_block, range(1, self.height + 1))):
             for block in journal_blocks(folder):
-                if not self._has(block.header.height):
+                if not self._has_block(block.header.height):
                     self._others[block.header.height] = block
             self.height = max([self.height, *self._others])
 
-    def _has(self, height: int) -> bool:
+    def _has_block(self, height: int) -> bool:
         return height in self._others or height in self._archive
 
     def require_data(self) -> None:

@@ -25,7 +25,7 @@ from chainsim.checks.results import outcome_of
 from chainsim.processes.deployed import candidates, keys, outcomes, queries, releases
 from chainsim.processes.deployed.cosigning.signers_needed import check_new_validator
 from chainsim.processes.deployed.driver import DeployedDriver
-from chainsim.processes.deployed.folder import PARTY_KEY, Folder, Unusable, later_release_of
+from chainsim.processes.deployed.folder import PARTY_KEY, Folder, Unusable, later_release_hint
 from chainsim.processes.deployed.history import History
 from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Intents, is_conflict
 from chainsim.processes.deployed.intents import Result as Result  # noqa: PLC0414
@@ -46,7 +46,7 @@ from nodes.client_log import Settled
 from nodes.durable import CLIENT_FORMATS
 from nodes.effects import RequestSigned, SubmissionRefused
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.transactions import TRANSFERS, Transaction, decode, type_of
+from nodes.ledger.transactions import TRANSFERS, Transaction, decode, operation_type_name
 from nodes.ledger.values.records import Referenced
 from scenarios.values.client_ids import client_id
 
@@ -87,7 +87,7 @@ def submit(
     names = tuple(dict.fromkeys(other.id for other in cosigners))
     for order in [Order(operation)] if isinstance(operation, bytes) else operation or ():
         check_new_validator(folder, order.operation, cosigners)
-    with OperatorClient.opened(folder, client_of(folder, cosigners)) as client:
+    with OperatorClient.opened(folder, client_role(folder, cosigners)) as client:
         client.takes_signals, client.on_result, client.without = signals, on_result, without
         client.choose_call, client.on_warning = choose_call, on_warning
         try:
@@ -101,12 +101,12 @@ def cosigning_keys(folder: Folder, cosigners: Sequence[Folder]) -> dict[str, Sig
     """Returns the current key of each co-signing party, by its id. Raises ``Unusable``."""
     for other in cosigners:
         if other.spec.genesis.hash != folder.spec.genesis.hash:
-            hint = later_release_of(folder, other)
+            hint = later_release_hint(folder, other)
             raise Unusable(f"--cosigner: {other.path} belongs to another network{hint}")
     return {other.id: other.signers(PARTY_KEY)[-1] for other in cosigners}
 
 
-def client_of(folder: Folder, cosigners: Sequence[Folder]) -> Role:
+def client_role(folder: Folder, cosigners: Sequence[Folder]) -> Role:
     """Builds a client with the keys in ``folder`` and ``cosigners``. Raises ``Unusable``."""
     cosigner_keys = cosigning_keys(folder, cosigners)
     if wall_clock.calendar_us() <= folder.began_us:
@@ -214,7 +214,7 @@ class OperatorClient(DeployedDriver):
             return (
                 f"this folder and {', '.join(others)} belong to different networks: compare their "
                 "genesis.json. After a recovery, every folder needs chainsim deploy --apply"
-                f"{later_release_of(self.folder)}"
+                f"{later_release_hint(self.folder)}"
             )
         if answers:
             return "; ".join(str(answers[id_]) for id_ in sorted(answers))
@@ -291,12 +291,12 @@ class OperatorClient(DeployedDriver):
         for intent in await self._under_current_rules(call, fresh):
             # Consecutive transfers are sent without waiting for results, so they may be reordered
             # if a validator fails. Other transactions wait, as they may depend on earlier ones.
-            is_transfer = type_of(intent.operation) in TRANSFERS
+            is_transfer = operation_type_name(intent.operation) in TRANSFERS
             if not (is_transfer and self._after_transfer):
                 await self._settle()
             await until(lambda: len(self.intents.unsigned) < queue_limit)
             # A KEY_ROTATE is co-signed by the party itself, with its new key.
-            is_rotation = keys.rotates_to_next(self.folder, intent.operation)
+            is_rotation = keys.is_rotation_to_next_key(self.folder, intent.operation)
             names = tuple(dict.fromkeys([*cosigners, self.folder.id] if is_rotation else cosigners))
             await self.submit(outcomes.to_sign(intent), names, ticket=intent.ticket)
             self.intents.unsigned.add(intent.ticket)
@@ -528,11 +528,11 @@ class OperatorClient(DeployedDriver):
             self._update(ticket, replace(result, latency_us=record.latency_us))
 
     def _update(self, ticket: int, result: Result) -> None:
-        if result.ok and keys.rotates_to_next(
+        if result.ok and keys.is_rotation_to_next_key(
             self.folder, self.intents.by_ticket[ticket].operation
         ):
             # Switch keys before recording the result, so that a crash in between repeats this step.
-            keys.adopt_next(self.folder)
+            keys.adopt_next_key(self.folder)
         self.intents.update(ticket, result)
         self._report_result(self.intents.by_ticket[ticket])
         self._extend_time()

@@ -61,7 +61,7 @@ class Survey:
         for history in histories:
             for record in history.records():
                 self.first_us.setdefault(record.node, record.at_us)
-                self._take(record)
+                self._note_record(record)
         for history in histories:
             # If a client's trace file is truncated, the record of a request's first sending may be
             # lost, and the next file shows only a retransmission. That would look like clock skew.
@@ -69,9 +69,9 @@ class Survey:
                 key = "sent", history.node, number
                 if key in self._effects and self._effects[key][0] < start_us:
                     del self._causes[key]  # the request was in a block before that file began
-        self.unknown: Final = sorted(self._unrecorded("sent"))
+        self.unknown: Final = sorted(self._nodes_lacking_records("sent"))
         """Clients with requests in the chain that no trace of theirs shows."""
-        self.incomplete: Final = self._unrecorded("voted")
+        self.incomplete: Final = self._nodes_lacking_records("voted")
         """Validators with votes in the chain that no trace of theirs shows."""
         self.late: Final = {
             str(key[1])
@@ -80,7 +80,7 @@ class Survey:
         }
         """Nodes that acted before their traces begin."""
 
-    def _unrecorded(self, kind: str) -> set[NodeId]:
+    def _nodes_lacking_records(self, kind: str) -> set[NodeId]:
         return {str(key[1]) for key in self._effects if key[0] == kind and key not in self._causes}
 
     def unrecorded_requests(self, client: NodeId) -> set[int]:
@@ -119,7 +119,7 @@ class Survey:
             and vote.sequence in heights.get(vote.sender, ())
         )
 
-    def _take(self, record: Record) -> None:
+    def _note_record(self, record: Record) -> None:
         now = record.at_us, record.node
         match record:
             case Submitted():

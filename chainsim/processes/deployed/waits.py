@@ -74,9 +74,9 @@ class Waits:
                 self._sent_us[node][record.number] = record.at_us
             case records.Final():
                 self._sent_us[node].pop(record.number, None)
-                self._close(node, record.number, record.at_us)
+                self._end_wait(node, record.number, record.at_us)
             case Refused():
-                self._close(node, record.number, record.at_us)
+                self._end_wait(node, record.number, record.at_us)
             case NodeChanged(state="down" | "paused"):
                 self._away.add(node)
             case NodeChanged():
@@ -94,7 +94,7 @@ class Waits:
         """Returns the sorted periods of outage or unknown service. Call it after the last ``take``.
         ``history`` says who led when, and when each node was stopped."""
         for client, number in list(self._orphaned_us):
-            self._close(client, number, end_us)
+            self._end_wait(client, number, end_us)
         leaderless = list(_leaderless(history, service.untraced, end_us))
         faults = (
             Spans((period.from_us, period.until_us) for period in leaderless),
@@ -108,12 +108,12 @@ class Waits:
             or any(spans.within(wait.from_us, wait.until_us) > 0 for spans in faults)
         ]
         # A missing leader is an outage only while an orphaned request waits, so find the rest.
-        idle = list(uncovered([Period("serving", 0, end_us)], _union(self._orphaned)))
-        stalled = _union(wait for wait in slow if wait.state == "stalled")
+        idle = list(uncovered([Period("serving", 0, end_us)], _disjoint_periods(self._orphaned)))
+        stalled = _disjoint_periods(wait for wait in slow if wait.state == "stalled")
         outages = overlay(stalled, list(uncovered(leaderless, idle)))
-        return overlay(_union(wait for wait in slow if wait.state == "unknown"), outages)
+        return overlay(_disjoint_periods(wait for wait in slow if wait.state == "unknown"), outages)
 
-    def _close(self, client: NodeId, number: int, at_us: int) -> None:
+    def _end_wait(self, client: NodeId, number: int, at_us: int) -> None:
         """Ends the wait of a request, if it was orphaned by the exit of its client."""
         if (sent_us := self._orphaned_us.pop((client, number), None)) is not None:
             self._orphaned.append(Period("stalled", sent_us + self._interval_us, at_us))
@@ -123,7 +123,7 @@ class Waits:
         for request in batch.requests:
             client, number = client_id(request.sender, self._validators), request.number
             sent_us = self._sent_us[client].pop(number, None)
-            self._close(client, number, at_us)
+            self._end_wait(client, number, at_us)
             if number in self._unrecorded.get(client, ()):
                 due_us = self._due_us(number - self._origin_us)
                 reason = Reason("unrecorded", subject=request.sender)
@@ -152,6 +152,6 @@ def _leaderless(history: History, untraced: Container[NodeId], end_us: int) -> I
                 yield Period("changing-leader", *span, reason=reason)
 
 
-def _union(periods: Iterable[Period]) -> list[Period]:
+def _disjoint_periods(periods: Iterable[Period]) -> list[Period]:
     """Sorts the periods and makes them disjoint; the earlier one wins where two overlap."""
     return append_uncovered([], sorted(periods, key=lambda period: period.from_us))

@@ -24,7 +24,7 @@ import trio
 
 from chainsim.processes.driver import Role, node_reports, snapshot
 from chainsim.processes.endpoint import LOOPBACK
-from chainsim.processes.frames import receive_one
+from chainsim.processes.frames import receive_frame
 from chainsim.processes.journal import MAX_ENTRY_BYTES, Connected, Journal, Report
 from chainsim.processes.local.commands import (
     REPORT_US,
@@ -54,18 +54,18 @@ async def serve() -> None:
     """Executes the parent's commands until the pipe closes. Raises ``OSError`` if a disk fails."""
     pipe = trio.lowlevel.FdStream(os.dup(0))
     parent = os.getppid()
-    prepare = await _next(pipe)
+    prepare = await _next_command(pipe)
     if not isinstance(prepare, Prepare):
         return
     is_orphan = False
     try:
         setup = Setup(prepare.scenario, Recorder(), Conditions)
         gc.freeze()  # otherwise garbage collection would pause the nodes to scan all loaded modules
-        opening = await _next(pipe)
+        opening = await _next_command(pipe)
         if isinstance(opening, Open):
             await ChildMain(prepare, setup, opening).run(pipe)
         # Wait for the parent to kill this process. If the pipe closes first, the parent has died.
-        while await _next(pipe) is not None:
+        while await _next_command(pipe) is not None:
             pass
         is_orphan = True
     finally:
@@ -73,10 +73,10 @@ async def serve() -> None:
             shutil.rmtree(prepare.folder, ignore_errors=True)
 
 
-async def _next(pipe: trio.abc.ReceiveStream) -> Command | None:
+async def _next_command(pipe: trio.abc.ReceiveStream) -> Command | None:
     """Reads the next command; None if the parent has closed the pipe."""
     try:
-        command: Command = pickle.loads(await receive_one(pipe, MAX_ENTRY_BYTES))
+        command: Command = pickle.loads(await receive_frame(pipe, MAX_ENTRY_BYTES))
     except trio.BrokenResourceError:
         return None
     return command
@@ -129,7 +129,7 @@ class ChildMain:
         """Executes commands until the last ``Read``, or until the parent exits."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._connect, nursery)
-            while (command := await _next(pipe)) is not None:
+            while (command := await _next_command(pipe)) is not None:
                 if isinstance(command, Read) and command.last:
                     break
                 await self._execute(command, nursery)

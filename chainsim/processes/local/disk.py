@@ -89,7 +89,7 @@ class RealDisk(Disk):
             data = file.read()
             generation = wal.generation(data, self._owner, area)
             intact = wal.read(data, self._owner, area, Mark(0, 0, 0), self._formats[area].decoder)
-            ends = wal.ends(data[: intact.length])
+            ends = wal.frame_end_offsets(data[: intact.length])
             for record in stream.sample(range(len(ends) - 1), records):
                 bit = ends[record] * 8 + stream.below((ends[record + 1] - ends[record]) * 8)
                 file.seek(bit // 8)

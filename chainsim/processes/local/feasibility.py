@@ -16,13 +16,13 @@ from typing import Final
 import msgspec
 
 from chainsim.support.exit_codes import Refused
-from scenarios.derived_facts import own_values, simulated_quorum
+from scenarios.derived_facts import own_values, real_node_quorum_error
 from scenarios.faults import Fault
-from scenarios.loading.cross_field_rules.fault_budget import is_foreseen
+from scenarios.loading.cross_field_rules.fault_budget import is_planned_clock_fault
 from scenarios.places.sites import site_obstacle
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.tables.expect_spec import Expect
 
 MAX_VALIDATORS: Final = 32
@@ -48,7 +48,7 @@ class Impossible(Refused):
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     """Adapts a scenario to real processes, with real signatures. Simulation-only faults raise
     ``Impossible``, or are removed if ``skip_faults`` is set."""
-    if obstacle := site_obstacle(scenario) or simulated_quorum(scenario):
+    if obstacle := site_obstacle(scenario) or real_node_quorum_error(scenario):
         raise Impossible(obstacle)
     consensus = msgspec.structs.replace(scenario.consensus, signatures="ed25519")
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
@@ -81,7 +81,7 @@ def simulated_only(scenario: Scenario) -> tuple[str, ...]:
     )
 
 
-def ignored_hardware(scenario: Scenario, *, models_links: bool) -> str:
+def ignored_hardware_note(scenario: Scenario, *, models_links: bool) -> str:
     """Returns a note on the scenario's hardware settings that real nodes ignore; empty if none.
     ``models_links`` says that the run simulates its links, so bandwidths do apply."""
     paths = ["cpu.cores"] if scenario.cpu.cores else []
@@ -89,16 +89,17 @@ def ignored_hardware(scenario: Scenario, *, models_links: bool) -> str:
     paths += (path for path, _, _ in own_values(scenario))
     if models_links:
         paths = [path for path in paths if not path.endswith(("bandwidth", "downlink"))]
-    named = listed(paths, MAX_NAMED)
+    named = join_capped(paths, MAX_NAMED)
     return f"Ignored, because real nodes use their own hardware: {named}." if paths else ""
 
 
 def _unsupported_reason(fault: Fault) -> str:
     """Explains why a fault needs a simulation; empty if it works with real processes."""
     # The checks must know all Byzantine nodes before the run, but only the leader at time 0 is
-    # known then. ``is_foreseen`` exempts clock errors whose targets and timing are fixed.
+    # known then. ``is_planned_clock_fault`` exempts clock errors whose targets and timing are
+    # fixed.
     is_unforeseen = "primary" in fault.selectors() and fault.begins_us() != 0
-    if fault.makes_hostile() and is_unforeseen and not is_foreseen(fault):
+    if fault.makes_hostile() and is_unforeseen and not is_planned_clock_fault(fault):
         return 'checks must know the Byzantine nodes in advance: name a validator, not "primary"'
     return next(filter(None, (part.simulated_only() for part in fault.primitives())), "")
 

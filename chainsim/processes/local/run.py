@@ -32,7 +32,7 @@ from chainsim.processes.local.child import ProcessFailed
 from chainsim.processes.local.commands import Read
 from chainsim.processes.local.supervisor import SILENT_US
 from chainsim.processes.local.world import RealWorld
-from chainsim.results.figures.reference import reference_of
+from chainsim.results.figures.reference import baseline_reference
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.measurement import Reading
 from chainsim.results.values.summary import Ending
@@ -124,26 +124,26 @@ class RealRun:
         """Like ``Simulation.run``: runs for the duration, then until the checks reach a verdict."""
         simulation, world = self.simulation, self.world
         duration_us = simulation.scenario.duration
-        yield from self._connect()
+        yield from self._await_connections()
         yield from self._until(lambda: self.simulation.may_stop() or world.now_us >= duration_us)
         ended: Ending = "settled" if self.simulation.settled() else "duration"
         at_end = None
         world.close()
-        if not self._interrupted and (ended == "duration" or self._wants_more()):
+        if not self._interrupted and (ended == "duration" or self._checks_need_more_time()):
             # Take the measurements now, and freeze them (``seal``). The run then goes on only for
             # the checks, which must see whether the network recovers.
-            at_end = yield from self._read(last=False)
+            at_end = yield from self._read_node_states(last=False)
             simulation.seal()
             yield from self._until(self._is_decided)
         yield from self._await_checkpoint()
-        last = yield from self._read(last=True)
+        last = yield from self._read_node_states(last=True)
         world.processes.close()
-        baseline = None if self._interrupted else (yield from self._baseline())
+        baseline = None if self._interrupted else (yield from self._run_baseline())
         ended = "interrupted" if self._interrupted else ended
-        reference = reference_of(baseline) if baseline else None
+        reference = baseline_reference(baseline) if baseline else None
         self.result = simulation.measurement.judge(ended, at_end or last, last, reference)
 
-    def _connect(self) -> Steps[None]:
+    def _await_connections(self) -> Steps[None]:
         since_ns = wall_clock.now_ns()
         while not self.world.is_ready():
             if self._interrupted:
@@ -177,7 +177,7 @@ class RealRun:
         for record in self.world.processes.merge.ready(until_us):
             self.simulation.recorder.take(record)
 
-    def _wants_more(self) -> bool:
+    def _checks_need_more_time(self) -> bool:
         """Whether some check needs the run to go on before it can give its verdict."""
         now_us = self.world.processes.merge.until_us
         return self.simulation.suite.wants_more(now_us, self.world.standings())
@@ -188,10 +188,10 @@ class RealRun:
         if world.faults.ahead or any(child.report is None for child in world.running()):
             self._calm_us = world.now_us + 1_000_000
         if self.simulation.settled():
-            return not self._wants_more()
+            return not self._checks_need_more_time()
         return known_us > self._calm_us and self.simulation.suite.is_decided(known_us)
 
-    def _read(self, *, last: bool) -> Steps[Reading]:
+    def _read_node_states(self, *, last: bool) -> Steps[Reading]:
         """Asks all running nodes for their state, and feeds their records up to that time to the
         checks. ``last`` marks the final reading, after which the processes are stopped."""
         world, processes = self.world, self.world.processes
@@ -228,7 +228,7 @@ class RealRun:
             self._record(now_us + 1)
         return Reading(now_us, end, world.messages())
 
-    def _baseline(self) -> Steps[RunResult | None]:
+    def _run_baseline(self) -> Steps[RunResult | None]:
         """Runs the scenario again without faults, if it has expectations (``expect.beside``) that
         compare the two runs."""
         scenario = self.simulation.scenario

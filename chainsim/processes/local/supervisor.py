@@ -112,7 +112,7 @@ class Supervisor:
             if child.process.poll() not in (None, -signal.SIGKILL):
                 raise child.failure()
             child.kill()
-            self._read(child)
+            self._read_trace(child)
             child.journal.unlink()
             self.merge.remove(child)
             self._past += _traffic(child)
@@ -123,7 +123,7 @@ class Supervisor:
         child = self._dedicated_child(node)
         if child.started:  # else it boots when the pause is over
             child.process.send_signal(signal.SIGSTOP)
-        self._read(child)
+        self._read_trace(child)
         self.merge.remove(child)
 
     def resume(self, node: NodeId) -> None:
@@ -144,14 +144,14 @@ class Supervisor:
             self.stood_us = max(self.stood_us, self._polled_us - before_us)
         for child in self.children:
             is_gone = child.process.poll() is not None
-            self._read(child)
+            self._read_trace(child)
             if is_gone and child.struck is None:  # no disk fault made it kill itself
                 raise child.failure()
             if self.now_us - self.merge.sources.get(child, self.now_us) > SILENT_US:
                 raise ProcessFailed(f"{child} has not reported for {SILENT_US // 10**6} s")
             child.send()  # writes any commands that didn't fit into the pipe before
 
-    def _read(self, child: Child) -> None:
+    def _read_trace(self, child: Child) -> None:
         for entry in child.reader.more():
             match entry:
                 case Record():

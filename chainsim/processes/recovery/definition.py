@@ -105,18 +105,18 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
     with ExitStack() as stack:
         for folder in folders:
             stack.enter_context(stopped(folder))
-        salvage = Salvage(first.spec, {folder.id: image_of(folder) for folder in folders})
+        salvage = Salvage(first.spec, {folder.id: read_disk_image(folder) for folder in folders})
         if not salvage.has_disk:
             raise Unusable("none of these folders has a validator's data/ to recover from")
         peers, seated = _peers(salvage, folders, members)
         party_keys = {member.id: member.party_key for member in members}
-        definition = define(
+        definition = define_successor(
             salvage, first.scenario, first.settings.began, peers, seated, party_keys
         )
         with signals_postponed():  # Ctrl-C must not leave the chain retired without a successor
             out.mkdir(parents=True, exist_ok=True)
             for folder in folders:
-                retire(folder, definition)
+                retire_chain(folder, definition)
             replace_file(out / SUCCESSOR, msgspec.json.format(msgspec.json.encode(definition)))
     return definition
 
@@ -157,7 +157,7 @@ def _peers(
     return {id_: Peer(key, addresses[id_]) for id_, key in keys.items()}, seated
 
 
-def define(
+def define_successor(
     salvage: Salvage,
     scenario: Scenario,
     began: datetime.datetime,
@@ -199,7 +199,7 @@ def define(
     )
 
 
-def image_of(folder: Folder) -> dict[str, bytes]:
+def read_disk_image(folder: Folder) -> dict[str, bytes]:
     """Returns the contents of the validator's data files in ``folder``, by name."""
     return Files(folder.path / DATA / folder.id, folder.id, {}).image()
 
@@ -216,7 +216,7 @@ def stopped(folder: Folder) -> Iterator[None]:
         yield
 
 
-def retire(folder: Folder, definition: Definition) -> None:
+def retire_chain(folder: Folder, definition: Definition) -> None:
     """Marks the folder's chain as retired, so that its node refuses to run that chain again."""
     last = definition.genesis.predecessor
     assert last

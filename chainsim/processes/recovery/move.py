@@ -29,7 +29,7 @@ from chainsim.processes.deployed.folder import (
     Unusable,
     address,
     is_folder,
-    later_release_of,
+    later_release_hint,
     require_empty,
 )
 from chainsim.processes.deployed.keys import generate
@@ -38,9 +38,9 @@ from chainsim.processes.recovery.definition import (
     MEMBER,
     Definition,
     Member,
-    image_of,
     read,
-    retire,
+    read_disk_image,
+    retire_chain,
     stopped,
 )
 from chainsim.processes.recovery.requests import settle
@@ -96,7 +96,7 @@ def apply(definition: Definition, path: Path) -> list[str]:
         return [f"{path} already belongs to the successor network."]
     if folder.spec.genesis.hash != prior.chain:
         problem = f"{path} belongs neither to the successor network nor to its predecessor"
-        raise Unusable(problem + later_release_of(folder))
+        raise Unusable(problem + later_release_hint(folder))
     has_node = (path / NODE_KEY).exists()
     _check_keys(
         definition,
@@ -108,7 +108,7 @@ def apply(definition: Definition, path: Path) -> list[str]:
         retired = folder.retirement.with_suffix("")  # the subfolder for the old chain's files
         if not retired.exists():
             _check_blocks(definition, folder)
-        retire(folder, definition)
+        retire_chain(folder, definition)
         answers = settle(folder, definition, replies)
         retired.mkdir(exist_ok=True)
         for name in (SETTINGS, PEERS, SCENARIO, GENESIS, folder.retirement.name):
@@ -139,7 +139,7 @@ def _check_blocks(definition: Definition, folder: Folder) -> None:
     last = definition.genesis.predecessor
     assert last
     # Find the highest block that this folder alone can prove.
-    proven = Salvage(folder.spec, {folder.id: image_of(folder)})
+    proven = Salvage(folder.spec, {folder.id: read_disk_image(folder)})
     if proven.chain.height > last.height or (
         proven.chain.height == last.height and proven.predecessor != last
     ):
@@ -155,7 +155,7 @@ def install(definition: Definition, path: Path, id_: str, metrics: Address | Non
         f'[[peers]]\nid = "{name}"\nkey = "{peer.key.hex()}"\naddress = "{peer.address}"\n'
         for name, peer in definition.peers.items()
     )
-    settings = loader.stored_settings(definition.genesis.rules_version)
+    settings = loader.stored_chain_overrides(definition.genesis.rules_version)
     protocol = loader.load_text(definition.scenario, overrides=settings).consensus.protocol
     replace_file(path / PEERS, "\n".join(peers).encode())
     replace_file(path / SCENARIO, definition.scenario.encode())

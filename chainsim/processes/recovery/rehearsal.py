@@ -12,15 +12,15 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.processes.deployed.deploy import deployable, sites_of
+from chainsim.processes.deployed.deploy import deployable_scenario, sites_of
 from chainsim.processes.deployed.folder import NODE_KEY, PARTY_KEY, Unusable, require_empty
 from chainsim.processes.deployed.keys import generate
 from chainsim.processes.files import replace_file, sync_path
-from chainsim.processes.recovery.definition import SUCCESSOR, Definition, Peer, define
+from chainsim.processes.recovery.definition import SUCCESSOR, Definition, Peer, define_successor
 from chainsim.processes.recovery.move import install
 from chainsim.processes.recovery.salvage import Salvage
 from chainsim.runs.build import build
-from chainsim.runs.replay import recorded_of
+from chainsim.runs.replay import read_recorded_summary
 from chainsim.support import wall_clock
 from chainsim.support.stopping import signals_postponed
 from chainsim.trace.recorder import Recorder
@@ -36,7 +36,7 @@ def rehearse(
 
     ``run`` is the output folder of the simulated run. Validators that are down at its end count as
     destroyed. All keys are new, because simulated keys derive from a seed, which isn't secret."""
-    successor, recorded = deployable(scenario), recorded_of(run)
+    successor, recorded = deployable_scenario(scenario), read_recorded_summary(run)
     if recorded is None or recorded.real:
         raise Unusable(
             f"{run} is not a complete simulated run: name the surviving validators' folders"
@@ -67,7 +67,7 @@ def rehearse(
         # Backdate the network's start, so that block times continue from the last recovered block.
         began_s = (wall_clock.calendar_us() - salvage.chain.tip_time_us) // 10**6
         began = datetime.datetime.fromtimestamp(began_s, datetime.UTC)
-        definition = define(salvage, successor, began, peers, validators, party_keys)
+        definition = define_successor(salvage, successor, began, peers, validators, party_keys)
         for name in party_keys:
             install(definition, out / name, name, sites[name].metrics if name in sites else None)
         replace_file(out / SUCCESSOR, msgspec.json.format(msgspec.json.encode(definition)))

@@ -67,7 +67,7 @@ class Salvage:
         self._committees: Final = Configurations(
             spec.genesis.committee, spec.genesis.hash, spec.verifier
         )
-        self._disks: Final = {id_: self._read(id_, image) for id_, image in images.items()}
+        self._disks: Final = {id_: self._read_disk(id_, image) for id_, image in images.items()}
         self.has_disk: Final = any(disk.files for disk in self._disks.values())
         self._verify_checkpoints()
         self._install_checkpoint()
@@ -98,7 +98,7 @@ class Salvage:
             entries=tuple(sorted(self.ledger.trees[0].items())),  # trees are (state, replies)
         )
 
-    def _read(self, id_: NodeId, image: Mapping[str, bytes]) -> durable.Found:
+    def _read_disk(self, id_: NodeId, image: Mapping[str, bytes]) -> durable.Found:
         # A starting validator rejects a damaged vote log as a whole (the format's ``binds``), since
         # it might vote twice. Nobody will vote from this log again, so its intact part is safe to
         # use.

@@ -14,7 +14,7 @@ from chainsim.report.wording.variants.remedy import bounded
 from chainsim.results.judging.remedy import DELAY_TOLERANCE_US, TOLERANCE
 from chainsim.results.values.service.periods import Outage
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration
 
 
@@ -33,7 +33,7 @@ class Halt(msgspec.Struct, frozen=True, kw_only=True):
 def changed_halts(before: Sequence[Outage], after: Sequence[Outage]) -> tuple[Halt, ...]:
     """The halts whose length differs by more than the tolerance for delays, the largest first."""
     halts = []
-    for old, new in _overlapping(before, after):
+    for old, new in _group_overlapping_outages(before, after):
         halt = Halt(
             from_us=(old or new)[0].from_us,
             before_us=sum(outage.length_us for outage in old),
@@ -50,7 +50,7 @@ def changed_halts(before: Sequence[Outage], after: Sequence[Outage]) -> tuple[Ha
     return tuple(sorted(halts, key=lambda halt: -abs(halt.after_us - halt.before_us)))
 
 
-def _overlapping(
+def _group_overlapping_outages(
     before: Sequence[Outage], after: Sequence[Outage]
 ) -> list[tuple[list[Outage], list[Outage]]]:
     """Groups the outages that overlap in time, as (outages before, outages after)."""
@@ -81,4 +81,4 @@ def halt_sentences(halts: Sequence[Halt], clock: Clock) -> Iterator[str]:
             verb = "shortened" if halt.after_us < halt.before_us else "lengthened"
             by_verb.setdefault(verb, []).append(f"the halt at {start} from {before} to {after}")
     for verb, phrases in by_verb.items():
-        yield f"The change {verb} {listed(first_few(phrases))}"
+        yield f"The change {verb} {join_with_and(first_few(phrases))}"

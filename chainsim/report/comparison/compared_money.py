@@ -19,14 +19,14 @@ from chainsim.report.wording.outcome.recovery import interruptions
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.variants import remedy as remedy_wording
-from chainsim.results.figures.legacy import recorded_harm
+from chainsim.results.figures.legacy import legacy_harm
 from chainsim.results.judging import remedy
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.judging.remedy import Harm, Judgement
 from chainsim.results.values.money.totals import Column, Settlements
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording.settlements import rounded
-from chainsim.support.text.prose import listed, sentences
+from chainsim.results.wording.settlements import format_rounded_amount
+from chainsim.support.text.prose import join_with_and, sentences
 from nodes.ledger.values.codes import E_FROZEN
 from scenarios.tables.metrics import ESCAPED
 
@@ -53,7 +53,7 @@ def effect_of(before: RunSummary, after: RunSummary) -> Effect:
     harm = (_total_harm(before), _total_harm(after))
     runs = before, after
     if all(harm):
-        old, new = like_harms([before.money, after.money])
+        old, new = comparable_harms([before.money, after.money])
         harm = old or harm[0], new or harm[1]
     # Escapes are detected only in a run that was compared with its baseline. If one run has escapes
     # and the other wasn't checked for them, comparing their harm would be unfair.
@@ -61,17 +61,17 @@ def effect_of(before: RunSummary, after: RunSummary) -> Effect:
     if may_hide_escape and any(run.money.escapes for run in runs):
         harm = ((), ())
     halts: tuple[Halt, ...] = ()
-    if _knows_halts(before) and _knows_halts(after):
+    if _has_full_service_record(before) and _has_full_service_record(after):
         halts = changed_halts(interruptions(before), interruptions(after))
     return Effect(
         judgement=remedy.judge(*harm),
         harm=harm,
-        without_faults=(_without_faults(before), _without_faults(after)),
+        without_faults=(_baseline_harm(before), _baseline_harm(after)),
         halts=halts,
     )
 
 
-def like_harms(runs: Sequence[Settlements]) -> list[Harm]:
+def comparable_harms(runs: Sequence[Settlements]) -> list[Harm]:
     """Each run's total harm, counted by a rule that all the runs support.
 
     ``unblocked`` is the harm without blocked settlements. Releases up to 0.11.0 didn't record it,
@@ -98,7 +98,7 @@ def _is_sound(run: RunSummary) -> bool:
     return not run.is_cut_short and "safety" not in outcome_of(run).violated
 
 
-def _knows_halts(run: RunSummary) -> bool:
+def _has_full_service_record(run: RunSummary) -> bool:
     """Whether the run recorded, without gaps, when its network was serving."""
     return _is_sound(run) and bool(run.service.periods) and not run.service.unknown_us
 
@@ -107,14 +107,14 @@ def _total_harm(run: RunSummary) -> Harm:
     """A run's harm; empty if it is unknown. For old runs, it is derived from their totals."""
     if not (_is_sound(run) and run.money.totals):
         return ()
-    return run.money.total_harm or recorded_harm(run.money)
+    return run.money.total_harm or legacy_harm(run.money)
 
 
-def _without_faults(run: RunSummary) -> Harm:
+def _baseline_harm(run: RunSummary) -> Harm:
     return run.money.baseline_harm if run.faults else _total_harm(run)
 
 
-def has_like_money(summaries: Sequence[RunSummary]) -> bool:
+def has_comparable_money(summaries: Sequence[RunSummary]) -> bool:
     """Whether the runs' totals count the same kinds of settlement, so that they can be compared."""
     return len({run.money.source for run in summaries if run.has_assets}) <= 1
 
@@ -124,7 +124,7 @@ def money_result(
 ) -> str:
     """Sentences on whether the change helped or, without an ``effect``, on each run's harm. Empty
     if no settlement was due."""
-    if not has_like_money(summaries):
+    if not has_comparable_money(summaries):
         limits = (wording.SOURCES[run.money.source] for run in summaries)
         name, limit = next(pair for pair in zip(names, limits, strict=True) if pair[1])
         return f"Money is not compared with {name}: {limit}."
@@ -135,8 +135,8 @@ def money_result(
     if effect and all(effect.harm):
         judgement = effect.judgement
         if any(breaches) or judgement.improved or judgement.worsened or judgement.overnight:
-            show = _amounts(summaries)
-            clauses = [*remedy_wording.clauses(judgement, show), *_other_business(effect, show)]
+            show = _amount_formatter(summaries)
+            clauses = [*remedy_wording.clauses(judgement, show), *_value_due_warnings(effect, show)]
     # If the runs have the same harm, describe it once. Otherwise follow the verdict with what was
     # blocked in each run or, without a verdict, list each run's harm.
     has_debt = any("overnight" in outcome_of(run).concerns for run in summaries)
@@ -165,17 +165,19 @@ def _harm(run: RunSummary) -> str:
     phrases = (phrase(run.money) for phrase in parts)
     harm = "; ".join(filter(None, phrases)) or "nothing failed or was late"
     return "; ".join(
-        filter(None, (wording.escaped(run.money), harm, credit_wording.overnight(run.money)))
+        filter(None, (wording.escaped_phrase(run.money), harm, credit_wording.overnight(run.money)))
     )
 
 
-def _amounts(summaries: Sequence[RunSummary]) -> remedy_wording.ShowAmount:
+def _amount_formatter(summaries: Sequence[RunSummary]) -> remedy_wording.ShowAmount:
     """Returns a formatter of amounts, which takes each asset's unit from a run with that asset."""
     run_with = {line.asset: run for run in summaries for line in run.money.totals}
-    return lambda minor, asset: rounded(run_with.get(asset, summaries[0]).money, minor, asset)
+    return lambda minor, asset: format_rounded_amount(
+        run_with.get(asset, summaries[0]).money, minor, asset
+    )
 
 
-def _other_business(effect: Effect, show: remedy_wording.ShowAmount) -> Iterator[str]:
+def _value_due_warnings(effect: Effect, show: remedy_wording.ShowAmount) -> Iterator[str]:
     """Warns if the runs differ in the value due. A change that merely leaves payments out also
     reduces the harm."""
     old, new = ({part.asset: part.value_due for part in harm} for harm in effect.harm)
@@ -191,7 +193,7 @@ def losses_without_faults(
     names: Sequence[str], summaries: Sequence[RunSummary], effect: Effect
 ) -> str:
     """Each setting's losses without faults; empty if the runs have no faults, or no harm at all."""
-    show = _amounts(summaries)
+    show = _amount_formatter(summaries)
     has_harm = any(
         remedy_wording.losses(harm, show) for harm in (*effect.harm, *effect.without_faults)
     )
@@ -205,7 +207,7 @@ def losses_without_faults(
         return f"Without faults, both settings have {losses[names[0]]}."
     clauses = [f"without faults, {name} has {loss}" for name, loss in losses.items()]
     if unknown := [name for name in names if name not in losses]:
-        runs = listed(unknown) if losses else "both"
+        runs = join_with_and(unknown) if losses else "both"
         clauses.append(
             f'to see the harm without faults, run {runs} again with expect.beside = "undisturbed"'
         )

@@ -1,7 +1,7 @@
 """Finds what was removed, added and changed between the scenarios of ``chainsim compare``.
 
 A *document* is a scenario as parsed TOML, and an *entry* is one table of an array, such as
-``faults[0]``. ``aligned`` matches the entries of the documents, ``edits_of`` classifies the
+``faults[0]``. ``align_documents`` matches the entries of the documents, ``edits_of`` classifies the
 differences, and ``describe`` writes them as sentences such as "Removed: ..." or "Changed: ...".
 
 Removing a fault shifts the later ones, so positions don't identify faults. Two faults are the same
@@ -18,7 +18,7 @@ from itertools import product
 from typing import Final, NamedTuple
 
 from chainsim.report.wording.variants.settings import Settings, targets_of
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from scenarios.syntax.raw import Raw
 from scenarios.values.units import UnitError, parse_duration
 
@@ -40,7 +40,7 @@ Setting = tuple[str, ...]
 """A setting's path, followed by its value in each run: ``("faults[0].at", "3s", "5s")``."""
 
 
-def aligned(documents: Sequence[Raw]) -> list[Raw]:
+def align_documents(documents: Sequence[Raw]) -> list[Raw]:
     """Returns copies of the documents in which matching entries have the same position.
 
     The entries of the first document keep their positions, and added ones follow. None stands for
@@ -52,7 +52,7 @@ def aligned(documents: Sequence[Raw]) -> list[Raw]:
         if not all(map(_is_array_of_tables, lists)):
             continue
         known: list[Raw] = []
-        orders = [_positions(entries, known, is_fault=array == "faults") for entries in lists]
+        orders = [_match_positions(entries, known, is_fault=array == "faults") for entries in lists]
         shared = set(orders[0]).intersection(*orders)
         # The order of entries matters: it decides which validator leads first and which random
         # numbers are drawn. Aligning would hide a change of order, so a pseudo-setting such as
@@ -70,7 +70,7 @@ def _is_array_of_tables(value: object) -> bool:
     return isinstance(value, list) and all(isinstance(entry, dict) for entry in value)
 
 
-def _positions(entries: Sequence[Raw], known: list[Raw], *, is_fault: bool) -> list[int]:
+def _match_positions(entries: Sequence[Raw], known: list[Raw], *, is_fault: bool) -> list[int]:
     """Returns the position in ``known`` of each entry's match. ``known`` has the entries of the
     documents seen so far; an entry without a match is appended to it."""
     candidates = []
@@ -151,7 +151,7 @@ def describe(
             heading = "Removed:" if is_in_run[0] else "Added:"
         else:
             owners = [name for name, has_entry in zip(names, is_in_run, strict=True) if has_entry]
-            heading = f"Only in {listed(owners)}:"
+            heading = f"Only in {join_with_and(owners)}:"
         groups.setdefault(heading, []).append(formatters[is_in_run.index(True)].entry(path))
     lines = [f"{heading} {'; '.join(first_few(texts))}" for heading, texts in groups.items()]
 
@@ -163,7 +163,7 @@ def describe(
     if len(settings) > len(words):
         words[MAX_SETTINGS:] = [f"{len(settings) - MAX_SETTINGS:,} more settings"]
     if words:
-        lines.append(f"{'Changed:' if is_change else 'The runs differ in'} {listed(words)}")
+        lines.append(f"{'Changed:' if is_change else 'The runs differ in'} {join_with_and(words)}")
     return lines
 
 

@@ -14,7 +14,7 @@ from chainsim.report.comparison.compared_halts import halt_sentences
 from chainsim.report.comparison.compared_money import (
     Effect,
     effect_of,
-    has_like_money,
+    has_comparable_money,
     losses_without_faults,
     money_result,
 )
@@ -33,7 +33,7 @@ from chainsim.report.wording.summary.overview import overview_of
 from chainsim.report.wording.variants.settings import Settings
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording.branches import headline, scope
+from chainsim.results.wording.branches import fork_headline, scope
 from chainsim.support.text.prose import MAX_NAMED, sentences
 from scenarios.syntax.overrides import parse_path
 from scenarios.tables.metrics import METRICS
@@ -50,7 +50,7 @@ LOSS_MEASURING_SETTINGS: Final = frozenset(
 improved. So if one of these settings differs, the text doesn't say whether the change helped."""
 
 
-def change_between(summaries: Sequence[RunSummary], settings: Sequence[Setting]) -> Effect | None:
+def effect_of_change(summaries: Sequence[RunSummary], settings: Sequence[Setting]) -> Effect | None:
     """Judges whether the second run's changed settings helped; returns None if that can't be told.
 
     For example, the second run repeats the first with a later close of business. The result then
@@ -75,7 +75,7 @@ def _is_one_scenario(summaries: Sequence[RunSummary], edits: Edits) -> bool:
     return len({run.scenario for run in summaries}) == 1 or len(edits.parts) <= MAX_SETTINGS + 1
 
 
-def in_words(
+def comparison_text(
     names: Sequence[str],
     summaries: Sequence[RunSummary],
     settings: Sequence[Setting],
@@ -92,7 +92,7 @@ def in_words(
     6. The differing figures: "a: 8 s was the longest that a user waited; b: 2 s was …".
 
     ``names``, ``summaries`` and ``wordings`` have one item for each run. A run's item in
-    ``wordings`` puts its settings into words. ``settings`` is as in ``change_between``, and
+    ``wordings`` puts its settings into words. ``settings`` is as in ``effect_of_change``, and
     ``effect`` is the result of that function.
     """
     wordings = wordings or [Settings()] * len(names)
@@ -100,7 +100,7 @@ def in_words(
     is_change = effect is not None
     money = money_result(names, summaries, effect)
     lines = [
-        f"{name}: {headline(run.fork)}, and its figures were measured {scope(run.fork)}."
+        f"{name}: {fork_headline(run.fork)}, and its figures were measured {scope(run.fork)}."
         for name, run in zip(names, summaries, strict=True)
         if run.fork
     ]
@@ -111,7 +111,7 @@ def in_words(
         if effect:
             lines.append(sentences(halt_sentences(effect.halts, summaries[0].clock)))
             lines.append(losses_without_faults(names, summaries, effect))
-        lines += _what_happened(names, summaries, wordings, is_change=is_change)
+        lines += _event_lines(names, summaries, wordings, is_change=is_change)
     else:
         lines.append("These are runs of different scenarios.")
     if contrasts := list(_contrasts(summaries)):
@@ -123,7 +123,7 @@ def in_words(
     return "\n".join(filter(None, lines))
 
 
-def _what_happened(
+def _event_lines(
     names: Sequence[str],
     summaries: Sequence[RunSummary],
     wordings: Sequence[Settings],
@@ -160,7 +160,7 @@ def _contrasts(summaries: Sequence[RunSummary]) -> Iterator[list[str]]:
     # ``holdings`` gives a phrase such as "no money was misplaced". Runs with failed settlements
     # aren't contrasted here, because failures have their own line in the text.
     has_failures = any(run.money.count("failed") for run in summaries)
-    is_comparable = has_like_money(summaries) and not has_failures
+    is_comparable = has_comparable_money(summaries) and not has_failures
     verdicts = [holdings(run) if run.has_assets else _safety_phrase(run) for run in summaries]
     is_unsafe = any("safety" in outcome_of(run).violated for run in summaries)
     if is_unsafe or (is_comparable and len(set(verdicts)) > 1):

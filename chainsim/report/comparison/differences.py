@@ -21,9 +21,9 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.report.comparison import compared_amounts
-from chainsim.report.comparison.compared_money import Effect, has_like_money, like_harms
-from chainsim.report.comparison.compared_settings import ABSENT, aligned
-from chainsim.report.comparison.comparison_words import change_between, in_words
+from chainsim.report.comparison.compared_money import Effect, comparable_harms, has_comparable_money
+from chainsim.report.comparison.compared_settings import ABSENT, align_documents
+from chainsim.report.comparison.comparison_words import comparison_text, effect_of_change
 from chainsim.report.replay.observed import read_summary
 from chainsim.report.wording.network.fork import side
 from chainsim.report.wording.settlements import credit as credit_wording
@@ -124,18 +124,18 @@ class Comparison(msgspec.Struct, frozen=True):
 def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     """Compares run folders in the given order, named by ``labels``. Raises ``NoSummary``."""
     summaries = [read_summary(folder) for folder in folders]
-    names = tuple(labels) or names_of(folders)
-    documents = aligned([_scenario(folder) for folder in folders])
+    names = tuple(labels) or run_display_names(folders)
+    documents = align_documents([_scenario(folder) for folder in folders])
     # For each run's scenario: its fields as raw texts (``stated``), and as texts for people.
-    stated = [dict(_flat(document)) for document in documents]
+    stated = [dict(_flatten(document)) for document in documents]
     wordings = list(map(Settings, documents, (run.clock for run in summaries)))
     shown = map(compared_amounts.settings, (run.units for run in wordings), stated)
     settings = _rows("scenario", stated, list(shown))
-    rows = [*_money(summaries), *_figures(summaries)]
+    rows = [*_money_rows(summaries), *_figure_rows(summaries)]
     for section, values_of in SECTIONS.items():
         readable = [READABLE[section](run) for run in summaries] if section in READABLE else []
         rows += _rows(section, [values_of(summary) for summary in summaries], readable)
-    rows += _identity(summaries)
+    rows += _identity_rows(summaries)
     if len({summary.version for summary in summaries}) > 1:
         added = _added_checks(summaries)
         rows = [row for row in rows if row.section != "checks" or row.name not in added]
@@ -147,12 +147,12 @@ def compare(folders: Sequence[Path], labels: Sequence[str] = ()) -> Comparison:
     if compared.equal and not has_losses and not any(run.fork for run in summaries):
         return compared
     changed = [(row.name, *row.values) for row in settings if not row.equal]
-    effect = change_between(summaries, changed)
-    words = in_words(names, summaries, changed, wordings, effect)
+    effect = effect_of_change(summaries, changed)
+    words = comparison_text(names, summaries, changed, wordings, effect)
     return msgspec.structs.replace(compared, words=words, effect=effect)
 
 
-def names_of(folders: Sequence[Path]) -> tuple[str, ...]:
+def run_display_names(folders: Sequence[Path]) -> tuple[str, ...]:
     """Display names for run folders: the folder name, or the path if names collide."""
     names = [folder.resolve().name for folder in folders]
     return tuple(
@@ -161,7 +161,7 @@ def names_of(folders: Sequence[Path]) -> tuple[str, ...]:
     )
 
 
-def _change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
+def _format_change(values: Sequence[Any], show: Callable[[Any], str]) -> str:
     """Formats the step between two integers, like "+5 (+2.5 %)"; empty for any other values."""
     if len(values) != 2 or values[0] == values[1]:
         return ""
@@ -192,7 +192,7 @@ def _rows(
     ]
 
 
-def _identity(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+def _identity_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     """Yields the rows that identify each run and say how it ended."""
     fields = ("scenario", "seed", "version", "digest", "state_root", "ended", "exit_code", "world")
     for field in fields:
@@ -209,10 +209,10 @@ def _added_checks(summaries: Sequence[RunSummary]) -> set[str]:
     return {name for name, count in runs.items() if count < len(summaries)} - failed
 
 
-def _money(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+def _money_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     """Yields a row for each asset and outcome (such as late) that any run has, and rows for mean
     delays, urgent payments and intraday credit."""
-    runs = [summary.money for summary in summaries] if has_like_money(summaries) else []
+    runs = [summary.money for summary in summaries] if has_comparable_money(summaries) else []
     lines = [{line.asset: line for line in money.totals} for money in runs]
     for asset, (column, heading) in product(_keys(lines), wording.HEADINGS.items()):
         parts = [by_asset.get(asset, Line(asset=asset)).part(column) for by_asset in lines]
@@ -229,7 +229,7 @@ def _money(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
             yield ComparedRow(MONEY, f"{asset} {label}", texts, released_name=released)
     # Compare mean delays only if all runs have them; early releases didn't record them.
     if all(money.total_harm for money in runs):
-        delays = [_delays(remedy.unblocked(harm)) for harm in like_harms(runs)]
+        delays = [_delays(remedy.unblocked(harm)) for harm in comparable_harms(runs)]
         yield from _rows(MONEY, delays, [])
     urgent = tuple(", ".join(wording.urgent(money)) for money in runs)
     if any(urgent):
@@ -248,7 +248,7 @@ def _delays(harms: Sequence[TotalHarm]) -> dict[str, str]:
     return delays
 
 
-def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
+def _settlement_fields(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
     """Flattens ``summary.settlement``, except for its ``baseline`` fields, which describe the
     companion run without faults."""
     document = msgspec.to_builtins(summary.settlement)
@@ -256,11 +256,11 @@ def _settlement(summary: RunSummary, *, is_readable: bool = False) -> dict[str, 
         document = compared_amounts.settlement(
             document, Units(decimals=summary.obligations.decimals)
         )
-    fields = _flat(document, keys=ITEM_KEYS)
+    fields = _flatten(document, keys=ITEM_KEYS)
     return {path: value for path, value in fields if "].baseline." not in path}
 
 
-def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
+def _figure_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     """Yields a row for each measurement, such as uptime, and then for the stages of finality, the
     result codes and the message types."""
     measured = [summary.measured for summary in summaries]
@@ -277,7 +277,7 @@ def _figures(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
                 "figures",
                 metric.label,
                 texts,
-                _change(exact, FORMATS[metric.unit]),
+                _format_change(exact, FORMATS[metric.unit]),
                 topic=name,
                 is_in_all=all(figures),
                 released_name=RELEASED_LABELS.get(name, ""),
@@ -294,10 +294,10 @@ def _numbers(
     for name in _keys(runs):
         values = [run.get(name) for run in runs]
         shown = tuple(ABSENT if value is None else show(value) for value in values)
-        yield ComparedRow("figures", f"{label} {name}", shown, _change(values, show))
+        yield ComparedRow("figures", f"{label} {name}", shown, _format_change(values, show))
 
 
-def _checks(summary: RunSummary) -> dict[str, str]:
+def _check_verdicts(summary: RunSummary) -> dict[str, str]:
     return {
         line.name: _verdict(line.ok, line.detail)
         if line.judged
@@ -306,7 +306,7 @@ def _checks(summary: RunSummary) -> dict[str, str]:
     }
 
 
-def _expectations(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
+def _expectation_verdicts(summary: RunSummary, *, is_readable: bool = False) -> dict[str, str]:
     applicable = (line for line in summary.expectations if line.applicable)
     pairs = ((line, line.shown if is_readable else line) for line in applicable)
     return {
@@ -319,7 +319,7 @@ def _verdict(ok: bool, detail: str) -> str:
     return f"{'holds' if ok else 'FAILS'}: {detail}"
 
 
-def _validators(summary: RunSummary) -> dict[str, str]:
+def _final_node_states(summary: RunSummary) -> dict[str, str]:
     """Returns each node's state at the end of the run, like "height 12, view 1" or "down"."""
     return {
         node.id: (f"height {node.height}, view {node.view}" if node.up else "")
@@ -332,17 +332,17 @@ def _validators(summary: RunSummary) -> dict[str, str]:
 
 
 SECTIONS: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
-    "checks": _checks,
-    "expectations": _expectations,
+    "checks": _check_verdicts,
+    "expectations": _expectation_verdicts,
     "misbehaviour": lambda s: {f"{line.node}: {line.kind}": "proven" for line in s.misbehaviour},
-    "validators": _validators,
-    "settlement": _settlement,
+    "validators": _final_node_states,
+    "settlement": _settlement_fields,
 }
 """Extracts each section's values from a summary; shown in order after scenario and figures."""
 
 READABLE: Final[dict[str, Callable[[RunSummary], dict[str, str]]]] = {
-    "expectations": partial(_expectations, is_readable=True),
-    "settlement": partial(_settlement, is_readable=True),
+    "expectations": partial(_expectation_verdicts, is_readable=True),
+    "settlement": partial(_settlement_fields, is_readable=True),
 }
 """Extracts the same values for people, in the sections that have raw amounts."""
 
@@ -355,19 +355,19 @@ def _scenario(folder: Path) -> dict[str, Any]:
         return {}
 
 
-def _flat(value: Any, path: str = "", keys: Sequence[str] = ()) -> Iterator[tuple[str, str]]:
+def _flatten(value: Any, path: str = "", keys: Sequence[str] = ()) -> Iterator[tuple[str, str]]:
     """Flattens nested data into (path, text) pairs, such as ``faults[0].at`` and ``3s``."""
     if isinstance(value, dict):
         for name, item in value.items():
-            yield from _flat(item, f"{path}.{name}" if path else name, keys)
+            yield from _flatten(item, f"{path}.{name}" if path else name, keys)
     elif isinstance(value, list | tuple):
-        for label, item in _labelled(value, keys):
-            yield from _flat(item, f"{path}[{label}]", keys)
+        for label, item in _label_items(value, keys):
+            yield from _flatten(item, f"{path}[{label}]", keys)
     elif value is not None:
         yield path, str(value)
 
 
-def _labelled(items: Sequence[Any], keys: Sequence[str]) -> Iterator[tuple[str, Any]]:
+def _label_items(items: Sequence[Any], keys: Sequence[str]) -> Iterator[tuple[str, Any]]:
     """Labels each item of a list with its fields ``keys``, or else with its position, so that items
     of two runs are matched even if their order differs."""
     seen = Counter[str]()

@@ -1,7 +1,7 @@
 """Finds installed fonts for the characters that Matplotlib's own font lacks, such as Chinese.
 
-``add_fallbacks`` is called on a figure before it is saved. Characters that no font has are
-collected, and ``reporting_missing`` gives the user one warning about them.
+``add_fallback_fonts`` is called on a figure before it is saved. Characters that no font has are
+collected, and ``reporting_missing_glyphs`` gives the user one warning about them.
 """
 
 from __future__ import annotations
@@ -26,11 +26,12 @@ _NONCHARACTER: Final = "\ufdd0"
 has a glyph for it, so it identifies such fonts."""
 
 _missing: Final = ContextVar[set[str]]("missing")
-"""The characters without a font, collected within the current ``reporting_missing`` block."""
+"""The characters without a font, collected within the current ``reporting_missing_glyphs``
+block."""
 
 
 @contextmanager
-def reporting_missing(warn: Callable[[str], None]) -> Iterator[None]:
+def reporting_missing_glyphs(warn: Callable[[str], None]) -> Iterator[None]:
     """Replaces Matplotlib's warning for each missing glyph by one call of ``warn`` at the end."""
     missing: set[str] = set()
     token = _missing.set(missing)
@@ -50,27 +51,27 @@ def reporting_missing(warn: Callable[[str], None]) -> Iterator[None]:
         )
 
 
-def add_fallbacks(figure: Figure) -> None:
+def add_fallback_fonts(figure: Figure) -> None:
     """Gives the texts of a figure the further fonts that their characters need."""
     # Tick labels are created on demand, so ``findobj`` alone would miss them.
     ticks = [label for axes in figure.axes for label in axes.get_xticklabels()]
     texts = {*ticks, *figure.findobj(Text)}
     missing = {char for text in texts for char in text.get_text() if char.isprintable()}
-    missing -= _covered(font_manager.findfont(FontProperties()), missing)
+    missing -= _covered_characters(font_manager.findfont(FontProperties()), missing)
     if not missing:
         return
-    coverage = {path: _covered(path, missing) for path in _installed_fonts()}
+    coverage = {path: _covered_characters(path, missing) for path in _installed_fonts()}
     families = []
     for path in sorted(coverage, key=lambda path: -len(coverage[path])):
         if coverage[path] & missing:
             missing -= coverage[path]
-            families.append(_register(path))
+            families.append(_register_font(path))
     for text in texts:
         text.set_fontfamily([*text.get_fontfamily(), *families])
     _missing.get(set()).update(missing)
 
 
-def _covered(path: str, characters: set[str]) -> set[str]:
+def _covered_characters(path: str, characters: set[str]) -> set[str]:
     """The characters for which a font file has a glyph."""
     font = get_font(path)
     return {char for char in characters if font.get_char_index(ord(char))}
@@ -82,12 +83,12 @@ def _installed_fonts() -> list[str]:
     for path in font_manager.findSystemFonts():
         with suppress(OSError, RuntimeError, ValueError):  # damaged, or without outlines
             font = font_manager.ttfFontProperty(get_font(path))
-            if not _covered(path, {_NONCHARACTER}):
+            if not _covered_characters(path, {_NONCHARACTER}):
                 ranks[path] = (font.style != "normal", font.weight != _REGULAR_WEIGHT, path)
     return sorted(ranks, key=ranks.__getitem__)
 
 
-def _register(path: str) -> str:
+def _register_font(path: str) -> str:
     """Makes a font file a family of its own, so that Matplotlib picks it; returns the name."""
     font = FontEntry(fname=path, name=path, weight=_REGULAR_WEIGHT, size="scalable")
     if font not in font_manager.fontManager.ttflist:

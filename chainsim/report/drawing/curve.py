@@ -17,8 +17,8 @@ from markupsafe import Markup
 from chainsim.report.drawing.templates import environment
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.money.totals import Curve, Settlements
-from chainsim.results.wording.settlements import rounded
-from chainsim.support.text.foreign import harmless
+from chainsim.results.wording.settlements import format_rounded_amount
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.moments import Clock
 from scenarios.values.units import MINUTE_US
 
@@ -39,7 +39,7 @@ def curve_figure(
         return Markup()
     first, last = curve.points[0], curve.points[-1]
     highest = max(last.settled, last.baseline, 1)
-    scale = wording.scale(money, [highest], curve.asset)
+    scale = wording.amount_scale(money, [highest], curve.asset)
 
     def x(at_us: int) -> float:
         return round(100 * (at_us - first.at_us) / (last.at_us - first.at_us), 2)
@@ -57,15 +57,15 @@ def curve_figure(
         .render(
             scale=scale,
             date=clock.date(first.at_us),
-            label=harmless(label),
+            label=sanitise_text(label),
             cause=cause,
-            held_up=_held_up(money, curve),
+            held_up=_hold_up_label(money, curve),
             last=last,
             settled=[f"{x(point.at_us)},{y(point.settled)}" for point in curve.points],
             baseline=[f"{x(point.at_us)},{y(point.baseline)}" for point in curve.points],
             lower=[f"{x(at_us)},{y(min(values))}" for at_us, *values in curve.points],
             levels={f"{Decimal(minor) / scale.minor:,f}": y(minor) for minor in _levels(highest)},
-            times={clock.time(at_us): x(at_us) for at_us in _times(first.at_us, last.at_us)},
+            times={clock.time(at_us): x(at_us) for at_us in _time_ticks(first.at_us, last.at_us)},
             close=close,
             bottom=_BOTTOM_PX,
         )
@@ -73,12 +73,14 @@ def curve_figure(
     return Markup(page)
 
 
-def _held_up(money: Settlements, curve: Curve) -> str:
+def _hold_up_label(money: Settlements, curve: Curve) -> str:
     """Returns the label for the largest value that the faults kept waiting at one time."""
     hold_up = money.hold_up(curve.asset)
     if hold_up is None or not hold_up.value_held_up:
         return "nothing held up"
-    words = f"{rounded(money, hold_up.value_held_up, curve.asset)} held up at the peak"
+    words = (
+        f"{format_rounded_amount(money, hold_up.value_held_up, curve.asset)} held up at the peak"
+    )
     # Both lines start the day at zero, so their gap doesn't show what was already waiting.
     return f"{words}, counting earlier days" if curve.has_backlog else words
 
@@ -90,7 +92,7 @@ def _levels(highest: int) -> range:
     return range(0, highest + 1, next(step for step in steps if highest // step < _MAX_TICKS))
 
 
-def _times(from_us: int, to_us: int) -> range:
+def _time_ticks(from_us: int, to_us: int) -> range:
     """Returns the ticks of the time axis, at a round interval from the start of the curve."""
     steps_us = [minutes * MINUTE_US for minutes in _STEPS_IN_MINUTES]
     fitting_us = (step_us for step_us in steps_us if (to_us - from_us) // step_us < _MAX_TICKS)

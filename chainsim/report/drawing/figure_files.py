@@ -12,9 +12,9 @@ import matplotlib
 from matplotlib.backends.backend_pdf import PdfPages
 from matplotlib.figure import Figure
 
-from chainsim.report.drawing.chart_fonts import add_fallbacks
+from chainsim.report.drawing.chart_fonts import add_fallback_fonts
 from chainsim.support.output_files import write_file
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 
 DPI: Final = 150
 
@@ -31,13 +31,13 @@ def own_settings() -> Iterator[None]:
         yield
 
 
-def literal(text: str) -> str:
+def escape_for_matplotlib(text: str) -> str:
     """Escapes a user's text, so that Matplotlib draws it as typed.
 
     Text between two "$" would be a formula; the setting ``text.parse_math`` doesn't cover wrapped
     text. A legend would omit a label that begins with "_", so a zero-width space precedes it.
     """
-    text = harmless(text).replace("\t", " ")
+    text = sanitise_text(text).replace("\t", " ")
     return ("\u200b" if text.startswith("_") else "") + text.replace("$", r"\$")
 
 
@@ -47,12 +47,12 @@ def write(figure: Figure, target: Path) -> None:
 
 
 @own_settings()
-def write_pages(figures: Sequence[Figure], target: Path) -> None:
+def write_pdf(figures: Sequence[Figure], target: Path) -> None:
     """Saves the figures as one PDF, with a page for each. Raises ``OSError``."""
     content = BytesIO()
     with PdfPages(content, metadata={"CreationDate": None}) as pages:
         for figure in figures:
-            add_fallbacks(figure)
+            add_fallback_fonts(figure)
             pages.savefig(figure)
     write_file(target, content.getvalue())
 
@@ -65,7 +65,7 @@ def svg(figure: Figure) -> str:
 @own_settings()
 def _render(figure: Figure, kind: str, dpi: float = DPI) -> bytes:
     """Renders a figure in memory, because Matplotlib doesn't recover from a failed write."""
-    add_fallbacks(figure)
+    add_fallback_fonts(figure)
     content = BytesIO()
     stamp = {"svg": {"Date": None}, "pdf": {"CreationDate": None}}.get(kind, {})
     figure.savefig(content, format=kind, dpi=dpi, metadata=stamp)

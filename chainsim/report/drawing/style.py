@@ -106,7 +106,7 @@ class Strokes:
         return [kind for kind in self._known if kind in kinds] + sorted(kinds - self._known.keys())
 
 
-def plot(height: int, label: str, **options: Any) -> Any:
+def empty_plot(height: int, label: str, **options: Any) -> Any:
     """An empty figure as wide as the page, with ``label`` on its y axis."""
     tools = options.pop("tools", "xpan,xwheel_zoom,box_zoom,reset")
     drawn = figure(
@@ -140,7 +140,7 @@ def timed(height: int, label: str, summary: RunSummary, **options: Any) -> Any:
         span_s = max(seconds(summary.virtual_time_us), 0.001)
         bounds = (-0.01 * span_s, 1.01 * span_s)
         options["x_range"] = Range1d(*bounds, bounds=bounds, min_interval=1e-5)
-    drawn = plot(height, label, **options)
+    drawn = empty_plot(height, label, **options)
     # ``runClock`` is an object that page.js defines.
     drawn.xaxis.formatter = CustomJSTickFormatter(code="return runClock.tick(index, ticks)")
     if summary.clock.is_real:
@@ -164,7 +164,7 @@ def time_unit(us: float) -> tuple[str, int]:
     return next((unit for unit in units if us >= 3 * unit[1]), ("ms", 1000))
 
 
-def legend(drawn: Any) -> None:
+def place_legend(drawn: Any) -> None:
     """Puts the legend above the plot; clicking an entry hides its series."""
     legends = drawn.legend
     legends.location = "left"
@@ -206,7 +206,7 @@ def steps(drawn: Any, x: Any, y: Any, label: str, colour: str, dash: str, **opti
     drawn.step(x, y, mode="after", legend_label=label, line_color=colour, line_dash=dash, **options)
 
 
-def name_rows(drawn: Any, nodes: Sequence[str]) -> None:
+def label_node_rows(drawn: Any, nodes: Sequence[str]) -> None:
     """Labels the y axis with a node for each row, as far as they fit."""
     step = -(-len(nodes) * 14 // 560)  # rounded up; a label takes 14 of about 560 pixels
     drawn.yaxis.ticker = FixedTicker(ticks=list(range(0, len(nodes), step)))
@@ -214,7 +214,9 @@ def name_rows(drawn: Any, nodes: Sequence[str]) -> None:
     drawn.grid.grid_line_color = None
 
 
-def hover(drawn: Any, renderers: list[Any], tooltips: list[tuple[str, str]], **times: str) -> None:
+def add_tooltips(
+    drawn: Any, renderers: list[Any], tooltips: list[tuple[str, str]], **times: str
+) -> None:
     """Adds tooltips to the given renderers; ``times`` maps labels to fields with points in time."""
     tooltips = tooltips + [(label, f"{field}{{custom}}") for label, field in times.items()]
     tool = HoverTool(renderers=renderers, tooltips=tooltips, point_policy="follow_mouse")

@@ -10,8 +10,8 @@ from importlib.resources import files
 
 from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined
 
-from chainsim.support.text.foreign import harmless
-from chainsim.support.text.prose import listed
+from chainsim.support.text.foreign import sanitise_text
+from chainsim.support.text.prose import join_with_and
 
 
 @cache
@@ -27,9 +27,9 @@ def environment(*packages: str) -> Environment:
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
-        finalize=lambda value: harmless(value) if type(value) is str else value,
+        finalize=lambda value: sanitise_text(value) if type(value) is str else value,
     )
-    templates.filters["listed"] = listed
+    templates.filters["listed"] = join_with_and
     return templates
 
 

@@ -18,7 +18,7 @@ import msgspec
 
 from chainsim.report.replay.messages import Flight
 from chainsim.report.replay.observed import Observed
-from chainsim.support.text.foreign import harmless_json
+from chainsim.support.text.foreign import sanitise_json
 
 CPU, SENDS, ARRIVALS, VIEW, STATE, PROTOCOL = range(1, 7)
 TRACKS: Final = {
@@ -42,14 +42,14 @@ def trace(observed: Observed) -> str:
     summary = observed.summary
     processes = {node: pid for pid, node in enumerate(observed.nodes, FAULTS + 1)}
     events = [
-        *_names(observed, processes),
-        *_faults(observed),
-        *_views(observed, processes),
-        *_outages(observed, processes),
-        *_moments(observed, processes),
-        *_blocks(observed, processes),
-        *_work(observed, processes),
-        *_messages(observed, processes),
+        *_metadata_events(observed, processes),
+        *_fault_events(observed),
+        *_view_slices(observed, processes),
+        *_outage_slices(observed, processes),
+        *_notable_events(observed, processes),
+        *_block_events(observed, processes),
+        *_cpu_task_slices(observed, processes),
+        *_message_slices(observed, processes),
     ]
     document = {
         "displayTimeUnit": "ms",
@@ -62,22 +62,22 @@ def trace(observed: Observed) -> str:
         },
         "traceEvents": events,
     }
-    return harmless_json(msgspec.json.encode(document).decode()) + "\n"
+    return sanitise_json(msgspec.json.encode(document).decode()) + "\n"
 
 
-def _names(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+def _metadata_events(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     roles = {node.id: node.role for node in observed.summary.nodes}
     for node, pid in {"": FAULTS, **processes}.items():
         name = f"{node} ({roles[node]})" if node in roles else node or "faults"
-        yield _meta(pid, 0, "process_name", name)
-        yield _meta(pid, 0, "process_sort_index", pid)
+        yield _metadata_event(pid, 0, "process_name", name)
+        yield _metadata_event(pid, 0, "process_sort_index", pid)
         if node:
             for tid, track in TRACKS.items():
-                yield _meta(pid, tid, "thread_name", track)
-                yield _meta(pid, tid, "thread_sort_index", tid)
+                yield _metadata_event(pid, tid, "thread_name", track)
+                yield _metadata_event(pid, tid, "thread_sort_index", tid)
 
 
-def _meta(pid: int, tid: int, what: str, value: str | int) -> Event:
+def _metadata_event(pid: int, tid: int, what: str, value: str | int) -> Event:
     """Builds a metadata event, which gives a process or a thread its name or position."""
     argument = "sort_index" if what.endswith("sort_index") else "name"
     return {"ph": "M", "pid": pid, "tid": tid, "name": what, "args": {argument: value}}
@@ -94,7 +94,7 @@ def _slice(pid: int, tid: int, at_us: int, lasts_us: int, name: str, **arguments
     return _event("X", pid, tid, at_us, dur=lasts_us, cat=TRACKS[tid], name=name, args=arguments)
 
 
-def _faults(observed: Observed) -> Iterator[Event]:
+def _fault_events(observed: Observed) -> Iterator[Event]:
     for number, fault in enumerate(observed.summary.effective_faults, start=1):
         until_us = fault.until_us
         end_us = observed.summary.virtual_time_us if until_us is None else until_us
@@ -103,7 +103,7 @@ def _faults(observed: Observed) -> Iterator[Event]:
             yield _event(phase, FAULTS, 0, at_us, **fields, args={"nodes": fault.nodes})
 
 
-def _views(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+def _view_slices(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     spans = observed.timeline.view_spans(observed.summary.virtual_time_us)
     for node, at_us, end_us, view, active in spans:
         if end_us > at_us:
@@ -111,7 +111,7 @@ def _views(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
             yield _slice(processes[node], VIEW, at_us, end_us - at_us, name)
 
 
-def _outages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+def _outage_slices(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     for node, state, from_us, until_us in observed.timeline.outages(
         observed.summary.virtual_time_us
     ):
@@ -119,7 +119,7 @@ def _outages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
             yield _slice(processes[node], STATE, from_us, until_us - from_us, state)
 
 
-def _moments(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+def _notable_events(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     """Yields an instant event for each notable event, such as a view change or a violation."""
     for moment in observed.timeline.moments:
         if moment.node in processes:
@@ -133,7 +133,7 @@ def _instant(pid: int, at_us: int, name: str, category: str) -> Event:
     return _event("i", pid, tid, at_us, s="t", cat=category, name=name, args={})
 
 
-def _blocks(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+def _block_events(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     """Yields an instant event and a height counter sample for each executed block."""
     for node, heights in observed.timeline.heights.items():
         pid = processes[node]
@@ -142,7 +142,7 @@ def _blocks(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
             yield _event("C", pid, 0, at_us, name="height", args={"height": height})
 
 
-def _work(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+def _cpu_task_slices(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     """Yields a slice for each CPU task, named by the work done in it."""
     by_node: dict[str, list[Any]] = {}
     for record in observed.workload.slices:
@@ -165,7 +165,7 @@ def _work(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
             yield _slice(pid, CPU, record.at_us, lasts_us, name, **counts)
 
 
-def _messages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
+def _message_slices(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
     """Yields a slice for each send or broadcast, followed by the slices of its arrivals."""
     # A ``Flight`` is one message to one receiver. Those of a broadcast share this key.
     bursts: dict[tuple[str, int, int], list[Flight]] = {}
@@ -182,10 +182,10 @@ def _messages(observed: Observed, processes: dict[str, int]) -> Iterator[Event]:
             sent.update(bind_id=flow, flow_out=True)
         yield sent
         for flight in flights:
-            yield from _ends(flight, flow, processes)
+            yield from _arrival_slices(flight, flow, processes)
 
 
-def _ends(flight: Flight, flow: str, processes: dict[str, int]) -> Iterator[Event]:
+def _arrival_slices(flight: Flight, flow: str, processes: dict[str, int]) -> Iterator[Event]:
     """Yields a slice on the receiver's track for a message's arrival or loss, and any duplicate."""
     if flight.ended_us < 0:
         return  # still under way when the run ended

@@ -17,7 +17,7 @@ import msgspec
 from matplotlib.figure import Figure
 
 from chainsim.report.drawing import figure_files
-from chainsim.report.drawing.figure_files import literal, own_settings
+from chainsim.report.drawing.figure_files import escape_for_matplotlib, own_settings
 from chainsim.report.drawing.style import SERIES, time_unit
 from chainsim.report.replay.observed import read_summary, recorded_requests
 from chainsim.report.wording.names import Names
@@ -75,9 +75,11 @@ def write(runs: Sequence[Run], target: Path) -> list[Path]:
     """Saves the charts as one PDF, or as one image file each; returns the paths."""
     drawn = charts(runs)
     for chart in drawn:
-        chart.figure.suptitle(literal(chart.sentence), x=0.01, ha="left", fontsize=14, wrap=True)
+        chart.figure.suptitle(
+            escape_for_matplotlib(chart.sentence), x=0.01, ha="left", fontsize=14, wrap=True
+        )
     if target.suffix.lower() == ".pdf":
-        figure_files.write_pages([chart.figure for chart in drawn], target)
+        figure_files.write_pdf([chart.figure for chart in drawn], target)
         return [target]
     paths = [target.with_name(f"{target.stem}-{chart.name}{target.suffix}") for chart in drawn]
     for chart, path in zip(drawn, paths, strict=True):
@@ -106,7 +108,9 @@ def _line_styles(runs: Sequence[Run], alone: str) -> Iterator[tuple[Run, dict[st
     """Pairs each run with Matplotlib's options for its curve. Each curve is labelled with its run's
     name, or with the text ``alone`` if there is only one run."""
     for run, colour, dash in zip(runs, cycle(SERIES), cycle(DASHES)):
-        label = literal(textwrap.fill(run.label, LABEL_WIDTH)) if len(runs) > 1 else alone
+        label = (
+            escape_for_matplotlib(textwrap.fill(run.label, LABEL_WIDTH)) if len(runs) > 1 else alone
+        )
         yield run, {"color": colour, "linestyle": dash, "linewidth": 2.2, "label": label}
 
 
@@ -117,7 +121,7 @@ def _set_up_time_axis(axes: Any, runs: Sequence[Run]) -> int:
     clock = max(runs, key=lambda run: run.summary.virtual_time_us).summary.clock
     if clock.first and all(run.summary.clock.date(span_us) == clock.date(span_us) for run in runs):
         # All runs have the same dates, so the axis can show dates and clock times.
-        axes.xaxis.set_major_formatter(lambda at_s, _: _tick(clock, round(at_s * SECOND_US)))
+        axes.xaxis.set_major_formatter(lambda at_s, _: _tick_label(clock, round(at_s * SECOND_US)))
         if clock.is_real:  # days last 24 hours, so put the ticks at round clock times
             least_s = span_us // (MAX_TICKS * SECOND_US) + 1
             days_s = -(-least_s // 86_400) * 86_400  # rounded up to whole days
@@ -136,12 +140,12 @@ def _set_up_time_axis(axes: Any, runs: Sequence[Run]) -> int:
                 until_us / SECOND_US,
                 color=SERIES[(number + 1) % len(SERIES)],
                 alpha=0.15,
-                label=literal(Names(summary).fault(fault)),
+                label=escape_for_matplotlib(Names(summary).fault(fault)),
             )
     return max(1, -(-span_us // BINS))
 
 
-def _tick(clock: Clock, at_us: int) -> str:
+def _tick_label(clock: Clock, at_us: int) -> str:
     return f"{clock.time(at_us)}\n{clock.date(at_us)}"
 
 

@@ -66,8 +66,8 @@ def account_page(summary: RunSummary, run: ScheduleRun) -> str:
             summary=summary,
             tone=outcome_of(summary).tone,
             verdict=full_verdict(summary),
-            opening=wording.participants(run),
-            ending="" if summary.first_violation else wording.ending(run),
+            opening=wording.describe_participants(run),
+            ending="" if summary.first_violation else wording.describe_ending(run),
             byzantine={*run.byzantine, *(id_ + TWIN for id_ in run.byzantine)},
             lanes=lane_xs,
             width=LANE_PX * len(lanes),
@@ -75,7 +75,7 @@ def account_page(summary: RunSummary, run: ScheduleRun) -> str:
             rows=[
                 _row(label, line, text, lane_xs) for label, line, text in wording.rows(run.account)
             ],
-            chains=wording.chains(run.account),
+            chains=wording.draw_forked_chains(run.account),
             style=Markup(asset("page.css")),
         )
     )

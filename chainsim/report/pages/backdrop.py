@@ -13,7 +13,7 @@ from chainsim.report.drawing.style import seconds
 from chainsim.report.replay.observed import Observed
 from chainsim.report.wording.network.faults import drawn_faults, drawn_span
 from chainsim.results.history.run_history import Lead
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from consensus.declaration import Declaration
 
 Box = tuple[str, float, float, float, float]
@@ -39,14 +39,14 @@ def lowest(lanes: dict[str, int]) -> int:
     return max(lanes.values(), default=0) + 1
 
 
-def _draw(main: Any, name: str, boxes: list[Box], label: str = "", **look: Any) -> None:
+def _draw_boxes(main: Any, name: str, boxes: list[Box], label: str = "", **look: Any) -> None:
     """Draws boxes behind the messages, with ``label`` and each box's text as a tooltip."""
     source = style.table(COLUMNS, boxes)
     quads = main.quad(*COLUMNS[1:], source=source, level="underlay", name=name, **look)
-    style.hover(main, [quads], [(label, "@text")])
+    style.add_tooltips(main, [quads], [(label, "@text")])
 
 
-def primaries(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
+def draw_leader_bands(main: Any, observed: Observed, lanes: dict[str, int], span_s: float) -> None:
     """Draws a band on each leader's lane, from the start of its view to the start of the next."""
     leads = observed.timeline.history.leads
     ends = [*(seconds(lead.at_us) for lead in leads[1:]), span_s]
@@ -55,7 +55,7 @@ def primaries(main: Any, observed: Observed, lanes: dict[str, int], span_s: floa
         for lead, end in zip(leads, ends, strict=True)
         if (y := lanes.get(lead.node)) is not None
     ]
-    _draw(main, "primaries", boxes, fill_color="#ffd97a", fill_alpha=0.55, line_color=None)
+    _draw_boxes(main, "primaries", boxes, fill_color="#ffd97a", fill_alpha=0.55, line_color=None)
 
 
 def _leader_label(lead: Lead, protocol: Declaration) -> str:
@@ -76,7 +76,7 @@ def faults(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
         boxes += [(fault.label, left, right, *span) for span in spans]
     boxes = style.longest(boxes)
     look = {"hatch_alpha": 0.16, "hatch_scale": 14, "line_color": style.RED, "line_alpha": 0.5}
-    _draw(main, "faults", boxes, "fault", **style.FAULT, **look)
+    _draw_boxes(main, "faults", boxes, "fault", **style.FAULT, **look)
     style.text(
         main,
         "left",
@@ -112,13 +112,19 @@ def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> 
 def outages(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
     """Draws grey boxes for the periods in which a process is down or paused."""
     boxes = [
-        (f"{shown_node(node)} is {state}", seconds(from_us), seconds(until_us), y - 0.8, y + 0.8)
+        (
+            f"{node_display_name(node)} is {state}",
+            seconds(from_us),
+            seconds(until_us),
+            y - 0.8,
+            y + 0.8,
+        )
         for node, state, from_us, until_us in observed.timeline.outages(
             observed.summary.virtual_time_us
         )
         if (y := lanes.get(node)) is not None
     ]
-    _draw(
+    _draw_boxes(
         main,
         "outages",
         style.longest(boxes),

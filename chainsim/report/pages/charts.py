@@ -85,7 +85,7 @@ def waits(observed: Observed) -> Any:
     # Zoom in on the impaired periods, the faults (a box's left and right) and the slowest request.
     if times := [seconds(us) for span in impaired for us in (span.from_us, span.until_us)]:
         times += [time for box in faults for time in box[1:3]]
-        _focus(drawn, times + [seconds(row.due_us) for row in rows[-1:]])
+        _zoom_time_axis(drawn, times + [seconds(row.due_us) for row in rows[-1:]])
     for number, (text, left, right, _, _) in enumerate(faults[:MAX_LABELS]):
         # A fault in the right half is labelled leftwards from its end, to stay inside the chart.
         is_late = left + right > drawn.x_range.start + drawn.x_range.end
@@ -104,11 +104,11 @@ def waits(observed: Observed) -> Any:
             x, y = np.array(dots[label]).T
             drawn.scatter(x, y, marker=marker, size=7, color=colour, alpha=0.7, legend_label=label)
     if drawn.legend:
-        style.legend(drawn)
+        style.place_legend(drawn)
     return drawn
 
 
-def _focus(drawn: Any, times: list[float]) -> None:
+def _zoom_time_axis(drawn: Any, times: list[float]) -> None:
     """Narrows a time axis to the surroundings of ``times``, if they are a small part of it."""
     shown = drawn.x_range
     margin = max(max(times) - min(times), shown.end / 1000)
@@ -126,9 +126,9 @@ def heights(observed: Observed) -> Any:
         for node, points in observed.timeline.heights.items():
             times, values = _steps(points, observed.summary.virtual_time_us)
             style.steps(drawn, times, values, node, next(colours), next(dashes), line_width=1.8)
-        style.legend(drawn)
+        style.place_legend(drawn)
     else:
-        _band(drawn, observed)
+        _draw_height_band(drawn, observed)
     return column(drawn, _views(observed, drawn.x_range), sizing_mode="stretch_width", name="views")
 
 
@@ -141,7 +141,7 @@ def _steps(points: list[tuple[int, int]], end_us: int) -> tuple[list[float], lis
     return [*times, seconds(end_us)], [*(height for _, height in kept), kept[-1][1]]
 
 
-def _band(drawn: Any, observed: Observed) -> None:
+def _draw_height_band(drawn: Any, observed: Observed) -> None:
     """Draws the range between the lowest and highest validator height over time."""
     times = np.linspace(0, observed.summary.virtual_time_us, MAX_POINTS)
     rows = []
@@ -161,7 +161,7 @@ def _band(drawn: Any, observed: Observed) -> None:
     )
     style.steps(drawn, times / 1e6, high, "highest", style.BLUE, "solid")
     style.steps(drawn, times / 1e6, low, "lowest", style.VERMILION, "dashed")
-    style.legend(drawn)
+    style.place_legend(drawn)
 
 
 def _views(observed: Observed, x_range: Range1d) -> Any:
@@ -196,12 +196,12 @@ def _views(observed: Observed, x_range: Range1d) -> Any:
         line_color="white",
     )
     style.text(drawn, "left", "y", 11, text="view", source=source)
-    style.name_rows(drawn, nodes)
-    style.hover(drawn, [bars], [("", "@text")], since="@left")
+    style.label_node_rows(drawn, nodes)
+    style.add_tooltips(drawn, [bars], [("", "@text")], since="@left")
     return drawn
 
 
-def finality(observed: Observed) -> Any:
+def plot_finality(observed: Observed) -> Any:
     """Plots finality as a histogram; None if no request became final."""
     took_us, figures = observed.requests.finalities_us, observed.summary.finality_us
     if not took_us or figures.p50 is None or figures.p99 is None:
@@ -209,7 +209,7 @@ def finality(observed: Observed) -> Any:
     took = np.maximum(took_us, 1) / 1000
     low, high = log10(took.min() * 0.9), log10(took.max() * 1.1)
     counts, edges = np.histogram(took, bins=np.logspace(low, high, 50))
-    drawn = style.plot(
+    drawn = style.empty_plot(
         230, "requests", x_axis_type="log", x_axis_label="finality (ms)", name="finality"
     )
     drawn.xaxis.formatter.min_exponent = 6
@@ -222,7 +222,7 @@ def finality(observed: Observed) -> Any:
         fill_alpha=0.6,
         line_color="white",
     )
-    style.hover(drawn, [quads], [("requests", "@top"), ("ms", "@left{0.0} to @right{0.0}")])
+    style.add_tooltips(drawn, [quads], [("requests", "@top"), ("ms", "@left{0.0} to @right{0.0}")])
     drawn.y_range.start = 0
     for name, value, dash in (("p50", figures.p50, "solid"), ("p99", figures.p99, "dashed")):
         x, colour = value / 1000, style.VERMILION
@@ -256,5 +256,5 @@ def throughput(observed: Observed) -> Any:
         times = [number * width for number in range(len(rates) + 1)]
         style.steps(drawn, times, [*rates, rates[-1]], label, colour, dash, line_width=2)
     drawn.y_range.start = 0
-    style.legend(drawn)
+    style.place_legend(drawn)
     return drawn

@@ -30,7 +30,7 @@ from chainsim.chain.browse.wording import entry_link, link
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.json_input import decode_json
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from nodes.ledger.genesis import Genesis
 from scenarios.market.genesis import cheap_genesis
 from scenarios.schema import Scenario
@@ -90,11 +90,11 @@ class Explorer:
         lists = [link(name, "list") for name in LISTS if has_rows.get(name, True)]
         outcomes = [link(outcome, "list") for outcome in UNSETTLED]
         lists += [cell for cell in outcomes if cell.target in suggested]
-        self._add_named("lists", [*lists, link(0, "block"), *_ranges(home)])
+        self._add_named("lists", [*lists, link(0, "block"), *_block_range_links(home)])
 
         # Embed first the blocks that the first screen links to, then those of featured
         # transactions.
-        featured = self._featured()
+        featured = self._featured_transactions()
         blocks = [link(entry.height, "block") for entry in featured if entry.height]
         blocks += [link(block.height, "block") for block in self._chain.blocks]
         blocks.sort(key=lambda cell: cell.target not in suggested)
@@ -112,11 +112,11 @@ class Explorer:
         if not self._cut:
             return ""
         return (
-            f"To stay small, this page has only {listed(self._cut)}. The refused, the unsettled "
-            "and the slowest transactions were chosen first."
+            f"To stay small, this page has only {join_with_and(self._cut)}. The refused, the "
+            "unsettled and the slowest transactions were chosen first."
         )
 
-    def _add(self, kind: str, names: list[Link], contents: Iterable[S]) -> list[S]:
+    def _add_pages(self, kind: str, names: list[Link], contents: Iterable[S]) -> list[S]:
         """Adds a page for each of ``names`` until the budget of ``kind`` is used up. ``contents``
         has the value to show for each name. Returns the values that were added."""
         compressor, size = zlib.compressobj(), 0
@@ -134,7 +134,7 @@ class Explorer:
     def _add_named(self, kind: str, names: list[Link]) -> list[values.Shown]:
         """Looks up and adds the named pages while they fit, and records how many are left out."""
         names = list(dict.fromkeys(names))
-        added = self._add(kind, names, (self._chain.find(name.target) for name in names))
+        added = self._add_pages(kind, names, (self._chain.find(name.target) for name in names))
         if len(added) < len(names):
             self._cut.append(f"{len(added):,} of {len(names):,} {kind}")
         return added
@@ -144,7 +144,7 @@ class Explorer:
         assert isinstance(selected, values.Transactions)
         return selected.transactions
 
-    def _featured(self) -> list[values.ShownEntry]:
+    def _featured_transactions(self) -> list[values.ShownEntry]:
         """Returns refused, slowest and unsettled transactions interleaved, so that all three kinds
         appear even if the budget runs out."""
         unsettled = [entry for entry in self._entries("unsettled") if entry.outcome != "refused"]
@@ -163,7 +163,7 @@ class Explorer:
         wanted = list(dict.fromkeys(map(entry_link, entries)))
         names = wanted[:MAX_HISTORIES]
         histories = self._chain.transactions(name.target for name in names)
-        added = self._add("transactions", names, histories)
+        added = self._add_pages("transactions", names, histories)
         # An entry without sender and hash is an action of the ledger itself, not a transaction.
         count = sum(1 for value in added if value.sender or value.hash)
         if count < len(all_entries):
@@ -193,7 +193,7 @@ def links(screen: Screen) -> Iterator[Link]:
             yield from (cell for cell in row if isinstance(cell, Link))
 
 
-def _ranges(home: Screen) -> list[Link]:
+def _block_range_links(home: Screen) -> list[Link]:
     """Returns the links to ranges of blocks. The first screen lists only some blocks, and shows
     each gap as a row whose only cell is such a link."""
     rows = [row for section in home.sections for row in section.rows]

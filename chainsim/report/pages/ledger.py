@@ -23,7 +23,7 @@ from chainsim.chain.browse.programme_screen import (
     warning_sections,
 )
 from chainsim.chain.browse.reserves import stored_statements
-from chainsim.chain.database import Database, Unreadable, opened
+from chainsim.chain.database import Database, Unreadable, open_database
 from chainsim.chain.origin import read_origin
 from chainsim.chain.state import LedgerState, NoState, read_state
 from chainsim.results.storage import run_folder
@@ -63,10 +63,10 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
 EMPTY = LedgerMeasures((), (), (), 0)
 
 
-def measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
+def read_ledger_measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
     """Summarises the chain in a run folder; None if it is missing or unreadable."""
     try:
-        with opened(folder / run_folder.CHAIN, ValueError, KeyError) as chain:
+        with open_database(folder / run_folder.CHAIN, ValueError, KeyError) as chain:
             # Leave out probes, the empty transactions that test the network. Their expiry marks
             # them.
             receipts = list(queries.receipt_counts(chain, without=str(PROBE_EXPIRY)))

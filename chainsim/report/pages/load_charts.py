@@ -22,7 +22,7 @@ def traffic(observed: Observed) -> Any:
     kinds = strokes.ordered(by_type)
     if not kinds:
         return None
-    drawn = style.plot(
+    drawn = style.empty_plot(
         60 + 26 * len(kinds), "", y_range=kinds[::-1], tools="", x_axis_label="messages sent"
     )
     drawn.toolbar_location = None
@@ -42,7 +42,7 @@ def cpu(observed: Observed) -> Any:
     """Plots each validator's CPU time by kind of work, and its utilisation over time."""
     nodes = list(observed.validators)
     rows = [(node, *map(seconds, observed.workload.work.get(node, [0, 0, 0]))) for node in nodes]
-    drawn = style.plot(
+    drawn = style.empty_plot(
         min(90 + 24 * len(nodes), 700),
         "",
         y_range=nodes[::-1],
@@ -63,14 +63,14 @@ def cpu(observed: Observed) -> Any:
         line_color="white",
         legend_label=list(WORK),
     )
-    style.hover(drawn, bars, [("$name", "@$name{0.000} s"), ("node", "@node")])
+    style.add_tooltips(drawn, bars, [("$name", "@$name{0.000} s"), ("node", "@node")])
     drawn.x_range.start = 0
     drawn.ygrid.grid_line_color = None
-    style.legend(drawn)
-    return column(drawn, _busy(observed), sizing_mode="stretch_width")
+    style.place_legend(drawn)
+    return column(drawn, _plot_cpu_heat_map(observed), sizing_mode="stretch_width")
 
 
-def _busy(observed: Observed) -> Any:
+def _plot_cpu_heat_map(observed: Observed) -> Any:
     """Plots a heat map of CPU utilisation, with a row for each validator and time to the right."""
     work = observed.workload
     nodes = observed.validators
@@ -95,7 +95,7 @@ def _busy(observed: Observed) -> Any:
         origin="bottom_left",  # row 0 lies at the lowest y, which this axis has on top
         anchor="bottom_left",
     )
-    style.name_rows(drawn, nodes)
+    style.label_node_rows(drawn, nodes)
     bar = ColorBar(
         color_mapper=mapper,
         ticker=BasicTicker(desired_num_ticks=4),
@@ -105,7 +105,7 @@ def _busy(observed: Observed) -> Any:
         major_label_text_font=style.FONT,
     )
     drawn.add_layout(bar, "right")
-    style.hover(drawn, [image], [("busy", "@image{0.0} %")], at="$x")
+    style.add_tooltips(drawn, [image], [("busy", "@image{0.0} %")], at="$x")
     return drawn
 
 

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.settlements import money as wording
-from chainsim.report.wording.settlements.obligations import time_scale
+from chainsim.report.wording.settlements.obligations import compressed_days_note
 from chainsim.report.wording.settlements.parties import shared_scale
 from chainsim.results.figures.money.worst_rows import interleaved
 from chainsim.results.values.money.totals import COLUMNS, Column, Line, Settlements, Sum
@@ -80,7 +80,8 @@ def money_table(summary: RunSummary, names: Names) -> MoneyTable:
 
     return MoneyTable(
         headings={
-            key: wording.heading(money, key, summary.is_cut_short).capitalize() for key in columns
+            key: wording.column_heading(money, key, summary.is_cut_short).capitalize()
+            for key in columns
         },
         rounded=list(map(rounded, money.totals)),
         totals=[DueRow(f"Total in {line.asset}", cells(line)) for line in money.totals],
@@ -141,7 +142,7 @@ def _notes(summary: RunSummary) -> Iterator[str]:
         yield "“Delayed” is later than planned, but not after any deadline"
     if money.count("late"):
         yield "“Late” is after the end or close of the due day, or after an earlier deadline"
-        if scale := time_scale(money.details.day_us):
+        if scale := compressed_days_note(money.details.day_us):
             yield f"in this run {scale}"
     if money.details.count("unsold"):
         yield "“Failed” includes unsold securities, at their face value"

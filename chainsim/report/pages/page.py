@@ -56,12 +56,12 @@ from chainsim.results.values.service.periods import LABELS, Service, State
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.branches import scope
 from chainsim.support.exit_codes import Refused
-from chainsim.support.text.foreign import harmless_json
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.foreign import sanitise_json
+from chainsim.support.text.names import node_display_name
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import grouped, seconds
 from chainsim.users_protocols.external import hash_seed
-from chainsim.users_protocols.external.commands import flag
+from chainsim.users_protocols.external.commands import exec_flag
 from scenarios import loader
 
 COMPONENTS: Final = ("bokeh", "bokeh-gl")
@@ -109,21 +109,21 @@ def page(observed: Observed) -> str:
     if recording is not None:  # show the stored text, without the defaults that this version adds
         scenario = (observed.folder / SCENARIO).read_text(encoding="utf-8")
     has_timeline = recording is None or recording.records > 0
-    diagram = spacetime.diagram(observed)
+    diagram = spacetime.draw_spacetime_diagram(observed)
     figures = {
         "waits": charts.waits(observed) if has_timeline else None,
         "diagram": diagram.model,
         "heights": charts.heights(observed) if has_timeline else None,
-        "finality": charts.finality(observed),
+        "finality": charts.plot_finality(observed),
         "throughput": charts.throughput(observed) if has_timeline else None,
         "traffic": load_charts.traffic(observed),
         "cpu": load_charts.cpu(observed) if recording is None else None,
     }
     drawn = {name: figure for name, figure in figures.items() if figure is not None}
-    document, places = _document(drawn)
-    contents, omissions = _contents(observed)
+    document, places = _serialise_figures(drawn)
+    contents, omissions = _packed_message_contents(observed)
     overview = overview_of(summary, observed.scenario, observed.names)
-    moments, left_out = tables.moments(observed)
+    moments, left_out = tables.notable_event_rows(observed)
     return (
         environment()
         .get_template("page.html")
@@ -134,7 +134,7 @@ def page(observed: Observed) -> str:
             tone=overview.story.outcome.tone,
             tones=TONES,
             overview=overview,
-            integrity=sentences(_integrity(summary, overview.story, observed.names)),
+            integrity=sentences(_integrity_clauses(summary, overview.story, observed.names)),
             lanes=_lanes(summary, overview.timeline),
             objectives=money_tables.objective_table(summary, overview.story.recovery),
             parties=list(party_tables(summary.money, observed.names)),
@@ -154,10 +154,10 @@ def page(observed: Observed) -> str:
             stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
             checks=check_table(summary),
             expectations=expectation_table(summary),
-            strip=_strip(summary.service),
+            strip=_availability_segments(summary.service),
             states=LABELS,
             colours=STATES,
-            shown_node=shown_node,
+            shown_node=node_display_name,
             moments=moments,
             moments_left_out=left_out,
             protocol=observed.protocol,
@@ -176,20 +176,20 @@ def page(observed: Observed) -> str:
             traffic=tables.traffic(observed),
             settlement=tables.settlement(summary),
             grouped=grouped,
-            figure_names=tables.figure_names,
-            ledger=ledger.measures(observed.folder, observed.scenario) or ledger.EMPTY,
-            explorer=_explorer(observed),
+            figure_names=tables.bid_column_headings,
+            ledger=ledger.read_ledger_measures(observed.folder, observed.scenario) or ledger.EMPTY,
+            explorer=_explorer_data(observed),
             evidence=_evidence(observed),
             scenario=scenario[:SCENARIO_BYTES],
             scenario_cut=len(scenario) > SCENARIO_BYTES,
-            command=reproduce(observed),
+            command=reproduction_command(observed),
             figures=drawn.keys(),
             seconds=seconds,
             wait_reasons=REASONS,
             sentences=sentences,
-            bokeh=Markup("\n").join(Markup(code) for code in _bokeh()),
-            document=embedded(document),
-            data=embedded(_data(observed, places, diagram.window)),
+            bokeh=Markup("\n").join(Markup(code) for code in _bokeh_scripts()),
+            document=script_safe_json(document),
+            data=script_safe_json(_data(observed, places, diagram.window)),
             contents=contents,
             style=Markup(asset("page.css")),
             script=Markup(asset("explorer.js") + asset("page.js")),
@@ -197,7 +197,7 @@ def page(observed: Observed) -> str:
     )
 
 
-def _integrity(summary: RunSummary, story: Story, names: Names) -> Iterator[str]:
+def _integrity_clauses(summary: RunSummary, story: Story, names: Names) -> Iterator[str]:
     """Yields clauses on which validators provably cheated, and on whether the money is safe.
     Each is omitted if the page's first sentences or its section on a fork already cover it."""
     if summary.culprits and not summary.fork:
@@ -206,16 +206,16 @@ def _integrity(summary: RunSummary, story: Story, names: Names) -> Iterator[str]
         yield holdings(summary)
 
 
-def _explorer(observed: Observed) -> dict[str, str]:
+def _explorer_data(observed: Observed) -> dict[str, str]:
     """Returns the explorer's compressed pages, and a note to show with them or in their place."""
     try:
         explorer = explorer_of(observed.folder, observed.summary, observed.scenario)
     except Refused:
         return {"pages": "", "note": "The run's folder contains no readable chain."}
-    return {"pages": _packed(explorer.pages), "note": explorer.note}
+    return {"pages": _gzip_base64_json(explorer.pages), "note": explorer.note}
 
 
-def _strip(service: Service) -> list[tuple[State | None, int]]:
+def _availability_segments(service: Service) -> list[tuple[State | None, int]]:
     """The report's availability bar, as segments of (service state, width in cells)."""
     states = service.worst_states(STRIP_CELLS, service.length_us)
     return [(state, len([*cells])) for state, cells in groupby(states)]
@@ -234,7 +234,7 @@ def _lanes(
     return lanes
 
 
-def _days(summary: RunSummary) -> list[tuple[float, str]]:
+def _day_starts(summary: RunSummary) -> list[tuple[float, str]]:
     """The start in seconds and the date of each day on the time axis, up to one past the end."""
     clock, end_us = summary.clock, summary.virtual_time_us
     if not clock.first or not (clock.is_real or end_us < MAX_DAYS * clock.day_us):
@@ -278,14 +278,14 @@ def comparison(
     )
 
 
-def embedded(value: Any) -> Markup:
+def script_safe_json(value: Any) -> Markup:
     """Encodes JSON for a ``<script>`` element, escaping "<" so that it can't close the element."""
     # Bokeh passes NumPy's scalars on, since they are subclasses of float.
-    text = harmless_json(msgspec.json.encode(value, enc_hook=float).decode())
+    text = sanitise_json(msgspec.json.encode(value, enc_hook=float).decode())
     return Markup(text.replace("<", "\\u003c"))
 
 
-def _document(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
+def _serialise_figures(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
     """Serialises the figures for BokehJS; also returns a map of figure id -> HTML element id."""
     document = Document()
     with document.models.freeze():  # otherwise each new root makes Bokeh search all earlier ones
@@ -295,7 +295,7 @@ def _document(figures: dict[str, Any]) -> tuple[Any, dict[str, str]]:
     return document.to_json(deferred=False), places
 
 
-def _bokeh() -> list[str]:
+def _bokeh_scripts() -> list[str]:
     """Returns the source of the BokehJS bundles, escaped for ``<script>`` elements."""
     resources = Resources(mode="inline", components=list(COMPONENTS), log_level="warn")
     return [script.replace("</script", "<\\/script") for script in resources.js_raw]
@@ -321,9 +321,9 @@ def _data(observed: Observed, places: dict[str, str], window: tuple[float, float
         "window": window,
         "signed": [] if observed.recording is None else list(observed.recording.marks()),
         "span": observed.summary.virtual_time_us / 1e6,
-        "days": _days(observed.summary),
+        "days": _day_starts(observed.summary),
         "real": observed.summary.clock.is_real,
-        "nodes": [*map(shown_node, nodes)],
+        "nodes": [*map(node_display_name, nodes)],
         "lanes": list(lanes_of(observed).values()),
         "causes": causes,
         "lost": {name: [causes.index(f.lost) for f in row] for name, row in lost.items()},
@@ -343,16 +343,16 @@ def _data(observed: Observed, places: dict[str, str], window: tuple[float, float
     }
 
 
-def _contents(observed: Observed) -> tuple[str, list[str]]:
+def _packed_message_contents(observed: Observed) -> tuple[str, list[str]]:
     """Returns the compressed message contents, and a note if some exceeded the size limit."""
     contents = observed.messages.contents
     count = len(contents)
-    packed = _packed(contents)
+    packed = _gzip_base64_json(contents)
     while len(packed) > CONTENTS_BYTES:
         # Drop the fields of the later messages. Aim 10 % below the limit, to need few attempts.
         count = count * CONTENTS_BYTES // len(packed) * 9 // 10
         bare = [{**content, "content": "left out"} for content in contents[count:]]
-        packed = _packed([*contents[:count], *bare])
+        packed = _gzip_base64_json([*contents[:count], *bare])
     if count == len(contents):
         return packed, []
     return packed, [
@@ -360,9 +360,9 @@ def _contents(observed: Observed) -> tuple[str, list[str]]:
     ]
 
 
-def _packed(value: Any) -> str:
+def _gzip_base64_json(value: Any) -> str:
     """Encodes a value as gzipped JSON in base64, which the browser unpacks on demand."""
-    text = harmless_json(msgspec.json.encode(value).decode())
+    text = sanitise_json(msgspec.json.encode(value).decode())
     return b64encode(gzip.compress(text.encode(), 9, mtime=0)).decode()
 
 
@@ -380,7 +380,7 @@ def _evidence(observed: Observed) -> list[dict[str, str]]:
     return proofs
 
 
-def reproduce(observed: Observed) -> str:
+def reproduction_command(observed: Observed) -> str:
     """The command line that reproduces the run."""
     scenario = observed.scenario
     if scenario.name in loader.shipped():
@@ -388,4 +388,4 @@ def reproduce(observed: Observed) -> str:
         if loader.resolved_toml(same) == loader.resolved_toml(scenario):
             return f"chainsim run {scenario.name} --seed {scenario.seed}"
     protocol = scenario.consensus.protocol
-    return f"{hash_seed.prefix(protocol)}chainsim run ./{scenario.name}.toml{flag(protocol)}"
+    return f"{hash_seed.prefix(protocol)}chainsim run ./{scenario.name}.toml{exec_flag(protocol)}"

@@ -37,7 +37,7 @@ from chainsim.report.pages.backdrop import lanes_of, lowest
 from chainsim.report.replay.messages import Flight
 from chainsim.report.replay.observed import Observed
 from chainsim.report.replay.recording import Recording
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from consensus.declaration import Declaration
 
 LANE: Final = 17
@@ -66,26 +66,26 @@ class Diagram(msgspec.Struct, frozen=True):
     """The initial time window, in seconds."""
 
 
-def diagram(observed: Observed) -> Diagram:
+def draw_spacetime_diagram(observed: Observed) -> Diagram:
     """Draws a run's messages, with an overview strip for navigation."""
     span_s = seconds(observed.summary.virtual_time_us)
     lanes = lanes_of(observed)
-    first, last = _window(observed)
+    first, last = _initial_time_range(observed)
     shown = Range1d(first, last, bounds=(-0.05, span_s + 0.05), min_interval=1e-5)
-    main = _empty(observed, lanes, shown)
-    backdrop.primaries(main, observed, lanes, span_s)
+    main = _empty_diagram(observed, lanes, shown)
+    backdrop.draw_leader_bands(main, observed, lanes, span_s)
     backdrop.faults(main, observed, lanes)
     backdrop.outages(main, observed, lanes)
-    types = _messages(main, observed, lanes)
-    if observed.recording is not None and _signatures_only(observed):
-        types = _signed(main, observed.protocol, observed.recording, lanes, types)
-    _blocks(main, observed, lanes)
-    overview = _overview(observed, shown)
+    types = _draw_messages(main, observed, lanes)
+    if observed.recording is not None and _has_only_signatures(observed):
+        types = _draw_signed_messages(main, observed.protocol, observed.recording, lanes, types)
+    _draw_blocks(main, observed, lanes)
+    overview = _plot_overview(observed, shown)
     model = column(overview, main, sizing_mode="stretch_width", name="space-time")
     return Diagram(model, types, (first, last))
 
 
-def _empty(observed: Observed, lanes: dict[str, int], x_range: Range1d) -> Any:
+def _empty_diagram(observed: Observed, lanes: dict[str, int], x_range: Range1d) -> Any:
     """Creates the figure with its tools and labelled lanes, but without content."""
     height = min(MAX_HEIGHT, max(MIN_HEIGHT, 70 + LANE * (lowest(lanes) + 1)))
     wheel = WheelZoomTool(dimensions="width")
@@ -102,13 +102,15 @@ def _empty(observed: Observed, lanes: dict[str, int], x_range: Range1d) -> Any:
     )
     step = -(-lowest(lanes) * 7 // height)  # label only as many lanes as fit
     main.yaxis.ticker = FixedTicker(ticks=list(lanes.values())[::step])
-    main.yaxis.major_label_overrides = {lane: shown_node(node) for node, lane in lanes.items()}
+    main.yaxis.major_label_overrides = {
+        lane: node_display_name(node) for node, lane in lanes.items()
+    }
     main.yaxis.major_label_text_color = style.INK
     main.xgrid.grid_line_color = None
     return main
 
 
-def _window(observed: Observed) -> tuple[float, float]:
+def _initial_time_range(observed: Observed) -> tuple[float, float]:
     """The time range, in seconds, that the message diagram shows when it opens.
 
     It starts just before the first violation. Without one, it uses the first fault, else the
@@ -136,7 +138,7 @@ def _window(observed: Observed) -> tuple[float, float]:
     return seconds(from_us), seconds(to_us)
 
 
-def _messages(
+def _draw_messages(
     main: Any, observed: Observed, lanes: dict[str, int]
 ) -> tuple[tuple[str, int, int], ...]:
     """Draws the messages, and returns their counts in the form of ``Diagram.types``."""
@@ -160,7 +162,7 @@ def _messages(
     return tuple(counts)
 
 
-def _signed(
+def _draw_signed_messages(
     main: Any,
     protocol: Declaration,
     recording: Recording,
@@ -187,7 +189,7 @@ def _signed(
             "t", "y", source=source, size=6, color=colour, alpha=0.8, name=f"signed/{kind}"
         )
         what = f"{say('view')} @view, {say('sequence')} @sequence, digest @digest"
-        style.hover(main, [dots], [(f"signed {kind}", what)], at="@t")
+        style.add_tooltips(main, [dots], [(f"signed {kind}", what)], at="@t")
     if recording.diverges_us:
         end = seconds(recording.diverges_us)
         main.add_layout(
@@ -258,7 +260,7 @@ def _segments(
     )
 
 
-def _blocks(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
+def _draw_blocks(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
     """Draws a square where a validator executed a block; in a long run, only for some heights."""
     rows = [
         (at_us, lanes[node], height)
@@ -286,19 +288,19 @@ def _blocks(main: Any, observed: Observed, lanes: dict[str, int]) -> None:
         nonselection_alpha=0.8,
         name="blocks",
     )
-    style.hover(main, [marks], [("block executed", "@height")], at="@t")
+    style.add_tooltips(main, [marks], [("block executed", "@height")], at="@t")
 
 
-def _signatures_only(observed: Observed) -> bool:
+def _has_only_signatures(observed: Observed) -> bool:
     """Whether the data comes from a recording that has signatures but no messages."""
     return observed.recording is not None and not observed.recording.traced
 
 
-def _overview(observed: Observed, shown: Range1d) -> Any:
+def _plot_overview(observed: Observed, shown: Range1d) -> Any:
     """Plots message or signature counts over the run, with a draggable time window."""
     work = observed.workload
     sent = [sum(bins[at] for bins in work.sent.values()) for at in range(work.bins)]
-    label = "signed" if _signatures_only(observed) else "sent"
+    label = "signed" if _has_only_signatures(observed) else "sent"
     overview = style.timed(110, label, observed.summary, tools="", name="overview")
     overview.yaxis.ticker.desired_num_ticks = 2
     width = seconds(work.bin_us)

@@ -23,9 +23,9 @@ from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.market import Auction
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.values.window import bound_note
-from chainsim.support.text.names import shown_node
-from chainsim.support.text.parties import with_labels
-from chainsim.support.text.quantities import ppm_percent
+from chainsim.support.text.names import node_display_name
+from chainsim.support.text.parties import with_party_labels
+from chainsim.support.text.quantities import format_ppm_percent
 from consensus.declaring.lookup import known
 
 KEY_FIGURES: Final = ("uptime_ppm", "time_down", "time_slow", "longest_wait", "finality_p50")
@@ -95,7 +95,7 @@ def _uptime(summary: RunSummary, day: Day) -> Number:
     if not day.is_complete:
         label += f", up to the run's end at {summary.clock.time(summary.service.length_us)}"
     label += bound_note("uptime_ppm", summary.faults)
-    return Number(label, ppm_percent(day.uptime_ppm), day.uptime_ppm, "")
+    return Number(label, format_ppm_percent(day.uptime_ppm), day.uptime_ppm, "")
 
 
 def market(summary: RunSummary) -> list[Number]:
@@ -124,14 +124,14 @@ def traffic(observed: Observed) -> list[tuple[Number, int, str]]:
     return rows
 
 
-def moments(observed: Observed) -> tuple[list[dict[str, Any]], int]:
+def notable_event_rows(observed: Observed) -> tuple[list[dict[str, Any]], int]:
     """Returns the rows of the event table, and the number left out. Equal events at several nodes
     within ``BURST_US`` share a row."""
     lines: list[dict[str, Any]] = []
     latest_rows: dict[tuple[str, str], dict[str, Any]] = {}
     for moment in observed.timeline.moments:
         key = (moment.kind, moment.event if moment.changes_view else moment.text)
-        line, node = latest_rows.get(key), shown_node(moment.node)
+        line, node = latest_rows.get(key), node_display_name(moment.node)
         if line is not None and moment.at_us - line["at_us"] < BURST_US:
             if node not in line["nodes"]:
                 line["nodes"].append(node)
@@ -153,11 +153,11 @@ def settlement(summary: RunSummary) -> dict[str, list[tuple[str, ...]]]:
     decimals = summary.obligations.decimals
     queued: list[tuple[str, ...]] = [*queue_rows(queues, ", ", decimals)] if queues else []
     queued += [("urgent payments", words) for words in urgent(summary.money)]
-    lines = delay_lines(with_labels(log, summary.party_names), MAX_LOG_ROWS) if log else []
+    lines = delay_lines(with_party_labels(log, summary.party_names), MAX_LOG_ROWS) if log else []
     return {"Queues": queued, "Replayed log": [(line,) for line in lines]}
 
 
-def figure_names(auction: Auction) -> dict[str, str]:
+def bid_column_headings(auction: Auction) -> dict[str, str]:
     """Returns the column heading for each figure of an auction's bids. The keys, such as
     ``realised_pkr_m``, always say "pkr_m" (millions of Pakistani rupees), whatever the auction's
     currency is. The headings name the actual one."""

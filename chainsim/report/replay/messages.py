@@ -23,7 +23,7 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.trace.records import Handled, MessageMoved, Skipped
 from consensus.declaring.external import Packet
 from consensus.effects import Broadcast, Send
@@ -192,7 +192,7 @@ class MessageLog:
                 f"{record.node}'" if is_twin else record.node,
                 record.peer,
                 record.at_us,
-                self._content(record),
+                self._intern_content(record),
             )
         while len(self.flights) > self._budget:
             background = (self._groups[Status.TYPE, is_near] for is_near in (False, True))
@@ -217,7 +217,7 @@ class MessageLog:
         ahead = bisect_right(self._moments, at_us)
         return bool(ahead) and at_us - self._moments[ahead - 1] < BEFORE_US + NEAR_US
 
-    def _content(self, record: MessageMoved) -> int:
+    def _intern_content(self, record: MessageMoved) -> int:
         """Returns the index of a message's content in ``contents``, and adds it if it is new."""
         message = record.message
         if message is None:  # read from a file
@@ -229,36 +229,40 @@ class MessageLog:
         if index is None:
             index = self._indices[key] = len(self.contents)
             fields = {"type": record.type, "view": record.view, "sequence": record.sequence}
-            content = (harmless(record.data) or NOT_KEPT) if message is None else shown(message)
+            content = (
+                (sanitise_text(record.data) or NOT_KEPT)
+                if message is None
+                else to_display_json(message)
+            )
             self.contents.append({**fields, "bytes": record.size, "content": content})
         return index
 
 
-def shown(value: Any, depth: int = 0) -> Any:
+def to_display_json(value: Any, depth: int = 0) -> Any:
     """Converts a message or field to JSON values for display, truncating digests and lists."""
     if isinstance(value, bytes):
         digits = value.hex()
         return digits if len(digits) <= DIGITS else digits[:DIGITS] + "…"
     if isinstance(value, msgspec.Struct):
-        return _struct(value, depth)
+        return _struct_to_json(value, depth)
     if isinstance(value, Mapping):
-        return {str(key): shown(item, depth + 1) for key, item in value.items()}
+        return {str(key): to_display_json(item, depth + 1) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return _list(value, depth)
+        return _list_to_json(value, depth)
     if isinstance(value, int) and abs(value) > 1 << 53:
         return str(value)  # JavaScript would round it
     return value
 
 
-def _list(values: list[Any] | tuple[Any, ...], depth: int) -> Any:
+def _list_to_json(values: list[Any] | tuple[Any, ...], depth: int) -> Any:
     if depth >= DEPTH and values:
         return f"{len(values)} items"
-    items = [shown(item, depth + 1) for item in values[:MAX_ITEMS]]
+    items = [to_display_json(item, depth + 1) for item in values[:MAX_ITEMS]]
     left = len(values) - MAX_ITEMS
     return [*items, f"… and {left:,} more"] if left > 0 else items
 
 
-def _struct(value: msgspec.Struct, depth: int) -> Any:
+def _struct_to_json(value: msgspec.Struct, depth: int) -> Any:
     if depth >= 2 and isinstance(value, Message) and not isinstance(value, Request):
         view, sequence = value.slot()
         return f"{value.TYPE} by {value.sender}, view {view}, sequence {sequence}"
@@ -272,17 +276,17 @@ def _struct(value: msgspec.Struct, depth: int) -> Any:
         if name == "padding":
             fields |= {name: f"{len(field):,} bytes"} if field else {}
         elif name == "operation" and isinstance(value, Request):
-            fields[name] = _operation(field)
+            fields[name] = _operation_to_json(field)
         elif name == "data" and isinstance(value, Packet):
-            fields[name] = harmless(value.text())
+            fields[name] = sanitise_text(value.text())
         else:
-            fields[name] = shown(field, depth + 1)
+            fields[name] = to_display_json(field, depth + 1)
     return fields
 
 
-def _operation(operation: bytes) -> Any:
+def _operation_to_json(operation: bytes) -> Any:
     """Decodes a request's operation for display; hex if it isn't valid MessagePack."""
     try:
-        return shown(msgspec.msgpack.decode(operation), 1)
+        return to_display_json(msgspec.msgpack.decode(operation), 1)
     except (msgspec.MsgspecError, UnicodeDecodeError, TypeError, ValueError, RecursionError):
-        return shown(operation)
+        return to_display_json(operation)

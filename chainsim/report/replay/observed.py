@@ -19,7 +19,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.chain.database import Unreadable, opened
+from chainsim.chain.database import Unreadable, open_database
 from chainsim.report.replay.messages import MessageLog
 from chainsim.report.replay.recording import Recording, recording_of
 from chainsim.report.replay.timeline import TimelineCollector
@@ -34,7 +34,7 @@ from chainsim.runs.assembly.settings import parameters, world_settings
 from chainsim.runs.replay import REAL, UNREADABLE, replay
 from chainsim.simulation.status import Progress
 from chainsim.support.exit_codes import Interrupted, Refused
-from chainsim.support.output_files import ended_in_error
+from chainsim.support.output_files import crashed_run_note
 from chainsim.trace.recorder import Recorder, read_trace
 from chainsim.trace.records import (
     FaultChanged,
@@ -46,12 +46,12 @@ from chainsim.trace.records import (
     Skipped,
     Worked,
 )
-from chainsim.users_protocols.external.commands import flag, may_run
+from chainsim.users_protocols.external.commands import exec_flag, may_run
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import is_withheld, known
 from consensus.support.lazy import lazy
 from consensus.types import Committee, Member
-from nodes.byzantine import traits_of
+from nodes.byzantine import behaviour_traits
 from scenarios.market.committee import keyless_committee
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario
@@ -132,7 +132,7 @@ def read_summary(folder: Path) -> RunSummary:
     try:
         return from_json((folder / run_folder.SUMMARY).read_bytes())
     except FileNotFoundError:
-        reason = ended_in_error(folder) or "the run ended early; run its scenario.toml again"
+        reason = crashed_run_note(folder) or "the run ended early; run its scenario.toml again"
         raise NoSummary(f"{folder} has no {run_folder.SUMMARY}, because {reason}") from None
     except (OSError, msgspec.MsgspecError) as error:
         raise NoSummary(f"{folder / run_folder.SUMMARY} can't be read: {error}") from error
@@ -163,7 +163,7 @@ def _with_stored_starts(requests: Requests, folder: Path) -> Requests:
     ran on time, that interval (``row.prompt``) is not part of the request's own wait. The trace
     doesn't show such dependencies, but the database has the resulting start times.
     """
-    with suppress(Unreadable), opened(folder / run_folder.CHAIN, check=None) as chain:
+    with suppress(Unreadable), open_database(folder / run_folder.CHAIN, check=None) as chain:
         stored = chain.rows("requests", ("client", "due_us", "sent_us", "start_us"))
         starts_us = {row[:-1]: row[-1] for row in stored}
         for row in requests.rows:
@@ -199,7 +199,7 @@ def observe(
             lost_code += "; the charts assume PBFT's terms and order of leaders"
         return _from_recording(observed, Recording(trace, lost_code))
     if not may_run(scenario.consensus.protocol):
-        why = f"a replay needs the option{flag(scenario.consensus.protocol)}"
+        why = f"a replay needs the option{exec_flag(scenario.consensus.protocol)}"
         return _from_recording(observed, Recording(trace, why))
     forward = None if progress is None else partial(_forward_progress, progress)
     is_large = min(summary.height, summary.transactions.submitted) > MAX_BLOCKS
@@ -212,7 +212,7 @@ def observe(
         scenario,
         folder,
         forward,
-        listen=lambda recorder: _listen(recorder, observed),
+        listen=lambda recorder: _subscribe_collectors(recorder, observed),
         until_us=summary.virtual_time_us if cut_short else None,
         baseline="unread",  # the stored summary has the comparison
     )
@@ -237,7 +237,7 @@ def _abridged(
     why = f"the run is large, so its replay stops after {FIRST_REQUESTS} requests"
     recording = Recording(folder / run_folder.TRACE, why, is_abridged=True)
     observed, recorder = _empty_observed(scenario, folder, summary), Recorder()
-    _listen(recorder, observed)
+    _subscribe_collectors(recorder, observed)
     recording.feed(recorder, observed.workload)
     if recorder.digest() != summary.digest:
         return None
@@ -248,7 +248,7 @@ def _abridged(
         scenario,
         folder,
         progress,
-        listen=lambda recorder: _listen(recorder, start),
+        listen=lambda recorder: _subscribe_collectors(recorder, start),
         until_us=recording.diverges_us,
         baseline="unread",
     )
@@ -270,7 +270,7 @@ def _from_recording(played: Observed, recording: Recording) -> Observed:
     observed = _empty_observed(played.scenario, played.folder, played.summary)
     recorder = Recorder()
     recorder.seal()  # no digest is needed
-    _listen(recorder, observed)
+    _subscribe_collectors(recorder, observed)
     recording.feed(recorder, observed.workload)
     messages = observed.messages
     if not recording.traced:
@@ -280,7 +280,8 @@ def _from_recording(played: Observed, recording: Recording) -> Observed:
 
 
 def _empty_observed(scenario: Scenario, folder: Path, summary: RunSummary) -> Observed:
-    """Returns an ``Observed`` with empty collectors, which ``_listen`` connects to a trace."""
+    """Returns an ``Observed`` with empty collectors, which ``_subscribe_collectors`` connects to a
+    trace."""
     # Only a sample of the messages is kept, which favours those near these moments.
     moments = [fault.from_us for fault in summary.faults]
     moments += [fault.until_us for fault in summary.faults if fault.until_us is not None]
@@ -301,7 +302,7 @@ def _empty_observed(scenario: Scenario, folder: Path, summary: RunSummary) -> Ob
     )
 
 
-def _listen(recorder: Recorder, observed: Observed) -> None:
+def _subscribe_collectors(recorder: Recorder, observed: Observed) -> None:
     """Subscribes the collectors of ``observed`` to the trace records that ``recorder`` receives."""
     messages, workload = observed.messages, observed.workload
 
@@ -313,7 +314,7 @@ def _listen(recorder: Recorder, observed: Observed) -> None:
     observed.timeline.listen(recorder)
     observed.log.listen(recorder)
     recorder.subscribe(MessageMoved, messages.on_message)
-    if any(traits_of(fault.behaviour).HAS_TWIN for fault in observed.summary.faults):
+    if any(behaviour_traits(fault.behaviour).HAS_TWIN for fault in observed.summary.faults):
         recorder.subscribe(Handled, messages.on_handled)
     recorder.subscribe(MessageMoved, workload.on_message)
     recorder.subscribe(Worked, workload.on_work)

@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from chainsim.results.history.run_history import History
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     STILL_DIVERGED,
@@ -118,7 +118,7 @@ class TimelineCollector:
 
     def _on_fault(self, record: FaultChanged) -> None:
         words = "begins" if record.active else "ends"
-        whom = f" ({', '.join(map(shown_node, record.nodes))})" if record.nodes else ""
+        whom = f" ({', '.join(map(node_display_name, record.nodes))})" if record.nodes else ""
         self._note(Moment(record.at_us, "fault", "", f"{record.kind} {words}{whom}"))
 
     def _on_accused(self, record: Accused) -> None:

@@ -20,7 +20,7 @@ def account_lines(run: ScheduleRun, width: int) -> list[str]:
     """Returns the participants, the account and the decided chains, wrapped to ``width``."""
     rows = list(wording.rows(run.account))
     margin = max((len(label) + 2 for label, _, _ in rows if label), default=0)
-    lines = textwrap.wrap(wording.participants(run), width)
+    lines = textwrap.wrap(wording.describe_participants(run), width)
     for label, _, sentence in rows:
         lines += textwrap.wrap(
             sentence,
@@ -29,7 +29,7 @@ def account_lines(run: ScheduleRun, width: int) -> list[str]:
             subsequent_indent=" " * (margin + 2),
             break_on_hyphens=False,
         )
-    return lines + [f"{' ' * margin}{row}" for row in wording.chains(run.account)]
+    return lines + [f"{' ' * margin}{row}" for row in wording.draw_forked_chains(run.account)]
 
 
 def is_brief(run: ScheduleRun) -> bool:

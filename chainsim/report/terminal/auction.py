@@ -16,7 +16,7 @@ from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.report.terminal.layout import grid, section
+from chainsim.report.terminal.layout import borderless_table, section
 from chainsim.results.values.money.market import (
     MAX_DETAILED_AUCTIONS,
     Auction,
@@ -91,7 +91,7 @@ class AuctionView(msgspec.Struct, frozen=True):
             spare += [(PUBLISHED, name) for name in reversed(names) if not self._differs(name)]
         while spare and sum(sizes.values()) + len(sizes) - 1 > width:
             sizes.pop(spare.pop(0), None)
-        table = grid(*(name if name == "bidder" else f">{name}" for name, _ in sizes))
+        table = borderless_table(*(name if name == "bidder" else f">{name}" for name, _ in sizes))
         table.padding = (0, 2 if sum(sizes.values()) + 2 * len(sizes) <= width else 1, 0, 0)
         for column in table.columns:
             column.overflow = "fold"

@@ -20,13 +20,13 @@ from msgspec.structs import replace
 
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.moments import clock_of
-from chainsim.support.text.parties import labelled
+from chainsim.support.text.parties import party_label
 from chainsim.support.text.quantities import seconds
 from chainsim.support.text.subjects import Subjects
 from chainsim.support.text.transactions import transaction_line
 from nodes.ledger import transactions as tx
-from scenarios.errors import printable
-from scenarios.market.genesis_merge import merged
+from scenarios.errors import escape_unprintable
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.cities import own_matrix
 from scenarios.plan.context import cheap_context
 from scenarios.schema import MatrixLatency, Scenario
@@ -49,14 +49,14 @@ class Preview:
         self._context: Final = cheap_context(scenario)
         self._genesis: Final = self._context.genesis
         self._owners: Final = {account.id: account.owner for account in self._genesis.accounts}
-        self._names: Final = obscured_names(merged(scenario).parties)
+        self._names: Final = obscured_names(merged_genesis(scenario).parties)
         self._units: Final = scenario_units(scenario)
         self._subjects: Final = Subjects(self._units, self._owners)
 
     def of(self, field: str) -> Iterator[str]:
         """The lines for a field such as ``workload[0].rows``, indented and wrapped."""
         for sentence in self._sentences(field):
-            text = printable(sentence.lstrip())
+            text = escape_unprintable(sentence.lstrip())
             indent = " " * (2 + len(sentence) - len(sentence.lstrip()))
             yield textwrap.fill(
                 text,
@@ -70,28 +70,28 @@ class Preview:
     def _sentences(self, field: str) -> Iterable[str]:
         latency = self._scenario.network.latency
         if field == "genesis.balances":
-            return self._balances()
+            return self._balance_sentences()
         if field == "genesis.calendar":
-            return self._holidays()
+            return self._holiday_sentences()
         if field == "network.latency" and isinstance(latency, MatrixLatency):
-            return _latencies(latency)
+            return _latency_sentences(latency)
         for index, workload in enumerate(self._scenario.workload):
             if field.startswith(f"workload[{index}]."):
                 if isinstance(workload, Log):
                     return self._log(workload, index)
                 if isinstance(workload, Auction):
-                    return self._bids(workload)
+                    return self._bid_sentences(workload)
                 if isinstance(workload, Script):
-                    return self._steps(workload)
+                    return self._step_sentences(workload)
         return ()
 
-    def _balances(self) -> Iterator[str]:
+    def _balance_sentences(self) -> Iterator[str]:
         accounts = dict.fromkeys(row.account for row in self._scenario.genesis.balances)
         first = list(islice(accounts, MAX_SHOWN))
         held = [balance for balance in self._genesis.balances if balance.account in accounts]
         shown = (balance for account in first for balance in held if balance.account == account)
         yield from _first(
-            f"{labelled(self._owners[balance.account], self._names)} holds "
+            f"{party_label(self._owners[balance.account], self._names)} holds "
             f"{self._units.text(balance.amount, balance.asset)} in {balance.account}"
             + (f", frozen by {balance.frozen_by}" if balance.frozen_by else "")
             for balance in shown
@@ -102,7 +102,7 @@ class Preview:
         for (asset, partition), total in totals.items():
             yield f"in all, {self._units.text(total, asset)} is {partition}"
 
-    def _holidays(self) -> Iterator[str]:
+    def _holiday_sentences(self) -> Iterator[str]:
         first, calendar = self._genesis.first_business_day, self._genesis.closed
         days = sorted(
             day for day in calendar.holidays if day >= first and not calendar.is_weekend(day)
@@ -110,11 +110,11 @@ class Preview:
         closed = (f"the market is closed on {day:%A} {day}" for day in days)
         return _first(closed, "first holidays from the run's start:")
 
-    def _bids(self, auction: Auction) -> Iterator[str]:
+    def _bid_sentences(self, auction: Auction) -> Iterator[str]:
         bids = list(auction.placed_bids(self._context))
         yield from _first(
-            f"{labelled(dealer, self._names)} bids for "
-            f"{self._units.text(bid.amount, auction.series)} {_quote(bid)}"
+            f"{party_label(dealer, self._names)} bids for "
+            f"{self._units.text(bid.amount, auction.series)} {_rate_or_price_text(bid)}"
             for dealer, bid in bids
         )
         totals = Counter[str]()
@@ -128,24 +128,24 @@ class Preview:
         planned = list(log.transactions(replace(self._context, index=index)))
         first = self._genesis.first_business_day
         yield from _first(
-            f"{self._action(body)} at {_clock(row.time)} on {row.date or first}"
+            f"{self._action(body)} at {_format_time_of_day(row.time)} on {row.date or first}"
             + (f", to settle on {row.settlement_date}" if row.settlement_date else "")
-            + (f", to expire at {_clock(row.deadline)}" if row.deadline else "")
+            + (f", to expire at {_format_time_of_day(row.deadline)}" if row.deadline else "")
             + (f" on {row.deadline_date}" if row.deadline_date else "")
             for row, body in planned
         )
-        yield from self._totals(body for _, body in planned)
+        yield from self._total_sentences(body for _, body in planned)
 
-    def _steps(self, script: Script) -> Iterator[str]:
+    def _step_sentences(self, script: Script) -> Iterator[str]:
         planned, clock = list(script.transactions(self._context)), clock_of(self._scenario)
         yield from _first(
             f"at {clock.at(step.at)}, {self._step(step.from_, body)}" for step, body in planned
         )
-        yield from self._totals(body for _, body in planned)
+        yield from self._total_sentences(body for _, body in planned)
 
     def _step(self, sender: str, body: tx.Body) -> str:
         self._subjects.learn(body)
-        name = labelled(sender, self._names)
+        name = party_label(sender, self._names)
         return transaction_line(sender, body, self._subjects, is_accepted=False, name=name)
 
     def _action(self, body: tx.Body) -> str:
@@ -159,7 +159,7 @@ class Preview:
             return f"{giver} sells {taker} {moved} for {cost}"
         return f"{giver} {self._verb(leg.amount.asset)} {taker} {moved}"
 
-    def _totals(self, bodies: Iterable[tx.Body]) -> Iterator[str]:
+    def _total_sentences(self, bodies: Iterable[tx.Body]) -> Iterator[str]:
         """Yields the total moved of each asset, and what its busiest parties give and receive."""
         given, received = (defaultdict[str, Counter[str]](Counter) for _ in range(2))
         transfers = (
@@ -174,8 +174,8 @@ class Preview:
             busiest = f"; the busiest of {count:,} parties" if count > MAX_SHOWN else ""
             yield f"in all, {self._units.text(givers.total(), asset)} moves{busiest}:"
             for party, _ in turnover.most_common(MAX_SHOWN):
-                out = self._figure(givers[party], asset)
-                in_ = self._figure(received[asset][party], asset)
+                out = self._format_amount(givers[party], asset)
+                in_ = self._format_amount(received[asset][party], asset)
                 verb = "delivers" if asset in self._units.series else "pays"
                 yield f"  {party} {verb} {out} and receives {in_}"
 
@@ -186,9 +186,9 @@ class Preview:
         """Names the account's owner if it is their usual cash or bond account, else the account."""
         owner = self._owners.get(account, account)
         is_usual = account in (account_id(owner, "cash"), account_id(owner, "bonds"))
-        return labelled(owner if is_usual else account, self._names)
+        return party_label(owner if is_usual else account, self._names)
 
-    def _figure(self, minor: int, asset: str) -> str:
+    def _format_amount(self, minor: int, asset: str) -> str:
         """Formats an amount; for a series of securities, in its currency and without its name."""
         return self._units.text(minor, self._units.series.get(asset) or asset)
 
@@ -199,7 +199,7 @@ def _first(sentences: Iterable[str], heading: str = "first rows, as understood:"
         yield from (heading, *shown)
 
 
-def _latencies(latency: MatrixLatency) -> Iterator[str]:
+def _latency_sentences(latency: MatrixLatency) -> Iterator[str]:
     matrix, _ = own_matrix(latency)
     return _first(
         f"a message from {pair.from_} to {pair.to} takes "
@@ -208,12 +208,12 @@ def _latencies(latency: MatrixLatency) -> Iterator[str]:
     )
 
 
-def _clock(time: str) -> str:
+def _format_time_of_day(time: str) -> str:
     """A log's time of day, without seconds if they are zero."""
     return time[:5] + time[5:].removesuffix(":00")
 
 
-def _quote(bid: tx.Bid) -> str:
+def _rate_or_price_text(bid: tx.Bid) -> str:
     """Words a bid's rate or price. Fields ending in ``_e4`` count ten-thousandths."""
     if bid.rate_e4 is not None:
         return f"at a rate of {Decimal(bid.rate_e4) / 10_000} %"

@@ -15,13 +15,13 @@ from rich.console import RenderableType
 from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.report.terminal.layout import grid, section
+from chainsim.report.terminal.layout import borderless_table, section
 from chainsim.results.figures.downtime.model import YEAR_HOURS
 from chainsim.results.figures.downtime.yearly import Downtime, EntryDowntime, NoQuorum
 from chainsim.results.wording.downtime import cause, length, number
 from chainsim.support.text.names import names
 from chainsim.support.text.quantities import seconds
-from scenarios.support.short_lists import capped, listed
+from scenarios.support.short_lists import capped, join_capped
 from scenarios.values.units import HOUR_US
 
 MIN_SHARE: Final = 0.005
@@ -36,7 +36,7 @@ MAX_RATES: Final = 6
 def downtime_view(downtime: Downtime, leader_count: int) -> RenderableType:
     """Renders the expected downtime per year, split into lost quorum and leader failover.
     ``leader_count`` is the number of validators that may lead."""
-    table = grid("what", ">time", "detail", header=False)
+    table = borderless_table("what", ">time", "detail", header=False)
     table.columns[0].no_wrap = table.columns[1].no_wrap = True
     total = length(downtime.hours_per_year)
     counted = downtime.counted_hours_per_year
@@ -66,7 +66,7 @@ def assumptions_view(reports: Iterable[Downtime]) -> RenderableType:
         by_rates.setdefault((unit.kind, unit.mtbf_us, unit.mttr_us), []).append(unit.name)
     lines = []
     for (kind, mtbf_us, mttr_us), ids in by_rates.items():
-        which = f"{kind} {listed(ids, 1)}"
+        which = f"{kind} {join_capped(ids, 1)}"
         lines.append(f"{which}: MTBF {length(mtbf_us / HOUR_US)}, MTTR {length(mttr_us / HOUR_US)}")
     lines = capped(lines, MAX_RATES, "and {:,} more pairs of times; --json lists them")
     lines += dict.fromkeys(line for report in reports for line in report.assumptions)

@@ -13,18 +13,18 @@ from rich.console import Console, Group, RenderableType
 from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.report.terminal.layout import grid
+from chainsim.report.terminal.layout import borderless_table
 from chainsim.report.wording.network.fork import ForkAccount
 
 
 def branches_view(account: ForkAccount, console: Console) -> RenderableType:
     """Renders the tree, the findings and the balances. Long lines wrap, and nothing is cut off."""
-    drawing = Padding(Group(*_drawing(account, console)), (0, 0, 1, 2), expand=False)
+    drawing = Padding(Group(*_tree_lines(account, console)), (0, 0, 1, 2), expand=False)
     parts: list[RenderableType] = [drawing]
     parts += map(Text, account.findings)
     if account.balances:
         (first, *branches), *rows = account.balances
-        table = grid(first, *(f">{heading}" for heading in branches))
+        table = borderless_table(first, *(f">{heading}" for heading in branches))
         for column in table.columns:
             column.overflow = "fold"
         for row in rows:
@@ -44,7 +44,7 @@ def fork_text(account: ForkAccount) -> str:
     return "\n".join(line.rstrip() for line in file.getvalue().splitlines())
 
 
-def _drawing(account: ForkAccount, console: Console) -> Iterator[Text]:
+def _tree_lines(account: ForkAccount, console: Console) -> Iterator[Text]:
     """Yields the lines of the tree: the trunk on the left, and the branches below one another."""
     joints, stem = ("─┬─", " ├─", " └─"), " │ "
     if console.options.ascii_only:

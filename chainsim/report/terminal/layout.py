@@ -37,7 +37,7 @@ ASCII: Final = Marks("ok", "X", "-", "?")
 COLOURS: Final[dict[Tone, str]] = {"good": "green", "warning": "yellow", "bad": "red"}
 
 
-def grid(*columns: str, header: bool = True) -> Table:
+def borderless_table(*columns: str, header: bool = True) -> Table:
     """A borderless table; a column name that begins with ">" is right-aligned."""
     table = Table(box=None, show_header=header, header_style="dim", pad_edge=False)
     for column in columns:

@@ -13,24 +13,24 @@ from rich.console import Console, ConsoleOptions, Group, RenderableType, RenderR
 from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.report.terminal.layout import grid, section
+from chainsim.report.terminal.layout import borderless_table, section
 from chainsim.report.terminal.seats import committee_view
 from chainsim.report.terminal.timeline_chart import timeline
 from chainsim.results.figures.validators.coalitions import sittings
-from chainsim.results.judging.expectations import metric_wanted, receipts_wanted
+from chainsim.results.judging.expectations import expected_receipts_text, metric_wanted
 from chainsim.results.values.summary import IGNORED
 from chainsim.support.text.amounts import scenario_units
-from chainsim.support.text.foreign import harmless
-from chainsim.support.text.parties import labelled
+from chainsim.support.text.foreign import sanitise_text
+from chainsim.support.text.parties import party_label
 from consensus.declaring.external import command_of
 from scenarios.market.genesis import has_assets
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
 from scenarios.schema import Scenario, Validator
 from scenarios.support import shell
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.party_names import obscured_names
-from scenarios.tables.expect_spec import stated
+from scenarios.tables.expect_spec import stated_expectations
 from scenarios.tables.metrics import METRICS
 from scenarios.tables.table import ROLES
 from scenarios.values.money import parse_amount
@@ -63,13 +63,13 @@ class ScenarioView:
         if scenario.tags:
             yield Text(f"  tags: {', '.join(scenario.tags)}", style="dim")
         if (command := command_of(scenario.consensus.protocol)) is not None:
-            needs = f"external; it runs only with --exec {shell.quote(harmless(command))}"
+            needs = f"external; it runs only with --exec {shell.quote(sanitise_text(command))}"
             yield section("Protocol", Text(needs))
         yield section("Participants", _participants(scenario))
         yield section("Who can halt or fork it", Group(*_coalitions(scenario)))
         drawn = timeline(scenario, options.max_width - 2, plain=options.ascii_only)
         yield section("Load and faults over time", drawn)
-        yield section("Expected", Text("\n".join(_expected(scenario))))
+        yield section("Expected", Text("\n".join(_expectation_phrases(scenario))))
         if self._simulated_only:
             faults = Text("\n".join(self._simulated_only))
             yield section("Only in a simulation, not with --real", faults)
@@ -86,18 +86,18 @@ def _participants(scenario: Scenario) -> RenderableType:
     has_names = any(name for _, name, _, _ in rows)
     # Roles and cities get columns only in a market, or if the nodes differ in them.
     has_roles = has_assets(scenario) or len({row[2:] for row in rows}) > 1
-    table = grid(
+    table = borderless_table(
         "validator", *(["name"] if has_names else []), *(["role", "city"] if has_roles else [])
     )
     table.columns[0].style = "bold"
     for id_, name, role, city in rows:
         table.add_row(id_, *([name] if has_names else []), *([role, city] if has_roles else []))
     parties = _parties(scenario)
-    lines = [*([f"clients: {parties}"] if parties else []), *_access(scenario)]
+    lines = [*([f"clients: {parties}"] if parties else []), *_entry_and_standby_lines(scenario)]
     return Group(table, Text("\n".join(lines), style="dim")) if lines else table
 
 
-def _access(scenario: Scenario) -> Iterator[str]:
+def _entry_and_standby_lines(scenario: Scenario) -> Iterator[str]:
     """Yields a line for each set of parties that send their transactions through the same nodes,
     or that switch to a standby site in the same city after the same time."""
     routes = entry_nodes(scenario)
@@ -108,12 +108,12 @@ def _access(scenario: Scenario) -> Iterator[str]:
         via = ("the nearest node",) if scenario.clients.via == NEAREST else routes.default
         alike.setdefault(f"via {', '.join(via)}", []).append("all others" if routes.own else "all")
     standbys = party_standbys(scenario)
-    for party in (spec.id for spec in merged(scenario).parties if spec.id in standbys):
+    for party in (spec.id for spec in merged_genesis(scenario).parties if spec.id in standbys):
         standby = standbys[party]
         site = f"with a standby in {standby.city} after {show_duration(standby.after)}"
         alike.setdefault(site, []).append(party)
     for how, ids in alike.items():
-        yield f"clients {how}: {listed(ids, MAX_LISTED_PARTIES)}"
+        yield f"clients {how}: {join_capped(ids, MAX_LISTED_PARTIES)}"
 
 
 def _grouped_validators(validators: Iterable[Validator]) -> Iterator[tuple[str, str, str, str]]:
@@ -128,14 +128,14 @@ def _grouped_validators(validators: Iterable[Validator]) -> Iterator[tuple[str, 
 def _parties(scenario: Scenario) -> str:
     """Lists the parties that aren't validators, by role."""
     validator_ids = {validator.id for validator in scenario.validators}
-    spec = merged(scenario)
+    spec = merged_genesis(scenario)
     names = obscured_names(spec.parties)
     roles: dict[str, list[str]] = {}
     for party in spec.parties:
         if party.id not in validator_ids:
-            roles.setdefault(party.role or "investor", []).append(labelled(party.id, names))
+            roles.setdefault(party.role or "investor", []).append(party_label(party.id, names))
     words = [
-        ids[0] if ids == [role] else f"{listed(ids, MAX_LISTED_PARTIES)} ({role})"
+        ids[0] if ids == [role] else f"{join_capped(ids, MAX_LISTED_PARTIES)} ({role})"
         for role, ids in roles.items()
     ]
     # A crowd is a number of generated accounts that share a prefix.
@@ -153,7 +153,7 @@ def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
         yield committee_view(scenario, sitting.members, f"{sitting.change}{when}")
 
 
-def _expected(scenario: Scenario) -> Iterable[str]:
+def _expectation_phrases(scenario: Scenario) -> Iterable[str]:
     """Yields a phrase for each expectation in the scenario's table ``expect``."""
     expect = scenario.expect
     yield f"safety {expect.safety}" if expect.safety != IGNORED else "safety not required"
@@ -161,7 +161,7 @@ def _expected(scenario: Scenario) -> Iterable[str]:
     liveness = expect.liveness if expect.liveness != IGNORED else "not required"
     yield f"liveness {liveness}{within}"
     if expect.advisory:
-        yield f"advisory: {', '.join(stated(expect.advisory))}"
+        yield f"advisory: {', '.join(stated_expectations(expect.advisory))}"
     if expect.checks:
         yield f"own checks {', '.join(expect.checks)}"
     if expect.sometimes:
@@ -188,7 +188,7 @@ def _expected(scenario: Scenario) -> Iterable[str]:
         yield f"proven guilty: {', '.join(expect.culprits) or 'nobody'}"
     for row in expect.receipts:
         sender = f" of {row.sender}" if row.sender is not None else ""
-        yield f"receipts {row.tx} {row.code}{sender}: {receipts_wanted(row)}"
+        yield f"receipts {row.tx} {row.code}{sender}: {expected_receipts_text(row)}"
     units = scenario_units(scenario)
     for balance in expect.balance:
         where = "" if balance.partition == "free" else f" ({balance.partition})"

@@ -27,7 +27,7 @@ from chainsim.results.figures.validators.coalitions import (
     to_hold_lead,
 )
 from consensus.types import Bound, max_faulty, quorum_size, safe_quorum_size
-from scenarios.derived_facts import configured_bound
+from scenarios.derived_facts import configured_fault_bound
 from scenarios.market.committee import listed_leaders
 from scenarios.market.node_groups import owner_of
 from scenarios.plan.owners import named_owners
@@ -45,7 +45,7 @@ def committee_view(
     """Renders a validator set's quorum and the smallest groups that can halt or fork the chain.
     ``change`` names the change of membership that led to this set, if any."""
     n = len(members)
-    bound = configured_bound(scenario)
+    bound = configured_fault_bound(scenario)
     only_crashes = bound.fault_model == "crash"
     may = "may crash, none may be Byzantine" if only_crashes else "may be Byzantine"
     quorum, f = quorum_size(n, bound), max_faulty(n, bound)
@@ -76,7 +76,7 @@ def committee_view(
             table.add_row(label, "", "the same")
             continue
         previous = needed
-        for grouping, coalitions in _by_grouping(members, needed):
+        for grouping, coalitions in _coalitions_by_grouping(members, needed):
             table.add_row(label, f"by {grouping}", coalitions)
             label = ""
         if label:
@@ -115,7 +115,7 @@ def _leader_rows(
         yield "may lead", "", "all, since no listed leader is in this set"
         return
     yield "may lead", "", ", ".join(ids)
-    if len(ids) < to_halt(len(members), configured_bound(scenario)):
+    if len(ids) < to_halt(len(members), configured_fault_bound(scenario)):
         yield f"halt: silence of {len(ids)}", "", "all that may lead; they can also censor"
         for kind, group_of in GROUPINGS.items():
             if kind != "owner" or named_owners(members):
@@ -141,19 +141,19 @@ def placement_warning(members: Sequence[Validator], fault_model: Bound) -> str:
     )
 
 
-def _by_grouping(members: Sequence[Validator], needed: int) -> Iterator[tuple[str, str]]:
+def _coalitions_by_grouping(members: Sequence[Validator], needed: int) -> Iterator[tuple[str, str]]:
     """Yields a pair such as ("city", "Manila; Cebu + Davao") for each way of grouping validators. A
     grouping is skipped if all have the same role or city, or if the scenario names no owners."""
     for grouping in ("role", "city"):
         groups = [getattr(member, grouping) for member in members]
         if len(set(groups)) > 1:
-            yield grouping, _alternatives(groups, needed)
+            yield grouping, _smallest_coalitions_text(groups, needed)
     if named := named_owners(members):
         owners = [owner for owner in map(owner_of, members) if owner in named or needed == 1]
-        yield "owner", _owners(owners, needed)
+        yield "owner", _describe_owners(owners, needed)
 
 
-def _owners(owners: Sequence[str], needed: int) -> str:
+def _describe_owners(owners: Sequence[str], needed: int) -> str:
     """Lists validator owners, each with how many more validators it needs to reach ``needed``."""
     words = []
     for owner, count in Counter(owners).most_common(MAX_ALTERNATIVES):
@@ -162,15 +162,15 @@ def _owners(owners: Sequence[str], needed: int) -> str:
     return "; ".join(words)
 
 
-def _alternatives(groups: Sequence[str], needed: int) -> str:
+def _smallest_coalitions_text(groups: Sequence[str], needed: int) -> str:
     """Lists the smallest coalitions that have ``needed`` validators. ``groups`` has the group of
     each validator. The search covers coalitions of up to four groups."""
-    words = (_words(coalition, needed) for coalition in smallest(groups, needed))
+    words = (_describe_coalition(coalition, needed) for coalition in smallest(groups, needed))
     shown = capped(words, MAX_ALTERNATIVES, "and {} more")
     return "; ".join(shown) or "only more than four together"
 
 
-def _words(coalition: Coalition, needed: int) -> str:
+def _describe_coalition(coalition: Coalition, needed: int) -> str:
     """Joins a coalition's groups with "+", and adds its size if that is not exactly ``needed``."""
     words = " + ".join(coalition.groups)
     return words if coalition.members == needed else f"{words} ({coalition.members})"

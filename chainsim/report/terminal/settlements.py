@@ -13,7 +13,7 @@ from rich.console import Group, RenderableType, group
 from rich.table import Table
 from rich.text import Text
 
-from chainsim.report.terminal.layout import grid
+from chainsim.report.terminal.layout import borderless_table
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.money.totals import COLUMNS, Line, Settlements
 
@@ -26,10 +26,10 @@ MAX_SHOWN: Final = 8
 def settlements_view(money: Settlements, dot: str, is_cut_short: bool) -> Iterator[RenderableType]:
     """Renders the section. ``dot`` is the separator between facts on one line, and ``is_cut_short``
     says that the run stopped before its planned end."""
-    totals = grid("", ">", ">", header=False)
+    totals = borderless_table("", ">", ">", header=False)
     for line in money.totals:
         for column in (column for column in COLUMNS if line.part(column)):
-            part, label = line.part(column), wording.heading(money, column, is_cut_short)
+            part, label = line.part(column), wording.column_heading(money, column, is_cut_short)
             cells = f"{part.count:,}", Text(wording.value(money, part, line.asset))
             totals.add_row(
                 label if column == "due" else f"  {label}", *cells, style=STYLES.get(column)
@@ -42,11 +42,11 @@ def settlements_view(money: Settlements, dot: str, is_cut_short: bool) -> Iterat
     if limit := wording.SOURCES[money.source]:
         yield Text(limit, "dim")
     if payers := [line for line in money.payers if line.late or line.failed]:
-        yield Group("", _payers(money, payers, dot, is_cut_short))
+        yield Group("", _payer_table(money, payers, dot, is_cut_short))
 
 
-def _payers(money: Settlements, lines: Sequence[Line], dot: str, is_cut_short: bool) -> Table:
-    table = grid("payer", "late or failed")
+def _payer_table(money: Settlements, lines: Sequence[Line], dot: str, is_cut_short: bool) -> Table:
+    table = borderless_table("payer", "late or failed")
     for line in lines[:MAX_SHOWN]:
         words = (
             text

@@ -21,7 +21,7 @@ from rich.text import Text
 from chainsim.report.terminal.fork import branches_view
 from chainsim.report.terminal.lanes import timeline_lines
 from chainsim.report.terminal.layout import ASCII, UNICODE, shown_rows, verdict_line
-from chainsim.report.terminal.stall import observations
+from chainsim.report.terminal.stall import render_observations
 from chainsim.report.terminal.tables import row_grid
 from chainsim.report.wording.summary.overview import Overview
 from chainsim.report.wording.summary.table import NOUNS, Row, Topic
@@ -65,12 +65,12 @@ class ShortSummary:
         if not self._may_scroll:  # A long verdict or opening takes its lines from the tables.
             free_lines -= self._height([self.verdict]) - 1
             free_lines -= max(0, self._height([Text(overview.opening)]) - OPENING_LINES)
-        steps = self._fitted(overview.steps, min(STEP_LINES, free_lines - MIN_FIGURE_LINES))
-        figures = self._fitted(overview.figures, free_lines - steps.height)
+        steps = self._fit_rows(overview.steps, min(STEP_LINES, free_lines - MIN_FIGURE_LINES))
+        figures = self._fit_rows(overview.figures, free_lines - steps.height)
         if any(row.topic is Topic.CAUSE for row in figures.left_out):
             # A cause matters more than the failed steps that follow from it, so keep only one step.
-            steps = self._fitted(overview.steps, 1)
-            figures = self._fitted(overview.figures, free_lines - steps.height)
+            steps = self._fit_rows(overview.steps, 1)
+            figures = self._fit_rows(overview.figures, free_lines - steps.height)
         self.left_out: Final = [*steps.left_out, *figures.left_out]
         """The rows that the summary only counts."""
         digest = "" if self._may_scroll else f"digest {summary.digest[:16]} {marks.dot} "
@@ -83,13 +83,13 @@ class ShortSummary:
             self._grid(figures.shown),
             # Failures come last, so that they stay on the screen if the summary scrolls.
             [branches_view(fork, console)] if fork else [],
-            [*_clues(summary), *self._grid(overview.findings)],
+            [*_stall_clues(summary), *self._grid(overview.findings)],
         ]
         self._parts: Final = [Group(*part) for part in parts if part]
 
     def before_tables(self) -> Group:
         """Returns the summary without its footer, for ``--verbose``, which prints more below it."""
-        return _spaced([*self._parts, self.verdict], len(self._parts))
+        return _join_with_gaps([*self._parts, self.verdict], len(self._parts))
 
     def alone(self, commands: list[Text]) -> tuple[Group, list[Text]]:
         """Returns the summary with its footer, and those of the suggested ``commands`` that fit."""
@@ -100,7 +100,7 @@ class ShortSummary:
         if not self._may_scroll and self._height([*parts, *commands]) + gaps > SCREEN_LINES:
             commands = commands[:1]
             gaps = min(gaps, SCREEN_LINES - self._height([*parts, *commands]))
-        return _spaced(parts, gaps), commands
+        return _join_with_gaps(parts, gaps), commands
 
     def _height(self, parts: Sequence[RenderableType]) -> int:
         return len(self._console.render_lines(Group(*parts)))
@@ -108,7 +108,7 @@ class ShortSummary:
     def _grid(self, rows: Sequence[Row]) -> list[RenderableType]:
         return [row_grid(rows, self._console)] if rows else []
 
-    def _fitted(self, rows: list[Row], max_lines: int) -> Fitted:
+    def _fit_rows(self, rows: list[Row], max_lines: int) -> Fitted:
         """Cuts a table to ``max_lines``, and adds a row such as "and 3 more …" for the rest."""
         label_cells = max((len(row.label) for row in rows), default=0)
         width = max(self._console.width - label_cells - 4, 20)
@@ -120,14 +120,14 @@ class ShortSummary:
             # A loss or its cause matters more than a performance figure. So move the last such
             # figure to the end, and try again. Its new topic keeps it from being moved twice.
             others = [row for row in rows if row is not figures[-1]]
-            return self._fitted([*others, figures[-1]._replace(topic=Topic.NOTE)], max_lines)
+            return self._fit_rows([*others, figures[-1]._replace(topic=Topic.NOTE)], max_lines)
         if nouns := Counter(NOUNS[row.topic] for row in left_out):
             counts = [plural(number, f"more {noun}") for noun, number in nouns.items()]
             shown.append(Row("", f"and {', '.join(counts)}"))
         return Fitted(shown, left_out, sum(heights[:count]) + bool(left_out))
 
 
-def _spaced(parts: Sequence[RenderableType], gaps: int) -> Group:
+def _join_with_gaps(parts: Sequence[RenderableType], gaps: int) -> Group:
     """The parts, with an empty line before each of the last ``gaps`` ones."""
     body: list[RenderableType] = []
     for index, part in enumerate(parts):
@@ -137,10 +137,10 @@ def _spaced(parts: Sequence[RenderableType], gaps: int) -> Group:
     return Group(*body)
 
 
-def _clues(summary: RunSummary) -> Iterator[RenderableType]:
+def _stall_clues(summary: RunSummary) -> Iterator[RenderableType]:
     """Yields what was observed while the network made no progress. With a user's own protocol,
     chainsim often can't determine the cause of such a stall, and these are the only clues."""
     violation = summary.first_violation
     if violation and violation.stall and violation.stall.observations:
         yield Padding(Text(violation.stall.activity), (0, 0, 0, 2))
-        yield observations(violation.stall.observations)
+        yield render_observations(violation.stall.observations)

@@ -16,7 +16,7 @@ from chainsim.checks.stall_facts import Section
 
 
 @group()
-def observations(sections: Iterable[Section]) -> Iterator[RenderableType]:
+def render_observations(sections: Iterable[Section]) -> Iterator[RenderableType]:
     """Renders each section as a bold title above a bulleted list of its sentences."""
     for section in sections:
         entries = Table.grid(padding=(0, 1))

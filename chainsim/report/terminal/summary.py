@@ -23,7 +23,7 @@ from chainsim.report.terminal.short_summary import ShortSummary
 from chainsim.report.terminal.tables import row_grid, table_section
 from chainsim.report.terminal.traffic import traffic_table
 from chainsim.report.wording.names import Ids, names_of
-from chainsim.report.wording.network.schedule import ending
+from chainsim.report.wording.network.schedule import describe_ending
 from chainsim.report.wording.outcome.verdict import counted, notes, verdict
 from chainsim.report.wording.summary import money_tables, network_tables
 from chainsim.report.wording.summary.check_tables import check_table, expectation_table
@@ -34,8 +34,8 @@ from chainsim.results.values.schedule import ScheduleRun
 from chainsim.results.values.summary import (
     RunSummary,
 )
-from chainsim.support.text.names import shown_node
-from chainsim.support.text.parties import with_labels
+from chainsim.support.text.names import node_display_name
+from chainsim.support.text.parties import with_party_labels
 from chainsim.support.text.quantities import seconds
 from scenarios.schema import Scenario
 
@@ -65,7 +65,7 @@ def print_summary(
         if brief:
             body, hints = short.alone(hints)
         else:
-            body = Group(*_full(summary, scenario, overview, short, console))
+            body = Group(*_full_summary(summary, scenario, overview, short, console))
         console.print(body)
     for line in hints:
         # Let the terminal wrap, so that a long path can be copied in one piece.
@@ -91,7 +91,7 @@ def _command_lines(
         yield Text(f"  {label}", style="dim").append(command, style="not dim bold")
 
 
-def _full(
+def _full_summary(
     summary: RunSummary,
     scenario: Scenario | None,
     overview: Overview,
@@ -105,7 +105,7 @@ def _full(
     if rows := [*short.left_out, *overview.details, *title]:
         yield Text("\nDetails", style="bold")
         yield row_grid(rows, console)
-    for part in _parts(summary, scenario, overview, marks):
+    for part in _tables_and_sections(summary, scenario, overview, marks):
         if isinstance(part, Table):
             yield from table_section(part, console)
         else:
@@ -116,12 +116,12 @@ def _full(
     yield short.verdict  # repeated, because the verdict at the top has scrolled away
 
 
-def _parts(
+def _tables_and_sections(
     summary: RunSummary, scenario: Scenario | None, overview: Overview, marks: Marks
 ) -> Iterator[Table | RenderableType]:
     """Yields the tables that the HTML report has too, mixed with sections for the terminal only."""
     # Most tables name parties by id, because full names would crowd out the other columns.
-    ids, labelled = Ids(summary), with_labels(summary, summary.party_names)
+    ids, labelled = Ids(summary), with_party_labels(summary, summary.party_names)
     yield money_tables.objective_table(summary, overview.story.recovery)
     yield money_tables.event_table(summary, names_of(summary, scenario))
     yield network_tables.node_table(summary, "nodes")
@@ -137,7 +137,7 @@ def _parts(
     yield from auction_sections(labelled.settlement.auctions, marks.good, marks.bad)
     if summary.money.totals:
         totals = settlements_view(labelled.money, marks.dot, summary.is_cut_short)
-        yield section(money_tables.scoped("Settlements", summary), totals)
+        yield section(money_tables.title_with_branch("Settlements", summary), totals)
         yield money_tables.subject_table(summary)
         yield money_tables.setback_table(summary, ids, MAX_ROWS)
     yield money_tables.liquidity_table(summary, ids, MAX_ROWS)
@@ -159,7 +159,7 @@ def _schedule_sections(
     marks = ASCII if options.ascii_only else UNICODE
     yield Rule(Text(summary.scenario, style="bold"), characters="-" if options.ascii_only else "─")
     if summary.first_violation is None:
-        yield Text(f"The protocol ran alone, without ledger or clients. {ending(run)}")
+        yield Text(f"The protocol ran alone, without ledger or clients. {describe_ending(run)}")
     elif is_brief(run):
         yield Text("\n".join(account_lines(run, options.max_width)))
     else:
@@ -195,7 +195,7 @@ def _first_violation(summary: RunSummary) -> Iterable[RenderableType]:
     violation = summary.first_violation
     if violation is not None and violation.check in {check.name for check in counted(summary)}:
         where = f"at {summary.clock.at(violation.at_us)}"
-        where += f", node {shown_node(violation.node)}" if violation.node else ""
+        where += f", node {node_display_name(violation.node)}" if violation.node else ""
         where += f", height {violation.height}" if violation.height else ""
         meaning = "\n".join(violation.stall.sentences) if violation.stall else violation.meaning
         yield section(f"First violation: {violation.check} {where}", Text(meaning))

@@ -9,7 +9,7 @@ from rich.console import Console, Group, RenderableType
 from rich.padding import Padding
 from rich.text import Text
 
-from chainsim.report.terminal.layout import ASCII, UNICODE, grid, section
+from chainsim.report.terminal.layout import ASCII, UNICODE, borderless_table, section
 from chainsim.report.wording.summary.table import Cell, Row, Style, Table
 
 STYLES: Final[dict[Style, str]] = {
@@ -34,7 +34,7 @@ def cell_text(cell: Cell | str, console: Console) -> Text:
 
 def row_grid(rows: Sequence[Row], console: Console) -> RenderableType:
     """Renders rows as an indented table of two columns: label and text."""
-    lines = grid("", "", header=False)
+    lines = borderless_table("", "", header=False)
     lines.columns[0].no_wrap = True
     lines.columns[1].overflow = "fold"
     for row in rows:
@@ -49,7 +49,7 @@ def table_section(table: Table, console: Console) -> Iterator[RenderableType]:
         return
     shown = [place for place, name in enumerate(table.columns) if name not in table.page_only]
     headings = [table.columns[place] for place in shown]
-    lines = grid(*headings, header=any(headings))
+    lines = borderless_table(*headings, header=any(headings))
     for column in lines.columns:
         # Text breaks into lines where it must, but a number or a time stays whole.
         column.overflow = "fold"

@@ -19,9 +19,9 @@ from chainsim.support.text.quantities import plural
 from scenarios.faults import Fault, NodeFault, When
 from scenarios.faults.base import STAGE_ENDED, LineFault, several
 from scenarios.faults.network import Partition
-from scenarios.faults.windows import Window, windows
+from scenarios.faults.windows import Window, active_windows
 from scenarios.market.genesis import make_genesis
-from scenarios.plan.submissions import of_workload
+from scenarios.plan.submissions import workload_submissions
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.syntax.toml_writer import to_document
@@ -64,7 +64,7 @@ class Planned(msgspec.Struct, frozen=True):
     """A description of the triggering event."""
 
 
-def loads(scenario: Scenario) -> Iterator[Load]:
+def workload_rows(scenario: Scenario) -> Iterator[Load]:
     """Yields a row for each workload that submits anything. If there are many auctions, they share
     one row."""
     keys = Keys(scenario.seed, "fast")
@@ -75,7 +75,9 @@ def loads(scenario: Scenario) -> Iterator[Load]:
     for index, kind in enumerate(kinds):
         is_shared = kind == "auction" and auctions > MAX_DETAILED_AUCTIONS
         row = rows.setdefault((f"{auctions} auctions", 0) if is_shared else (kind, index), [])
-        row += (submission.at_us for submission in of_workload(scenario, genesis, keys, index))
+        row += (
+            submission.at_us for submission in workload_submissions(scenario, genesis, keys, index)
+        )
     for (label, _), times in rows.items():
         if times:
             yield Load(label, tuple(sorted(times)), plural(len(times), "transaction"))
@@ -85,7 +87,7 @@ def planned(scenario: Scenario) -> Iterator[Planned]:
     """Yields a row for each fault of a scenario, in file order."""
     clock = clock_of(scenario)
     for fault in scenario.faults:
-        periods = tuple(windows(fault, scenario.duration)) if fault.when is None else ()
+        periods = tuple(active_windows(fault, scenario.duration)) if fault.when is None else ()
         yield Planned(
             label=fault.kind,
             windows=periods,
@@ -165,12 +167,12 @@ def _details(fault: Fault) -> Iterator[str]:
         if value is True:
             yield name
         elif isinstance(value, list):
-            yield f"{name} {' '.join(map(_plain, value))}"
+            yield f"{name} {' '.join(map(_format_field_value, value))}"
         else:
             yield value if name == "behaviour" else f"{name} {value}"
 
 
-def _plain(value: Any) -> str:
+def _format_field_value(value: Any) -> str:
     return "+".join(map(str, value)) if isinstance(value, list) else str(value)
 
 
@@ -178,7 +180,7 @@ def _trigger(fault: Fault, when: When) -> str:
     """Describes the event that starts a fault, as in "when height 12 at any node". A fault with
     ``ENDS_THEN`` is active from time 0 and ends at the event, so its text begins with "until"."""
     if when.event == STAGE_ENDED:
-        return f"after the previous stage{_lasting(fault)}"
+        return f"after the previous stage{_duration_suffix(fault)}"
     words = [when.event.replace("-", " ")]
     if when.event == "height" and when.sequence is not None:
         words = [f"height {when.sequence}"]
@@ -190,10 +192,10 @@ def _trigger(fault: Fault, when: When) -> str:
         words.append(f"of slot {when.sequence}")
     if when.count > 1:
         words.append(f"for the {ordinal(when.count)} time")
-    return f"{'until' if fault.ENDS_THEN else 'when'} {' '.join(words)}{_lasting(fault)}"
+    return f"{'until' if fault.ENDS_THEN else 'when'} {' '.join(words)}{_duration_suffix(fault)}"
 
 
-def _lasting(fault: Fault) -> str:
+def _duration_suffix(fault: Fault) -> str:
     """Describes how long a triggered fault lasts, like ", for 8s"; empty if no time is set."""
     if fault.ENDS_THEN:
         return ""

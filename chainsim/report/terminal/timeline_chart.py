@@ -21,9 +21,9 @@ from chainsim.report.terminal.timeline import (
     Planned,
     dated_ticks,
     horizon_us,
-    loads,
     planned,
     tick_us,
+    workload_rows,
 )
 from chainsim.support.text.moments import clock_of
 from scenarios.faults.windows import Window
@@ -61,7 +61,7 @@ ASCII: Final = Glyphs(".", "o", "-+#", "#", "x", ">")
 
 def timeline(scenario: Scenario, width: int, *, plain: bool) -> RenderableType:
     """Charts a scenario's load and faults in at most ``width`` columns; in ASCII if ``plain``."""
-    load, faults = tuple(loads(scenario)), tuple(planned(scenario))
+    load, faults = tuple(workload_rows(scenario)), tuple(planned(scenario))
     timed = tuple(fault for fault in faults if not fault.trigger)
     triggered = tuple(fault for fault in faults if fault.trigger)
     if not load and not faults:
@@ -72,7 +72,7 @@ def timeline(scenario: Scenario, width: int, *, plain: bool) -> RenderableType:
         parts.append(chart.table(load, timed))
     if triggered:
         parts.append(Text("\ntriggered by events", style="dim"))
-        parts.append(_events(triggered))
+        parts.append(_triggered_fault_table(triggered))
     return Group(*parts)
 
 
@@ -130,7 +130,7 @@ class _Chart:
         for at_us in times_us:
             counts[self._column(at_us)] += 1
         peak = max(counts)
-        return _styled((self._level(count, peak) for count in counts), self._glyphs, "green")
+        return _style_cells((self._level(count, peak) for count in counts), self._glyphs, "green")
 
     def _level(self, count: int, peak: int) -> str:
         """Returns the glyph for a column of ``count`` transactions; the busiest has ``peak``."""
@@ -149,7 +149,7 @@ class _Chart:
         cells = [self._glyphs.nothing] * self._width
         for window in fault.windows:
             self._draw(cells, window)
-        return _styled(cells, self._glyphs, "red" if fault.hostile else "yellow")
+        return _style_cells(cells, self._glyphs, "red" if fault.hostile else "yellow")
 
     def _draw(self, cells: list[str], window: Window) -> None:
         if window.from_us >= self._end_us:
@@ -170,14 +170,14 @@ class _Chart:
         return min(at_us * self._width // self._end_us, self._width - 1)
 
 
-def _styled(cells: Iterable[str], glyphs: Glyphs, style: str) -> Text:
+def _style_cells(cells: Iterable[str], glyphs: Glyphs, style: str) -> Text:
     text = Text()
     for cell in cells:
         text.append(cell, style="dim" if cell == glyphs.nothing else style)
     return text
 
 
-def _events(faults: Iterable[Planned]) -> Table:
+def _triggered_fault_table(faults: Iterable[Planned]) -> Table:
     table = Table(box=None, show_header=False, pad_edge=False, padding=(0, 2, 0, 0))
     table.add_column(no_wrap=True)
     table.add_column()

@@ -15,7 +15,7 @@ from rich.text import Text
 
 from chainsim.report.terminal.layout import (
     Marks,
-    grid,
+    borderless_table,
 )
 from chainsim.report.wording.outcome.remarks import RESOURCES
 from chainsim.report.wording.summary.queues import queue_rows
@@ -24,7 +24,7 @@ from chainsim.results.figures.measures import REASONS
 from chainsim.results.values.summary import (
     RunSummary,
 )
-from chainsim.support.text.quantities import plural, ppm_percent, seconds
+from chainsim.support.text.quantities import format_ppm_percent, plural, seconds
 from consensus.declaring.lookup import known
 
 MIN_SHOWN_WAIT_US: Final = 1_000
@@ -34,7 +34,7 @@ MIN_SHOWN_WAIT_US: Final = 1_000
 def traffic_table(summary: RunSummary, marks: Marks) -> Table:
     """The counts of messages and transactions, the figures, and the busiest resources."""
     protocol = known(summary.protocol)
-    table = grid("", "", header=False)
+    table = borderless_table("", "", header=False)
     gap = f" {marks.dot} "
     sent = summary.messages
     table.add_row(
@@ -42,10 +42,10 @@ def traffic_table(summary: RunSummary, marks: Marks) -> Table:
         f"{sent.sent:,} sent{gap}{sent.delivered:,} delivered{gap}{sent.dropped:,} dropped",
     )
     # The protocol's main message types (its ``course``) come first, in their order.
-    table.add_row("by type", _counts(sent.by_type, first=protocol.course))
+    table.add_row("by type", _count_columns(sent.by_type, first=protocol.course))
     _add_transactions(table, summary, gap)
     if trades := summary.settlement.dvp:
-        table.add_row("DvP trades", _counts(trades, first=tuple(trades)))
+        table.add_row("DvP trades", _count_columns(trades, first=tuple(trades)))
     if summary.settlement.queues:
         for row in queue_rows(summary.settlement.queues, gap, summary.obligations.decimals):
             table.add_row(*row)
@@ -76,11 +76,11 @@ def _add_transactions(table: Table, summary: RunSummary, gap: str) -> None:
     counts += f"{gap}{work.open:,} open" if work.open else ""
     table.add_row("transactions", counts)
     if work.without_result:
-        table.add_row("no result", _counts(work.without_result))
+        table.add_row("no result", _count_columns(work.without_result))
     if executed := work.executed_without_result:
         table.add_row("", f"{executed:,} of these executed: the requests table has the codes")
     if work.failed or work.repeats:
-        table.add_row("by code", _counts(work.by_code, first=("OK",)))
+        table.add_row("by code", _count_columns(work.by_code, first=("OK",)))
 
 
 def _add_waits(table: Table, summary: RunSummary) -> None:
@@ -103,11 +103,11 @@ def _add_busiest_resources(table: Table, summary: RunSummary, gap: str) -> None:
         uses = [use for use in summary.resources if use.resource == resource and use.busy_ppm]
         if uses:
             use = max(uses, key=lambda use: use.busy_ppm)
-            busy = f"{use.node}{gap}busy {ppm_percent(use.busy_ppm)}"
+            busy = f"{use.node}{gap}busy {format_ppm_percent(use.busy_ppm)}"
             table.add_row(f"busiest {label}", f"{busy}{gap}queued up to {seconds(use.max_wait_us)}")
 
 
-def _counts(counts: Mapping[str, int], first: tuple[str, ...] = ()) -> Columns:
+def _count_columns(counts: Mapping[str, int], first: tuple[str, ...] = ()) -> Columns:
     """Lays out ``name count`` pairs in columns, starting with the names in ``first``."""
     names = [name for name in first if name in counts]
     names += sorted(name for name in counts if name not in first)

@@ -18,10 +18,10 @@ from chainsim.results.values.money.market import Auction
 from chainsim.results.values.money.orders import AuthorityOrder
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.results.wording import changes as wording
-from chainsim.support.text.parties import labelled
-from chainsim.support.text.prose import first_few, listed
-from scenarios.faults import traits_of
-from scenarios.market.genesis_merge import merged
+from chainsim.support.text.parties import party_label
+from chainsim.support.text.prose import first_few, join_with_and
+from scenarios.faults import fault_class
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
 from scenarios.syntax.party_names import distinct_names
 from scenarios.values.client_ids import party_of
@@ -54,7 +54,7 @@ def unique_roles(roles: Mapping[str, str | None]) -> dict[str, str]:
 
 def party_names(summary: RunSummary, scenario: Scenario) -> dict[str, str]:
     """Maps party id -> display name, for the parties that have a full name or a unique role."""
-    parties = merged(scenario).parties
+    parties = merged_genesis(scenario).parties
     roles: dict[str, str | None] = {node.id: node.role for node in summary.nodes}
     roles |= {party.id: party.role for party in parties}
     full_names = {party.id: party.name for party in parties if party.name}
@@ -78,7 +78,10 @@ class FaultNames:
 
     def of(self, nodes: Iterable[str]) -> str:
         """Returns the names of the institutions that run these nodes, as "A, B and C"."""
-        return listed(first_few(self.party(party_of(node)) for node in nodes)) or "a participant"
+        return (
+            join_with_and(first_few(self.party(party_of(node)) for node in nodes))
+            or "a participant"
+        )
 
     def are_validators(self, nodes: Iterable[str]) -> bool:
         return self._members.issuperset(nodes)
@@ -87,7 +90,7 @@ class FaultNames:
         """Describe a fault and its targets, such as ``Manila and Cebu were down``. A ``template``
         such as ``{who} {was} down`` replaces the default one for the fault's kind. ``with_leader``
         adds detail: it marks the leader, and says if only a party's validator was hit."""
-        template = template or traits_of(fault.kind).PHRASE
+        template = template or fault_class(fault.kind).PHRASE
         if fault.kind == "partition":
             if len(fault.groups) == 2 and len(fault.groups[0]) == len(fault.groups[1]):
                 template = "the network was split, with {who} on one side"
@@ -113,7 +116,10 @@ class FaultNames:
             return name if party in fault.nodes else own_system(name)
 
         hit = fault.places or [*dict.fromkeys(map(party_of, fault.nodes))]
-        who = listed(first_few(map(city_name if fault.places else target, hit))) or "a participant"
+        who = (
+            join_with_and(first_few(map(city_name if fault.places else target, hit)))
+            or "a participant"
+        )
         return template.format(who=who, was=self.VERBS[len(hit) > 1], kind=fault.kind)
 
 
@@ -133,7 +139,7 @@ class Names(FaultNames):
 
     def account(self, id_: str) -> str:
         """Returns an account's id, preceded by its holder's name if the id doesn't show it."""
-        return labelled(id_, self._unspelled_names)
+        return party_label(id_, self._unspelled_names)
 
     def in_cause(self, cause: Cause) -> Cause:
         """Returns a copy of the cause of a failure, with names in place of the parties' ids."""

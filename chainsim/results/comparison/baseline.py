@@ -22,10 +22,10 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.comparison.causes import Causes
-from chainsim.results.comparison.harm import Match, business_of, harms
+from chainsim.results.comparison.harm import Match, business_key, harms
 from chainsim.results.tables.settlements.movement import Lateness, Leg, Movement, Plan
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.values.changes import Cause, joint
+from chainsim.results.values.changes import Cause, merge_causes
 from chainsim.results.values.money.ending import Ending
 from chainsim.results.values.money.obligations import BREACHES, Comparison, Effect
 from chainsim.results.values.money.orders import AuthorityOrder
@@ -59,9 +59,9 @@ class Join:
         self.extra_credit: Final = Counter(table.lent)
         """The unpaid credit beyond that of the run without faults, by (account, currency)."""
         self.extra_credit.subtract(baseline.lent)
-        twins = dict(_keyed(baseline))
-        matches = [Match(*row, twins.pop(key, (None,))[0]) for key, row in _keyed(table)]
-        matches = list(self._across_accounts(matches, twins))
+        twins = dict(_keyed_rows(baseline))
+        matches = [Match(*row, twins.pop(key, (None,))[0]) for key, row in _keyed_rows(table)]
+        matches = list(self._match_across_accounts(matches, twins))
         # For each match, by position: the share of its failure or lateness that the faults caused.
         shares = harms(matches, twins.values())
         positions, rows = count(), []
@@ -83,7 +83,7 @@ class Join:
         ]
         self.table: Final = replace(table, rows=rows, baseline_liquidity=baseline.liquidity)
 
-    def _across_accounts(
+    def _match_across_accounts(
         self, matches: Iterable[Match], unmatched: dict[Hashable, Row]
     ) -> Iterator[Match]:
         """Yields the matches, and finds twins for coupons and redemptions that still lack one.
@@ -92,13 +92,13 @@ class Join:
         accounts. The twins that are found this way are removed from ``unmatched``.
         """
         income = {
-            (business_of(row, 0), self._owner(account)): key
+            (business_key(row, 0), self._owner(account)): key
             for key, (row, account) in unmatched.items()
             if row.kind in ("coupon", "redemption")
         }
         for match in matches:
             row, account, twin = match
-            key = None if twin else income.pop((business_of(row, 0), self._owner(account)), None)
+            key = None if twin else income.pop((business_key(row, 0), self._owner(account)), None)
             if key is None:
                 yield match
                 continue
@@ -196,7 +196,7 @@ class Join:
         steps, accounts = (origin.step if origin else None, step), (account, *row.sides(account))
         ranked = [
             causes.of_unsold(row.reference) if row.kind == "auction" else None,
-            joint(causes.of_change(index, accounts) for index in steps),
+            merge_causes(causes.of_change(index, accounts) for index in steps),
             *chain.from_iterable(
                 self.holding_causes.get((side, row.asset), ()) for side in accounts
             ),
@@ -232,7 +232,7 @@ def _as_failure(row: Movement) -> Movement:
     return replace(row, outcome="unsold" if row.kind == "auction" else "failed", ending=ending)
 
 
-def _keyed(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:
+def _keyed_rows(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:
     """Yields each row with a key that is equal in both runs. Request numbers would not do, since
     faults can change them."""
     seen = Counter[Hashable]()

@@ -54,11 +54,11 @@ from chainsim.results.comparison import headroom, relations
 from chainsim.results.comparison.delays import Delays
 from chainsim.results.comparison.outcomes import NEVER, Outcomes
 from chainsim.results.comparison.overtaking import Overtaking, swapped_by_leader, swapped_by_split
-from chainsim.results.comparison.pairs import Pair, pairs
+from chainsim.results.comparison.pairs import Pair, pair_steps
 from chainsim.results.comparison.relations import Needs
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.root_causes import Roots
-from chainsim.results.values.changes import MAX_CAUSES, Cause, Kind, joint
+from chainsim.results.values.changes import MAX_CAUSES, Cause, Kind, merge_causes
 from nodes.ledger.issuance.auction_book import is_competitive
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.transactions import (
@@ -95,12 +95,12 @@ class Causes:
     ) -> None:
         """``context`` belongs to the run with faults. A delay of up to ``late_us`` is normal.
         ``owner`` maps an account to its party."""
-        self.pairs: Final = pairs(undisturbed, disturbed, context.places, late_us)
+        self.pairs: Final = pair_steps(undisturbed, disturbed, context.places, late_us)
         self._run: Final = disturbed
         self._faults: Final = context.faults
         self._roots: Final = Roots(disturbed.requests)
-        self._funds: Final = Overtaking(self.pairs, relations.funds_moved)
-        self._related: Final = Overtaking(self.pairs, relations.affected)
+        self._funds: Final = Overtaking(self.pairs, relations.moved_funds_keys)
+        self._related: Final = Overtaking(self.pairs, relations.affected_keys)
         self._delays: Final = Delays(self.pairs, disturbed.requests, context, late_us)
         self._delays.trace(self.pairs)
         self._latest_causes: Final[dict[Key, tuple[int, Cause]]] = {}
@@ -119,7 +119,7 @@ class Causes:
         for request, receipt in reversed(disturbed.foreign):
             step = Submission(0, request.sender, receipt.type, request.operation)
             keys = [("account", posting.account) for posting in receipt.postings]
-            keys += (*relations.provided(step, None), *relations.funds(receipt.postings))
+            keys += (*relations.provided_keys(step, None), *relations.funds(receipt.postings))
             cause = Cause("fault", request.sender, receipt.type)
             self._mark(keys, cause)
             if isinstance(body := body_of(step), LicenceSet):
@@ -138,7 +138,7 @@ class Causes:
                 self._note_if_uncounted(pair)
                 continue
             parts = self._changed_payouts(pair, owner) or self._lost_shares(pair)
-            known = joint(parts.values()) or race_causes.get(pair.deal)
+            known = merge_causes(parts.values()) or race_causes.get(pair.deal)
             cause = known or self._own_cause(pair) or self._cause_elsewhere(pair)
             if pair.is_deal and not known and cause.kind == "race" and not cause.outage:
                 # A trade that waits for headroom is overtaken by all later steps. That is only a
@@ -148,7 +148,7 @@ class Causes:
             self._delays.known[pair.key] = cause
             if pair.undisturbed.succeeded and not pair.disturbed.succeeded:
                 self._note_missed(pair, cause)
-            self._mark(relations.affected(pair), cause)
+            self._mark(relations.affected_keys(pair), cause)
             for change in relations.net_difference(pair):
                 holding = relations.holding(owner(change.account), change.asset)
                 self._mark([holding, *relations.funds([change])], parts.get(change.account, cause))
@@ -164,7 +164,7 @@ class Causes:
         than without faults; otherwise None. Causes specific to ``accounts`` take precedence."""
         if (step := self._steps.get(index)) is None:
             return None
-        part = joint(self._delays.parts.get((step.key, account)) for account in accounts)
+        part = merge_causes(self._delays.parts.get((step.key, account)) for account in accounts)
         return part or self._first_causes.get(step.deal)
 
     def of_delay(self, index: int | None, due_us: int | None = None) -> Cause | None:
@@ -177,7 +177,7 @@ class Causes:
     def of_unsold(self, auction: str) -> Cause | None:
         """The cause of the steps that an auction lacks: those of its operator, and each bid that
         its close could have accepted."""
-        return joint(cause for pair, cause in self._missed[auction] if self._is_needed(pair))
+        return merge_causes(cause for pair, cause in self._missed[auction] if self._is_needed(pair))
 
     def _is_needed(self, pair: Pair) -> bool:
         """Whether the auction might have sold less because this step was missing. That is true of a
@@ -239,7 +239,7 @@ class Causes:
     def _races(self) -> Iterator[tuple[headroom.Purchase, headroom.Purchase, Cause]]:
         """Yield (winner, loser, cause) for two purchases that competed for the last headroom of a
         series, if the faults reversed their order."""
-        for winner, loser in headroom.rivals(self._deals.values(), self._limited):
+        for winner, loser in headroom.swapped_purchases(self._deals.values(), self._limited):
             waiting = [rival.pairs[-1] for rival in (winner, loser) if not rival.is_refused]
             if any(map(self._lack_of_funds, waiting)):
                 continue
@@ -264,12 +264,12 @@ class Causes:
         decided_us = (close and close.row and close.row.offered_us) or NEVER
         if pair.undisturbed.at_us <= decided_us < pair.disturbed.at_us:
             cause = _cause("race", pair, self._delays.root(pair, decided_us))
-            self._mark(relations.affected(pair), cause)
+            self._mark(relations.affected_keys(pair), cause)
             self._note_missed(pair, cause)
 
     def _note_participant(self, pair: Pair) -> None:
-        if relations.sale_of(pair.step) and not pair.step.type.startswith("AUCTION_"):
-            keys = relations.provided(pair.step, pair.place)
+        if relations.sale_keys(pair.step) and not pair.step.type.startswith("AUCTION_"):
+            keys = relations.provided_keys(pair.step, pair.place)
             for share in relations.shares(pair.step, keys):
                 self._participants[share].update(name for kind, name in keys if kind == "account")
 
@@ -289,7 +289,9 @@ class Causes:
                 names = sorted(self._participants[share])
                 postings = (posting for name in names for posting in lost.get(name, ()))
                 lacked = self._delays.of_funds(postings, pair.disturbed.at_us)
-                if (part := joint((self._inherited([share]), lacked))) and part.kind == "absent":
+                if (
+                    part := merge_causes((self._inherited([share]), lacked))
+                ) and part.kind == "absent":
                     parts[account] = part
         return parts
 
@@ -304,7 +306,7 @@ class Causes:
         return parts
 
     def _note_missed(self, pair: Pair, cause: Cause) -> None:
-        for _, sale in relations.sale_of(pair.step):
+        for _, sale in relations.sale_keys(pair.step):
             self._missed[sale].append((pair, cause))
 
     def _inherited(self, keys: Iterable[Key]) -> Cause | None:
@@ -411,7 +413,7 @@ class Causes:
 
     def _close_of(self, pair: Pair) -> Pair | None:
         """The step that closed the offer or auction of an order or bid, in the run with faults."""
-        return next(map(self._closes.get, relations.sale_of(pair.step)), None)
+        return next(map(self._closes.get, relations.sale_keys(pair.step)), None)
 
     @cached_property
     def _closes(self) -> dict[Key, Pair]:
@@ -420,7 +422,7 @@ class Causes:
             key: close
             for close in closes
             if close.disturbed.succeeded
-            for key in relations.sale_of(close.step)
+            for key in relations.sale_keys(close.step)
         }
 
     def _end_of_bidding_us(self, pair: Pair) -> int:
@@ -516,7 +518,7 @@ class Causes:
     def _cause_of_swaps(self, pair: Pair, swaps: list[tuple[Pair, Pair]]) -> Cause | None:
         """Return why steps changed places: a leader, whatever delayed the slower step, or else a
         race. Each of ``swaps`` is (the step that fell behind, the step that got ahead)."""
-        if leader := joint(self._by_leader(slow, fast) for slow, fast in swaps):
+        if leader := merge_causes(self._by_leader(slow, fast) for slow, fast in swaps):
             return leader
         roots = (self._delays.root(slow, fast.disturbed.at_us or NEVER) for slow, fast in swaps)
         root = max(filter(None, roots), key=lambda cause: cause.kind == "absent", default=None)

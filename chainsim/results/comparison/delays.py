@@ -3,8 +3,8 @@
 The answer is a ``Cause``: usually an outage of the network, or *absent* parties, whose clients
 could not reach it. ``causes`` asks for one for each late *step* (a planned transaction) or *deal*
 (a trade or queued payment, which steps open). A ``Pair`` holds the outcome of a step or deal
-without faults (*undisturbed*) and with them (*disturbed*). ``joint`` merges several causes into
-one.
+without faults (*undisturbed*) and with them (*disturbed*). ``merge_causes`` merges several causes
+into one.
 
 The cause is often indirect: B pays late because it waited for money from A, which was down. So the
 search follows everything that a step depends on:
@@ -34,13 +34,13 @@ from chainsim.results.comparison.pairs import Pair
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.censorship import Censorship
 from chainsim.results.tables.requests.table import Requests
-from chainsim.results.values.changes import Cause, joint
+from chainsim.results.values.changes import Cause, merge_causes
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import Spans
 from chainsim.trace.entry_access import Troubles
 from consensus.types import NodeId
 from nodes.ledger.values.receipts import Posting
-from scenarios.plan.refusal_causes import names_of
+from scenarios.plan.refusal_causes import ids_named_by
 
 
 class Delays:
@@ -100,15 +100,17 @@ class Delays:
             # Check the funds a little before a late step: money that came just then delayed it too.
             needed_us = (pair.disturbed.at_us or NEVER) - (self._late_us if pair.is_late else 0)
             lacked = self.of_funds(postings, min(until_us, needed_us))
-            return joint((self._of_step(pair, until_us), lacked))
+            return merge_causes((self._of_step(pair, until_us), lacked))
         # A deal is held up by its own steps or its money, or else by the steps that triggered its
         # settlement without faults: those of the same block.
         own, triggers = self._late_steps[pair.deal], self._late_steps[pair.undisturbed.at_us]
         return (
-            joint((self._of_missing(own, until_us), self.of_funds(postings, until_us)))
+            merge_causes((self._of_missing(own, until_us), self.of_funds(postings, until_us)))
             or self._of_missing(triggers, until_us)
             or self.of_funds(postings, until_us, at_least=1)  # it may queue behind a larger payment
-            or joint(self._of_step(step, until_us) for step in own if pair.disturbed.succeeded)
+            or merge_causes(
+                self._of_step(step, until_us) for step in own if pair.disturbed.succeeded
+            )
         )
 
     def of_funds(
@@ -134,7 +136,7 @@ class Delays:
                     )
                     if earlier.undisturbed.position < funder.undisturbed.position
                 )
-        return joint(causes)
+        return merge_causes(causes)
 
     def _of_missing(self, steps: Iterable[Pair], until_us: int) -> Cause | None:
         """Return the first cause among those ``steps`` that had not happened before
@@ -164,17 +166,17 @@ class Delays:
         if not cause and origin.sent_us is not None and ended_us - origin.sent_us > self._late_us:
             cause = Cause("slow")
         # Last, accept even a brief absence: the step may have lost its place in the queue by it.
-        return cause or self._absent([row], row.due_us, until_us)[0]
+        return cause or self._blame_absent_senders([row], row.due_us, until_us)[0]
 
     def _impairment(self, rows: list[RequestRow], from_us: int, until_us: int) -> Cause | None:
         """Return what explains most of a wait: censorship, absent senders of ``rows``, or an
         outage."""
         if until_us <= from_us:
             return None
-        rows = [*rows, *self._awaited(rows[0]), *self._accounts_opened(rows)]
-        if censored := joint(self._censored(row, from_us, until_us) for row in rows):
+        rows = [*rows, *self._awaited_steps(rows[0]), *self._account_opening_steps(rows)]
+        if censored := merge_causes(self._censorship_cause(row, from_us, until_us) for row in rows):
             return censored
-        absent, away = self._absent(rows, from_us, until_us)
+        absent, away = self._blame_absent_senders(rows, from_us, until_us)
         absent_us, outage_us = (spans.within(from_us, until_us) for spans in (away, self._unserved))
         served_us = until_us - from_us - outage_us
         first = bisect_right(self._outages, from_us, key=attrgetter("until_us"))
@@ -199,7 +201,7 @@ class Delays:
         )
         return Cause("outage", outage=longest.cause_between(from_us, until_us))
 
-    def _awaited(self, row: RequestRow) -> Iterator[RequestRow]:
+    def _awaited_steps(self, row: RequestRow) -> Iterator[RequestRow]:
         """Yields the earlier steps that ``row`` could not be sent without: the opening of its day,
         and the step of an absent client that it waited for."""
         if row.step is None or row.waited_for is None:
@@ -210,18 +212,18 @@ class Delays:
         if self._requests.absent.get(row.step) == earlier.client:
             yield earlier
 
-    def _accounts_opened(self, rows: Iterable[RequestRow]) -> Iterator[RequestRow]:
+    def _account_opening_steps(self, rows: Iterable[RequestRow]) -> Iterator[RequestRow]:
         """Yield the earlier steps of moves that open the accounts which ``rows`` name."""
         if not self._new_accounts:
             return
         for row in rows:
             if row.plan:
-                for name in names_of(row.plan, None):
+                for name in ids_named_by(row.plan, None):
                     opening = self._new_accounts.get(name)
                     if opening and opening.due_us < row.due_us:
                         yield opening
 
-    def _absent(
+    def _blame_absent_senders(
         self, rows: Iterable[RequestRow], from_us: int, until_us: int
     ) -> tuple[Cause | None, Spans]:
         """Finds the absent senders that prolonged a wait, and the spans of their absence.
@@ -249,7 +251,7 @@ class Delays:
                     Cause("absent", row.plan.party, row.plan.type, entry_nodes=entry_nodes)
                 )
                 covered |= spans
-        return joint(causes), covered
+        return merge_causes(causes), covered
 
     def _failed_entry_nodes(self, client: NodeId, away: Spans) -> Troubles:
         """The failed entry nodes (the client's gateways) of its longest absence within ``away``."""
@@ -267,7 +269,7 @@ class Delays:
         away = self._requests.away.get(row.client, Spans())
         return away.between(row.due_us, row.final_us or NEVER)
 
-    def _censored(self, row: RequestRow, from_us: int, until_us: int) -> Cause | None:
+    def _censorship_cause(self, row: RequestRow, from_us: int, until_us: int) -> Cause | None:
         """The censorship of a step, if that took at least half of a wait."""
         censors = self._censorship.of(row, from_us, until_us)
         if row.plan is None or 2 * censors.total() < until_us - from_us:

@@ -83,13 +83,13 @@ def harms(
     # missing on time. Void rows sort after other failures, so they are blamed only for a remainder.
     breaches.sort()
 
-    affected = {business_of(matches[position].row, position) for _, _, position in breaches}
+    affected = {business_key(matches[position].row, position) for _, _, position in breaches}
     shortfalls = _shortfalls(affected, matches, unmatched)
 
     shares = {}
     for breach, _, position in breaches:
         match = matches[position]
-        shares[position] = _blame(match, breach, shortfalls[business_of(match.row, position)])
+        shares[position] = _blame(match, breach, shortfalls[business_key(match.row, position)])
     return shares
 
 
@@ -102,10 +102,10 @@ def _shortfalls(
     shortfalls = {business: _Shortfall() for business in businesses}
     for row, account in unmatched:
         # Such a row has no position, so it counts only as a part of a larger business.
-        if shortfall := shortfalls.get(business_of(row, -1)):
+        if shortfall := shortfalls.get(business_key(row, -1)):
             shortfall.add_baseline(row, account)
     for position, (row, account, twin) in enumerate(matches):
-        if shortfall := shortfalls.get(business_of(row, position)):
+        if shortfall := shortfalls.get(business_key(row, position)):
             shortfall.add_actual(row, account)
             if twin:
                 shortfall.add_baseline(twin, account)
@@ -143,7 +143,7 @@ def _breach(row: Movement) -> Breach | None:
     return "late" if row.outcome == "late" else None
 
 
-def business_of(row: Movement, position: int) -> Hashable:
+def business_key(row: Movement, position: int) -> Hashable:
     """Identifies a row's business; a row that is a business by itself goes by its ``position``."""
     kind = _BUSINESSES.get(row.kind)
     return (kind, row.series, row.reference) if kind else position

@@ -66,7 +66,7 @@ def limited_series(genesis: Genesis, pairs: Iterable[Pair]) -> set[str]:
     return limited
 
 
-def rivals(
+def swapped_purchases(
     deals: Iterable[Sequence[Pair]], limited: set[str]
 ) -> Iterator[tuple[Purchase, Purchase]]:
     """Yield each (winner, loser) that took each other's place.
@@ -104,8 +104,8 @@ def _purchase(
 ) -> Purchase | None:
     """Build a ``Purchase`` from a deal's outcomes in two runs. Return None unless ``settled``
     delivered a limited series, and ``stopped`` was blocked."""
-    holding = _received(settled, limited)
-    if not holding or _received(stopped, limited):
+    holding = _limited_delivery(settled, limited)
+    if not holding or _limited_delivery(stopped, limited):
         return None
     delivery = [outcome for outcome in settled if outcome.postings][-1]
     for pair, outcome in zip(pairs, stopped, strict=True):
@@ -114,7 +114,7 @@ def _purchase(
     return None
 
 
-def _received(outcomes: Iterable[StepOutcome], limited: set[str]) -> tuple[str, str] | None:
+def _limited_delivery(outcomes: Iterable[StepOutcome], limited: set[str]) -> tuple[str, str] | None:
     """The limited series that a deal has delivered, and the account that got it."""
     net = Counter[tuple[str, str]]()
     for outcome in outcomes:

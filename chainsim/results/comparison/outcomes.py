@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
-from chainsim.checks.results import all_receipts, body_in
+from chainsim.checks.results import all_receipts, transaction_body_of
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.table import Requests
 from consensus.messages import Request
@@ -24,7 +24,7 @@ from nodes.ledger.values.records import BalanceKey
 
 FATES: Final = {
     **dict.fromkeys(
-        ("DVP_CANCEL", "PAYMENT_CANCEL", *tx.types_with("cancels trades")), "cancelled"
+        ("DVP_CANCEL", "PAYMENT_CANCEL", *tx.types_with_trait("cancels trades")), "cancelled"
     ),
     receipts.DVP_SETTLE: "settled",
     receipts.PAYMENT_SETTLE: "settled",
@@ -85,7 +85,7 @@ class Outcomes:
         """The digests of the requests that undo the remains of a failed multi-step action. They are
         only a consequence of that failure, and so are not reported as differences."""
         for block in chain:
-            self._read(block, rows)
+            self._record_block(block, rows)
 
     def of_step(self, row: RequestRow | None) -> StepOutcome:
         return self._steps.get(row.digest, _NONE) if row else _NONE
@@ -95,7 +95,7 @@ class Outcomes:
         deal = row and self._deals.get(row.digest)
         return self._fates.get(deal, _NONE) if deal else _NONE
 
-    def _read(self, block: Block, rows: Mapping[bytes, RequestRow]) -> None:
+    def _record_block(self, block: Block, rows: Mapping[bytes, RequestRow]) -> None:
         """Record the outcomes in one block; ``rows`` has the planned requests by digest."""
         requests = block.batch.requests
         known = [
@@ -132,7 +132,7 @@ class Outcomes:
         if receipt.code == OK or request.digest not in self._steps:
             self._steps[request.digest] = outcome
         if receipt.code == OK and receipt.type in ("DVP_PROPOSE", "PAYMENT_QUEUE"):
-            body = body_in(request)
+            body = transaction_body_of(request)
             deal = "payment", dict(receipt.data).get("payment", "")
             if isinstance(body, tx.DvpPropose):
                 deal = "dvp", body.id
@@ -142,7 +142,7 @@ class Outcomes:
         """Record the outcome of each deal that a receipt ends. Queued payments settle in net
         amounts, so each is given the postings that it would have had on its own."""
         # A receipt's data are (name, value) pairs, among them a ``Deal`` for each that it ends.
-        deals, body = receipt.data, request and body_in(request)
+        deals, body = receipt.data, request and transaction_body_of(request)
         if isinstance(body, tx.DvpSettle | tx.DvpCancel):
             deals = (("dvp", body.id),)
         for deal in deals:

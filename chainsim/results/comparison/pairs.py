@@ -65,7 +65,7 @@ class Pair(NamedTuple):
         return [("account", posting.account) for posting in postings]
 
 
-def pairs(
+def pair_steps(
     baseline: Outcomes, faulty: Outcomes, places: Sequence[StepPlace | None], late_us: int
 ) -> list[Pair]:
     """Pair the planned steps of the run ``baseline`` with those of the run ``faulty``.

@@ -75,7 +75,7 @@ def net_difference(pair: Pair) -> list[Posting]:
     return [Posting(*balance, delta) for balance, delta in net.items() if delta]
 
 
-def funds_moved(pair: Pair) -> list[Key]:
+def moved_funds_keys(pair: Pair) -> list[Key]:
     """The keys of the free balances that a step raised or lowered, in either run."""
     return funds(pair.undisturbed.postings or pair.disturbed.postings)
 
@@ -83,7 +83,7 @@ def funds_moved(pair: Pair) -> list[Key]:
 def funds_needed(pair: Pair) -> Needs:
     """The credits and debits that can explain why a step was funded in only one of the runs."""
     undisturbed, disturbed = pair.undisturbed, pair.disturbed
-    debited = [balance for direction, balance in funds_moved(pair) if direction == "less"]
+    debited = [balance for direction, balance in moved_funds_keys(pair) if direction == "less"]
     credits_ = [("more", balance) for balance in debited]
     debits = [("less", balance) for balance in debited]
     if undisturbed.succeeded and disturbed.code in _UNFUNDED:
@@ -101,7 +101,7 @@ def named(pair: Pair) -> list[Key]:
         keys += refusal_causes.lacked(pair.step, pair.place, outcome.code)
     # Limits on holders can explain a different result code, or a different allotment in a sale.
     # They can't explain any other difference in amounts.
-    if pair.undisturbed.code != pair.disturbed.code or sale_of(pair.step):
+    if pair.undisturbed.code != pair.disturbed.code or sale_keys(pair.step):
         keys += (("limits", asset) for asset in _assets(pair))
     return [key for key in keys if key[0] != "account"]
 
@@ -109,16 +109,16 @@ def named(pair: Pair) -> list[Key]:
 def accounts(pair: Pair) -> list[Key]:
     """The keys of the accounts whose postings differ, or else of those that the step names."""
     one, other = set(pair.undisturbed.postings), set(pair.disturbed.postings)
-    names = sorted({posting.account for posting in one ^ other}) or refusal_causes.names_of(
+    names = sorted({posting.account for posting in one ^ other}) or refusal_causes.ids_named_by(
         pair.step, pair.place
     )
     return [("account", name) for name in names]
 
 
-def affected(pair: Pair) -> list[Key]:
+def affected_keys(pair: Pair) -> list[Key]:
     """The keys of the deal, names and accounts that a step or deal changed in either run."""
     has_effect = pair.is_deal or pair.undisturbed.succeeded or pair.disturbed.succeeded
-    keys = [pair.deal, *provided(pair.step, pair.place), *pair.accounts()]
+    keys = [pair.deal, *provided_keys(pair.step, pair.place), *pair.accounts()]
     keys += (("holders", asset) for asset in _assets(pair))
     return [*keys, *shares(pair.step, keys)] if has_effect else []
 
@@ -133,7 +133,7 @@ def _assets(pair: Pair) -> list[str]:
     return list(dict.fromkeys(posting.asset for posting in postings))
 
 
-def _holdings_taken(pair: Pair, limited: set[str]) -> list[Key]:
+def _taken_holding_keys(pair: Pair, limited: set[str]) -> list[Key]:
     """For a step that succeeded in both runs, the keys of the balances of limited series from which
     it took different amounts. A redemption, for example, takes whatever the account holds."""
     if not (pair.undisturbed.succeeded and pair.disturbed.succeeded):
@@ -145,7 +145,7 @@ def _holdings_taken(pair: Pair, limited: set[str]) -> list[Key]:
     return funds(undisturbed, disturbed)
 
 
-def _unlicensed(pair: Pair) -> list[Key]:
+def _unlicensed_firm_keys(pair: Pair) -> list[Key]:
     """The keys of the firms whose licence made the ledger refuse the step, in either run. They are
     read from the refusal, because an investor's transaction doesn't name its custodian."""
     refusals = (details.parse(outcome.detail) for outcome in (pair.undisturbed, pair.disturbed))
@@ -158,19 +158,19 @@ def _unlicensed(pair: Pair) -> list[Key]:
 
 def dependency_keys(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
     """The keys that a step depends on, apart from funds; the closest relation comes first."""
-    yield _unlicensed(pair)
+    yield _unlicensed_firm_keys(pair)
     yield shares(pair.step, [("account", posting.account) for posting in pair.undisturbed.postings])
-    yield from (sale_of(pair.step), _holdings_taken(pair, limited))
+    yield from (sale_keys(pair.step), _taken_holding_keys(pair, limited))
     yield from (named(pair), holders(pair, limited), accounts(pair), _GLOBAL_KEYS)
 
 
 def shares(step: Submission, keys: list[Key]) -> list[Key]:
     """For each account in ``keys``, a key for its order or bid in the step's offer or auction."""
     names = [name for kind, name in keys if kind == "account"]
-    return [("share", f"{sale} {name}") for _, sale in sale_of(step) for name in names]
+    return [("share", f"{sale} {name}") for _, sale in sale_keys(step) for name in names]
 
 
-def provided(step: Submission, place: StepPlace | None) -> list[Key]:
+def provided_keys(step: Submission, place: StepPlace | None) -> list[Key]:
     """The keys of the deal, names and accounts that a different outcome of a step can affect."""
     if step.type == "SERIES_RESTRICT" and isinstance(body := body_of(step), SeriesRestrict):
         return [("type", step.type), ("limits", body.series)]
@@ -179,10 +179,10 @@ def provided(step: Submission, place: StepPlace | None) -> list[Key]:
         return [("type", step.type), ("limits", body.series), ("name", body.series)]
     subjects = place.subjects if place else subjects_of(step.party, body_of(step))
     account_keys = [("account", account) for account in subjects.accounts] if subjects else []
-    return [*refusal_causes.provided(step, StepPlace(0, subjects)), *account_keys, *sale_of(step)]
+    return [*refusal_causes.provided(step, StepPlace(0, subjects)), *account_keys, *sale_keys(step)]
 
 
-def sale_of(step: Submission) -> list[Key]:
+def sale_keys(step: Submission) -> list[Key]:
     """The key of the offer or auction that a step refers to, if any."""
     sale = getattr(body := body_of(step), "offer", "") or getattr(body, "auction", "")
     return [("name", sale)] if sale else []

@@ -69,8 +69,8 @@ def compare(
     ]
     return Changes(
         receipts=tuple(_receipt(pair, cause) for pair, cause in differences[:MAX_ROWS]),
-        balances=_largest(balances, lambda row: (abs(row.disturbed - row.undisturbed), 0)),
-        costs=_largest(costs, lambda cost: (abs(cost.difference), cost.delayed)),
+        balances=_largest_rows(balances, lambda row: (abs(row.disturbed - row.undisturbed), 0)),
+        costs=_largest_rows(costs, lambda cost: (abs(cost.difference), cost.delayed)),
         by_cause=dict(Counter(cause.kind for _, cause in differences).most_common()),
         balance_count=len(balances),
         cost_count=len(costs),
@@ -116,7 +116,7 @@ def _costs(balances: Iterable[ChangedBalance], join: Join) -> list[Cost]:
     ]
 
 
-def _largest(rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]) -> tuple[Row, ...]:
+def _largest_rows(rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]) -> tuple[Row, ...]:
     """Select up to ``MAX_ROWS`` rows: the largest of each asset, then the second largest of each,
     and so on. Amounts of different assets can't be compared directly."""
     counts = Counter[str]()

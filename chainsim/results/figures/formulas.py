@@ -88,7 +88,7 @@ def _percentile(percent: int, ended: Sequence[int], waiting: Sequence[tuple[int,
     return AtLeast(value, at_most if at_most < NEVER_US else None)
 
 
-def _finality(percent: int, tables: Tables) -> Value:
+def _finality_percentile(percent: int, tables: Tables) -> Value:
     """A percentile of the time until a transaction is final."""
     requests = tables.requests
     so_far = ((requests.finality_us(row), requests.later_us(row)) for row in requests.open)
@@ -96,7 +96,7 @@ def _finality(percent: int, tables: Tables) -> Value:
     return _percentile(percent, requests.finalities_us, waiting)
 
 
-def _wait(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
+def _wait_percentile(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
     """A percentile of the requests' waiting times, together with the further waits ``also_us``."""
     requests = tables.requests
     business = (row for row in requests.open if not row.is_credit)
@@ -108,7 +108,7 @@ def _longest_wait(tables: Tables) -> Value:
     """The longest wait of any request, including refused ones, which never get a result."""
     requests = tables.requests
     refused = (row for row in requests.rows if row.refused_us is not None and not row.is_credit)
-    return _wait(100, tables, map(requests.wait_us, refused))
+    return _wait_percentile(100, tables, map(requests.wait_us, refused))
 
 
 def _mean_finality(tables: Tables) -> Value:
@@ -146,7 +146,7 @@ def _rate(time_of: Callable[[RequestRow], int | None], tables: Tables) -> Value:
     return Fraction(intervals * HOUR_US, span_us) if span_us > 0 else None
 
 
-def _against_baseline(name: str, tables: Tables) -> Value:
+def _ratio_to_baseline(name: str, tables: Tables) -> Value:
     """The ratio, in ppm, of a workload's figure to the same figure in the run without faults."""
     if tables.baseline is None:
         return None
@@ -168,7 +168,7 @@ def _throughput_against_baseline(tables: Tables) -> Value:
     give a higher rate.
     """
     if tables.baseline is None or tables.value_date.day_us != CLOCK_DAY_US:
-        return _against_baseline("throughput", tables)
+        return _ratio_to_baseline("throughput", tables)
     end_of_day = tables.settlements.clock.days.end_after
     actual, baseline = (
         sum(
@@ -184,14 +184,14 @@ def _throughput_against_baseline(tables: Tables) -> Value:
 # Service
 
 
-def _of_service(formula: Callable[[Service], Value]) -> Formula:
+def _service_formula(formula: Callable[[Service], Value]) -> Formula:
     """Wraps a formula over the service periods; it returns None if any period is unknown."""
     return lambda t: formula(t.service) if t.service.periods and not t.service.unknown_us else None
 
 
-def _share(*states: State) -> Formula:
+def _time_share_formula(*states: State) -> Formula:
     """Build a formula for the share of time spent in the given service states."""
-    return _of_service(
+    return _service_formula(
         lambda service: service.share_ppm(*states) if service.window_us(*states) else None
     )
 
@@ -233,7 +233,7 @@ def _longest_delay(tables: Tables) -> Value:
     return AtLeast(max(delays_us)) if _count_obligations(tables, "unpaid") else max(delays_us)
 
 
-def _by_value_date(tables: Tables) -> Value:
+def _final_by_value_date_ppm(tables: Tables) -> Value:
     """The share (ppm) of payments final by their value date; bounds while some are undecided."""
     counts = tables.value_date
     if not (total := counts.total + counts.waiting):
@@ -287,24 +287,24 @@ FORMULAS: Final[dict[str, Formula]] = {
     "main_final_rate": lambda t: _rate(attrgetter("final_us"), t.of_main_workload),
     "throughput": lambda t: _rate(attrgetter("final_us"), t.of_workload),
     "load_throughput": lambda t: t.loads[0].served_per_hour if t.loads else None,
-    "load_p50": lambda t: _finality(50, t.of_load),
-    "load_p95": lambda t: _finality(95, t.of_load),
-    "load_p99": lambda t: _finality(99, t.of_load),
-    "finality_p50": partial(_finality, 50),
-    "finality_p99": partial(_finality, 99),
-    "finality_max": partial(_finality, 100),
+    "load_p50": lambda t: _finality_percentile(50, t.of_load),
+    "load_p95": lambda t: _finality_percentile(95, t.of_load),
+    "load_p99": lambda t: _finality_percentile(99, t.of_load),
+    "finality_p50": partial(_finality_percentile, 50),
+    "finality_p99": partial(_finality_percentile, 99),
+    "finality_max": partial(_finality_percentile, 100),
     "finality_mean": _mean_finality,
-    "submit_to_final_p50": partial(_wait, 50),
-    "submit_to_final_p99": partial(_wait, 99),
+    "submit_to_final_p50": partial(_wait_percentile, 50),
+    "submit_to_final_p99": partial(_wait_percentile, 99),
     "longest_wait": _longest_wait,
-    "uptime_ppm": _share(*UP_STATES),
-    "time_down": _of_service(_time_down),
-    "time_slow": _of_service(lambda service: service.time_us("saturated")),
-    "time_no_quorum": _of_service(lambda service: service.time_us("no-quorum")),
-    "availability_ppm": _share("serving"),
-    "longest_recovery": _of_service(_longest_outage),
+    "uptime_ppm": _time_share_formula(*UP_STATES),
+    "time_down": _service_formula(_time_down),
+    "time_slow": _service_formula(lambda service: service.time_us("saturated")),
+    "time_no_quorum": _service_formula(lambda service: service.time_us("no-quorum")),
+    "availability_ppm": _time_share_formula("serving"),
+    "longest_recovery": _service_formula(_longest_outage),
     "recovery_target": lambda t: t.value_date.day_us // RECOVERIES_PER_DAY,
-    "final_by_value_date_ppm": _by_value_date,
+    "final_by_value_date_ppm": _final_by_value_date_ppm,
     "payments_missed_close": lambda t: (
         missed.count if (missed := t.value_date.missed_close) else None
     ),
@@ -334,6 +334,6 @@ FORMULAS: Final[dict[str, Formula]] = {
     "balances_proven": lambda t: sum(watcher.balances for watcher in t.watchers),
     "proven_height": lambda t: min((watcher.height for watcher in t.watchers), default=0),
     "beside_throughput_ppm": _throughput_against_baseline,
-    "beside_finality_p50_ppm": partial(_against_baseline, "finality_p50"),
-    "beside_finality_p99_ppm": partial(_against_baseline, "finality_p99"),
+    "beside_finality_p50_ppm": partial(_ratio_to_baseline, "finality_p50"),
+    "beside_finality_p99_ppm": partial(_ratio_to_baseline, "finality_p99"),
 }

@@ -12,8 +12,8 @@ from typing import cast, get_args
 
 from msgspec.structs import replace
 
-from chainsim.results.figures.money.loss_attribution import COLLECTIVE, plain_cause
-from chainsim.results.values.changes import joint
+from chainsim.results.figures.money.loss_attribution import COLLECTIVE, simplify_cause
+from chainsim.results.values.changes import merge_causes
 from chainsim.results.values.highlights import Completion
 from chainsim.results.values.money.obligations import MINUTES_PER_DAY
 from chainsim.results.values.money.setbacks import Business, Ground, Origin, Setback
@@ -25,7 +25,7 @@ from consensus.declaring.lookup import known
 from consensus.types import max_byzantine, quorum_size
 
 
-def recorded_completion(summary: RunSummary) -> Completion:
+def legacy_completion(summary: RunSummary) -> Completion:
     """Judges whether all business settled despite the outages, for a summary up to release 0.7.0.
 
     Such a summary lists only the largest rows, so the result may be "unknown". It is "missed" if
@@ -43,7 +43,7 @@ def recorded_completion(summary: RunSummary) -> Completion:
     return "apart" if money.count("failed") or money.count("late") else "complete"
 
 
-def recorded_harm(money: Settlements) -> tuple[TotalHarm, ...]:
+def legacy_harm(money: Settlements) -> tuple[TotalHarm, ...]:
     """Returns the harm per asset for a summary up to release 0.7.0, which has the failed and late
     value, but no delays or rates."""
     return tuple(
@@ -58,16 +58,16 @@ def recorded_harm(money: Settlements) -> tuple[TotalHarm, ...]:
     )
 
 
-def recorded_setbacks(summary: RunSummary) -> Iterator[Setback]:
+def legacy_setbacks(summary: RunSummary) -> Iterator[Setback]:
     """Yields a ``Setback`` for each failed or late total in a summary up to release 0.7.0, split
     into what the faults caused and what went wrong anyway."""
     money = summary.money
-    causes = [plain_cause(cause) for cause in money.causes]
+    causes = [simplify_cause(cause) for cause in money.causes]
     is_one_kind = len({cause and (cause.kind, bool(cause.outage)) for cause in causes}) == 1
     # Name a cause only if there is a single fault. With several, the one that made a row miss its
     # deadline may explain only a part of the delay.
     has_one_cause = is_one_kind and len(summary.effective_faults) == 1
-    yield from _later_still(money)
+    yield from _worsened_late_setbacks(money)
     for part in get_args(Breach):
         for line in money.totals:
             caused = line.caused(part)
@@ -79,7 +79,9 @@ def recorded_setbacks(summary: RunSummary) -> Iterator[Setback]:
                         result=part,
                         origin=origin,
                         ground="unknown",
-                        cause=joint(causes) if has_one_cause and origin == "faults" else None,
+                        cause=merge_causes(causes)
+                        if has_one_cause and origin == "faults"
+                        else None,
                         asset=line.asset,
                         count=share.count,
                         value=share.value,
@@ -91,7 +93,7 @@ def recorded_setbacks(summary: RunSummary) -> Iterator[Setback]:
                 origin = "anyway"
 
 
-def _later_still(money: Settlements) -> Iterator[Setback]:
+def _worsened_late_setbacks(money: Settlements) -> Iterator[Setback]:
     """Yields a setback for each listed row that is late anyway, but later still with the faults."""
     for row in money.details.worst:
         baseline = row.baseline
@@ -142,7 +144,7 @@ def _add_details(setback: Setback, money: Settlements, line: Line, part: Breach)
     return setback
 
 
-def recorded_voters(summary: RunSummary) -> Voters:
+def legacy_voters(summary: RunSummary) -> Voters:
     """Returns the validator sets and their quorums for a summary up to release 0.10.0, which
     records only who joined and left."""
     first = (node for node in summary.nodes if not node.terms or node.terms[0].from_height == 1)

@@ -21,7 +21,7 @@ class Reference(NamedTuple):
     outcomes: Outcomes
 
 
-def reference_of(baseline: RunResult) -> Reference:
+def baseline_reference(baseline: RunResult) -> Reference:
     """Reduce the result of a run without faults to its ``Reference``."""
     tables = replace(baseline.measures.tables, checks=(), nodes={})
     # Reading a chain takes time, and only a comparison of money needs it.

@@ -15,7 +15,7 @@ from chainsim.checks.base import CheckResult
 from chainsim.checks.context import RunEnd
 from chainsim.results.figures.highlights.unserved import unserved_parties
 from chainsim.results.figures.measures import Measures
-from chainsim.results.figures.money.totals import condense
+from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.results.tables.log_table import LogLine
 from chainsim.results.tables.requests.held_back import held_back
 from chainsim.results.tables.settlements.movement import Movement
@@ -172,7 +172,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @lazy
     def money(self) -> Settlements:
         """The totals of the table of settlements."""
-        return condense(self.measures.tables.settlements)
+        return summarise_settlements(self.measures.tables.settlements)
 
     @property
     def changes(self) -> Changes | None:

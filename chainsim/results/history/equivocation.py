@@ -39,16 +39,16 @@ class Equivocations:
 
     def on_record(self, record: Proposed) -> None:
         proposal = record.proposal
-        if self._evidence.get((record.node, _kind(proposal))) is not None:
+        if self._evidence.get((record.node, _evidence_kind(proposal))) is not None:
             return
         slot = record.node, proposal.epoch, *proposal.slot()
         first = self._first.setdefault(slot, proposal)
         if first.digest != proposal.digest:
-            self._compare(slot, first, proposal)
+            self._record_conflict(slot, first, proposal)
         while len(self._first) > KEPT:
             del self._first[next(iter(self._first))]
 
-    def _compare(self, slot: Slot, first: Proposal, second: Proposal) -> None:
+    def _record_conflict(self, slot: Slot, first: Proposal, second: Proposal) -> None:
         """Records two conflicting proposals as evidence if both signatures are valid."""
         rules = self._rules_of(first.epoch)
         if rules is None or not rules.authentic(second):
@@ -56,7 +56,7 @@ class Equivocations:
         if not rules.authentic(first):
             self._first[slot] = second
             return
-        kind = _kind(first)
+        kind = _evidence_kind(first)
         proof = Misbehaviour(kind, slot[0], first.with_batch(None), second.with_batch(None))
         if verify(proof, rules).holds:
             self._evidence[slot[0], kind] = proof
@@ -72,5 +72,5 @@ class Equivocations:
         return context.protocol.evidence_rules(context.chain, *members, window, context.verifier)
 
 
-def _kind(proposal: Proposal) -> str:
+def _evidence_kind(proposal: Proposal) -> str:
     return f"conflicting-{proposal.TYPE}"

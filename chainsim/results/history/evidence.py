@@ -103,7 +103,7 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     def sealed(self) -> Self:
         """Return a copy of the file's content with its ``sha256`` checksum filled in."""
         bare = msgspec.structs.replace(self, sha256="")
-        return msgspec.structs.replace(bare, sha256=sha256(_text(bare)).hexdigest())
+        return msgspec.structs.replace(bare, sha256=sha256(_pretty_json(bare)).hexdigest())
 
 
 def evidence_file(misbehaviour: Misbehaviour, origin: Origin) -> EvidenceFile | None:
@@ -149,7 +149,7 @@ def write_evidence(
         name = ""
         if content is not None:
             name = f"{number:02d}-{culprit}-{kind}.json"
-            write_file(place / name, _text(content))
+            write_file(place / name, _pretty_json(content))
         lines.append(
             MisbehaviourLine(node=culprit, kind=kind, evidence=f"{EVIDENCE}/{name}" if name else "")
         )
@@ -166,7 +166,7 @@ def write_found(folder: Path, found: Iterable[Misbehaviour], origin: Origin) -> 
         content = evidence_file(proof, origin)
         assert content is not None, "forensics returns only valid proofs"
         path = place / f"forensics-{number:02d}-{proof.culprit}-{proof.kind}.json"
-        write_file(path, _text(content))
+        write_file(path, _pretty_json(content))
         paths.append(path)
     return tuple(paths)
 
@@ -179,7 +179,7 @@ def _protocol_field(protocol: str) -> str | msgspec.UnsetType:
     return msgspec.UNSET if same else protocol
 
 
-def _declared(name: str | msgspec.UnsetType) -> Declaration:
+def _protocol_declaration(name: str | msgspec.UnsetType) -> Declaration:
     return declaration_of(DEFAULT if name is msgspec.UNSET else name)
 
 
@@ -207,14 +207,14 @@ def read_evidence(path: Path, protocol: str = DEFAULT) -> EvidenceFile:
             raise Malformed(
                 f"{path} is about the protocol {name}: verify it with its run (--run RUN)"
             )
-        message = _declared(name).message
+        message = _protocol_declaration(name).message
         content = msgspec.json.decode(text, type=EvidenceFile[message])  # type: ignore[valid-type]
         msgspec.msgpack.encode(content)  # raises for integers too large for a message
     except (msgspec.MsgspecError, ValueError, RecursionError, OverflowError) as error:
         raise Malformed(f"{path} is not an evidence file: {error}") from None
     if content.sealed().sha256 != content.sha256:
         raise Malformed(f"{path} was changed: its content doesn't match its sha256")
-    if _text(content) != text:
+    if _pretty_json(content) != text:
         raise Malformed(f"{path} was changed: its formatting is not canonical")
     return content
 
@@ -237,7 +237,7 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
         earlier = committee.successor(content.epoch - 1, before) if before else None
     except ValueError as error:
         return Verdict(False, f"the file's committee is invalid: {error}")
-    rules = _declared(content.protocol).evidence_rules(
+    rules = _protocol_declaration(content.protocol).evidence_rules(
         content.chain, committee, earlier, content.window, scheme.verifier()
     )
     verdict = verify(proof, rules)
@@ -246,5 +246,5 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
     return verdict
 
 
-def _text(content: EvidenceFile) -> bytes:
+def _pretty_json(content: EvidenceFile) -> bytes:
     return msgspec.json.format(msgspec.json.encode(content), indent=2) + b"\n"

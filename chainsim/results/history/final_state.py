@@ -21,7 +21,7 @@ from nodes.block import Block
 from nodes.client import Client
 from nodes.ledger.execution import Ledger
 from nodes.ledger.store.kinds import Key
-from nodes.ledger.values.records import Balance, BalanceKey, by_partition
+from nodes.ledger.values.records import Balance, BalanceKey, amounts_by_partition
 from nodes.validator import Validator
 
 
@@ -45,12 +45,12 @@ def read(world: World, honest: set[NodeId], left_out: Container[NodeId] = ()) ->
     entries = {}
     if furthest is not None:
         entries[furthest] = running[furthest].ledger.entries()
-        _correct(entries[furthest], corrections[furthest])
+        _apply_corrections(entries[furthest], corrections[furthest])
     return RunEnd(
         at_us=world.now_us,
-        nodes=standings(world),
+        nodes=node_statuses(world),
         committee=world.committee(),
-        ledgers=_ledgers(running, corrections),
+        ledgers=_ledger_statuses(running, corrections),
         entries=entries,
         clients={
             host.id: host.node.waits_for()
@@ -60,7 +60,7 @@ def read(world: World, honest: set[NodeId], left_out: Container[NodeId] = ()) ->
     )
 
 
-def _correct(entries: dict[Key, object], corrections: Mapping[Key, object]) -> None:
+def _apply_corrections(entries: dict[Key, object], corrections: Mapping[Key, object]) -> None:
     for key, value in corrections.items():
         if value is None:
             entries.pop(key, None)
@@ -68,7 +68,7 @@ def _correct(entries: dict[Key, object], corrections: Mapping[Key, object]) -> N
             entries[key] = value
 
 
-def _ledgers(
+def _ledger_statuses(
     running: Mapping[NodeId, Validator], corrections: Mapping[NodeId, Mapping[Key, object]]
 ) -> dict[NodeId, LedgerStatus]:
     """The status of each ledger. Equal statuses share one object, to save memory."""
@@ -77,18 +77,18 @@ def _ledgers(
         status = ledger_status(node)
         if corrections[id_]:
             entries = node.ledger.entries()
-            _correct(entries, corrections[id_])
+            _apply_corrections(entries, corrections[id_])
             balances = (
                 (key[1], key[2], entry)
                 for key, entry in entries.items()
                 if isinstance(entry, Balance)
             )
-            status = replace(status, balances=by_partition(balances))
+            status = replace(status, balances=amounts_by_partition(balances))
         statuses[id_] = next((other for other in statuses.values() if other == status), status)
     return statuses
 
 
-def standings(world: World) -> dict[NodeId, NodeStatus]:
+def node_statuses(world: World) -> dict[NodeId, NodeStatus]:
     """The status of each validator and observer."""
     nodes: dict[NodeId, NodeStatus] = {}
     for host in world.validators:
@@ -130,7 +130,7 @@ def ledger_status(validator: Validator) -> LedgerStatus:
     return LedgerStatus(height=validator.ledger.height, balances=balances_of(validator.ledger))
 
 
-def agreed_balance(
+def agreed_balance_lookup(
     end: RunEnd, chain: Sequence[Block], opening: Mapping[BalanceKey, int]
 ) -> Callable[[str, str, str], int]:
     """Returns a function from (account, asset, partition) to the balance at the end of ``chain``.
@@ -153,4 +153,4 @@ def agreed_balance(
 
 def balances_of(ledger: Ledger) -> dict[BalanceKey, int]:
     """All balances of a ledger that are not zero."""
-    return by_partition(ledger.holdings())
+    return amounts_by_partition(ledger.holdings())

@@ -16,7 +16,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Proven, Reached, Record
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
-from nodes.observer import blamed
+from nodes.observer import blamed_node
 
 
 class _Watched:
@@ -41,7 +41,7 @@ class _Watched:
             case Reached(event="committee-followed"):
                 self.committees[record.digest] = None
             case Reached(event="liar-caught"):
-                self.liars[blamed(record.cause)] = None
+                self.liars[blamed_node(record.cause)] = None
             case Reached(event="observer-stopped"):
                 self.stopped = record.cause
             case Proven(what="blocks"):
@@ -54,7 +54,7 @@ class _Watched:
                 self.balances.add(record.subject)
                 self.account_heights[record.account] = record.sequence
 
-    def _age(self, chain: Reversible[Block]) -> tuple[int | None, tuple[str, ...]]:
+    def _staleness(self, chain: Reversible[Block]) -> tuple[int | None, tuple[str, ...]]:
         """Returns how stale the observer's knowledge is: the time of its last verified block, and
         the accounts whose balances have changed since it verified them."""
         time_us = None
@@ -75,7 +75,7 @@ class _Watched:
         return time_us, tuple(sorted({key[0] for key, delta in moved.items() if delta}))
 
     def line(self, id_: NodeId, chain: Reversible[Block]) -> WatcherLine:
-        time_us, outdated = self._age(chain)
+        time_us, outdated = self._staleness(chain)
         return WatcherLine(
             id=id_,
             height=self.height,

@@ -288,22 +288,22 @@ class RequestLog:
         if row := row or self._sent.get((record.node, record.number)):
             row.refused_us, row.reason = record.at_us, record.reason
 
-    def _batch(self, digest: Digest) -> Agreement:
+    def _batch_agreement(self, digest: Digest) -> Agreement:
         return self.batches.get(digest) or self.batches.setdefault(digest, Agreement())
 
     def _on_proposed(self, record: Signed) -> None:
-        if (batch := self._batch(record.digest)).proposed_us is None:
+        if (batch := self._batch_agreement(record.digest)).proposed_us is None:
             batch.proposed_us = record.at_us
 
     def _on_prepared(self, record: Reached) -> None:
-        if (batch := self._batch(record.digest)).prepared_us is None:
+        if (batch := self._batch_agreement(record.digest)).prepared_us is None:
             batch.prepared_us = record.at_us
 
     def _extends_chain(self, record: Executed | Installed) -> bool:
         return self.history.is_honest(record.node) and self._branch.take(record)
 
     def _on_executed(self, record: Executed) -> None:
-        batch, block = self._batch(record.batch_digest), record.block
+        batch, block = self._batch_agreement(record.batch_digest), record.block
         is_agreed = block is not None and self._extends_chain(record)
         if batch.executed_us is None:
             batch.executed_us = record.at_us
@@ -314,7 +314,7 @@ class RequestLog:
 
     def on_block(self, record: Executed, block: Block, *, is_agreed: bool) -> None:
         """Notes the executions in a block, which ``is_agreed`` if it belongs to the run's chain."""
-        batch = self._batch(record.batch_digest)
+        batch = self._batch_agreement(record.batch_digest)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             row = self._by_digest.get(request.digest) or self._unclaimed.setdefault(
                 request.digest, RequestRow(request.sender, 0, record.at_us)
@@ -348,7 +348,7 @@ class RequestLog:
             row.code = shown_code(receipt.code, receipt.detail)
 
 
-def refusals_in(block: Block, copies: Container[Position]) -> int:
+def count_refusals(block: Block, copies: Container[Position]) -> int:
     """The number of users' requests whose result is a refusal in ``block``."""
     return sum(
         receipt.code != OK and (receipt.height, receipt.index) not in copies

@@ -35,7 +35,7 @@ from chainsim.trace.records import (
     Signed,
 )
 from chainsim.trace.requested_rounds import RequestedRounds
-from consensus.causes import Cause, cause_of
+from consensus.causes import Cause, parse_cause
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Committee, NodeId, Sequence, View
@@ -313,7 +313,7 @@ class History:
         epoch = self._committee_of.get(record.node, self._first).epoch
         return epoch, record.sequence if self.protocol.rounds else 0, record.view
 
-    def _change(self, record: Reached) -> ViewChange:
+    def _view_change_for(self, record: Reached) -> ViewChange:
         """Returns the view change that a record belongs to, and creates it if it is new."""
         committee, place = self._committee_of.get(record.node, self._first), self._place_of(record)
         if place not in self.view_changes:
@@ -333,7 +333,7 @@ class History:
         self.views.setdefault(node, []).append((record.at_us, record.view, is_entered))
         if record.view <= 0:
             return
-        change = self._change(record)
+        change = self._view_change_for(record)
         (change.entered if is_entered else change.callers).add(node)
         if is_entered and change.entered_us is None:
             change.entered_us = record.at_us
@@ -343,7 +343,7 @@ class History:
     def _on_round(self, record: Reached) -> None:
         """Counts a requested round as entered once a quorum has called for it."""
         for node in self._requested_rounds.follow(record, self.committee.quorum):
-            if node not in self._change(record).entered:
+            if node not in self._view_change_for(record).entered:
                 self._on_view(msgspec.structs.replace(record, node=node, event="new-view-entered"))
 
     def _on_election(self, record: Reached) -> None:
@@ -351,7 +351,7 @@ class History:
         term = self._place_of(record)
         self._first_term = self._first_term or term
         if term != self._first_term and not self.protocol.rounds:
-            change = self._change(record)
+            change = self._view_change_for(record)
             change.entered.add(record.node)
             change.primary = record.node
             change.cause = "it won the election"
@@ -401,7 +401,7 @@ class History:
 
     def _on_halt(self, record: Reached) -> None:
         self.halts[record.node] = record
-        if cause_of(record.cause) is Cause.AMNESIA:
+        if parse_cause(record.cause) is Cause.AMNESIA:
             self.failed_boots.setdefault(record.node, []).append(record.at_us)
 
     def _on_repair(self, record: Reached) -> None:

@@ -21,7 +21,7 @@ from chainsim.trace.epochs import Epochs
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached
 from consensus.accountability.evidence import Rules
-from consensus.accountability.forensics import Findings, Forensics, Log, investigate
+from consensus.accountability.forensics import Findings, Forensics, Log, investigate_forks
 from consensus.crypto import Scheme
 from consensus.declaring.lookup import PROTOCOLS
 from consensus.messages import Certificate
@@ -84,7 +84,7 @@ class Logs:
 
     def listen(self, recorder: Recorder) -> None:
         if self.are_kept:
-            recorder.subscribe(Executed, self._executed)
+            recorder.subscribe(Executed, self._on_executed)
             recorder.subscribe(Reached, self._reached)
 
     def origin(self) -> Origin:
@@ -131,7 +131,7 @@ class Logs:
             )
             for id_, decisions in honest.items()
         )
-        findings = investigate(logs, rules_of, self._forensics)
+        findings = investigate_forks(logs, rules_of, self._forensics)
         f = self._context.committee.f
         return Investigation(findings=findings, honest=tuple(honest), f=f, origin=origin)
 
@@ -140,9 +140,9 @@ class Logs:
         assert self._context.protocol.forensics is not None
         return self._context.protocol.forensics
 
-    def _executed(self, record: Executed) -> None:
+    def _on_executed(self, record: Executed) -> None:
         if record.block is not None:
-            self._decided(record, record.block.certificate)
+            self._record_decision(record, record.block.certificate)
 
     def _reached(self, record: Reached) -> None:
         """At a protocol event, asks the protocol's hook for the certificate or record behind it."""
@@ -152,11 +152,11 @@ class Logs:
         where = record.event, record.view, record.sequence
         recalled = self._forensics.recall(running.replica, *where)
         if isinstance(recalled, Certificate):
-            self._decided(record, recalled)
+            self._record_decision(record, recalled)
         elif recalled is not None:
             self._records[record.node].append((record.at_us, recalled))
 
-    def _decided(self, record: Executed | Reached, certificate: Certificate) -> None:
+    def _record_decision(self, record: Executed | Reached, certificate: Certificate) -> None:
         if record.node in self._context.honest:
             key = (certificate.sequence, certificate.digest)
             self._decisions[record.node].setdefault(key, (record.at_us, certificate))

@@ -13,11 +13,11 @@ from chainsim.checks.base import CheckResult
 from chainsim.checks.suite import RANKS
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.expectations.bounds import limit_line, qualified
-from chainsim.results.judging.outcome import CHECK_GROUPS, is_named
+from chainsim.results.judging.outcome import CHECK_GROUPS, name_selects_check
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
-from chainsim.support.advisories import MissedExpectation, NoVerdict, advise
+from chainsim.support.advisories import MissedExpectation, NoVerdict, issue_advisory
 from chainsim.support.exit_codes import Refused
-from scenarios.errors import typing_hint
+from scenarios.errors import typo_hint
 from scenarios.loading.cross_field_rules.expect import limit_problems
 from scenarios.loading.stage2_convert.limits import EXAMPLE, read_limit
 from scenarios.loading.user_notation.verb_amounts import amounts_of
@@ -38,14 +38,13 @@ def named_complaints(
     for name in names:
         if name not in known and not is_limit(name):
             hint = (
-                typing_hint(name, known)
-                or f"; known: {', '.join(known)}, or a limit like {EXAMPLE}"
+                typo_hint(name, known) or f"; known: {', '.join(known)}, or a limit like {EXAMPLE}"
             )
             raise Refused(f'unknown check "{name}"{hint}')
     lines = [
         f"{check.name}: {check.detail}"
         for check in checks
-        if not check.ok and any(is_named(name, check.name, check.kind) for name in names)
+        if not check.ok and any(name_selects_check(name, check.name, check.kind) for name in names)
     ]
     for line in unmet_limits(run, scenario, names).values():
         lines.append(f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}")
@@ -58,7 +57,7 @@ def unmet_limits(
     """The limits among ``names`` that the run misses, with their verdicts. Raises ``Refused``."""
     figures = run.measured if isinstance(run, RunSummary) else run.measures.figures
     faults = run.faults if isinstance(run, RunSummary) else run.measures.faults
-    limits = [_valid_limit(text, scenario) for text in filter(is_limit, names)]
+    limits = [_parse_limit(text, scenario) for text in filter(is_limit, names)]
     lines = {limit: limit_line(limit, scenario, figures, run.money) for limit in limits}
     return {limit: qualified(line, limit, faults) for limit, line in lines.items() if not line.ok}
 
@@ -66,10 +65,10 @@ def unmet_limits(
 def warn_if_unjudged(names: Iterable[str], checks: Sequence[CheckResult | CheckLine]) -> None:
     """Warn the caller of ``check`` of each named check or group that has no verdict."""
     for name in names:
-        selected = [check for check in checks if is_named(name, check.name, check.kind)]
+        selected = [check for check in checks if name_selects_check(name, check.name, check.kind)]
         if not (is_limit(name) or any(check.judged for check in selected)):
             reason = selected[0].detail if selected else "it does not apply to this run"
-            advise(NoVerdict(f'the check "{name}" has no verdict: {reason}'))
+            issue_advisory(NoVerdict(f'the check "{name}" has no verdict: {reason}'))
 
 
 def warn_if_missed(lines: Iterable[ExpectationLine]) -> None:
@@ -77,10 +76,10 @@ def warn_if_missed(lines: Iterable[ExpectationLine]) -> None:
     for line in lines:
         if line.missed:
             text = f"{line.title}: wanted {line.shown.wanted}, got {line.shown.got}"
-            advise(MissedExpectation(text))
+            issue_advisory(MissedExpectation(text))
 
 
-def _valid_limit(text: str, scenario: Scenario) -> ExpectMetric:
+def _parse_limit(text: str, scenario: Scenario) -> ExpectMetric:
     """Parse and validate a limit by the same rules as in a scenario file. Raises ``Refused``."""
     genesis = cheap_genesis(scenario)
     try:

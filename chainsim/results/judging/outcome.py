@@ -33,14 +33,14 @@ def outcome_of(run: RunResult | RunSummary) -> Outcome:
     concerns, or a caller may have replaced the summary's expectations since.
     """
     if not isinstance(run, RunSummary):
-        return _judge(run)
+        return _derive_outcome(run)
     cache: dict[str, Outcome] = run.__dict__
     if _CACHE_KEY not in cache:
-        cache[_CACHE_KEY] = _judge(run)
+        cache[_CACHE_KEY] = _derive_outcome(run)
     return cache[_CACHE_KEY]
 
 
-def _judge(run: RunResult | RunSummary) -> Outcome:
+def _derive_outcome(run: RunResult | RunSummary) -> Outcome:
     """Derive the outcome from the run's checks, expectations and figures."""
     checks: Sequence[CheckResult | CheckLine] = run.checks
     # Coverage checks demand that something happened at least once; an interrupted run is excused.
@@ -78,11 +78,11 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
         "unmet": any(line.missed for line in run.expectations),
         "doubt": any(check.doubt for check in checks)
         or any(line.doubt for line in run.expectations),
-        "censored": any(map(gravely_censored, run.faults)),
+        "censored": any(map(serious_censorship, run.faults)),
         "resisted": any(fault.refusers and not fault.behaviour for fault in run.faults),
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
-        "behind": bool(loads_behind(run)),
+        "behind": bool(loads_that_fell_behind(run)),
         "untested-order": run.has_untested_order,
         "liveness-not-judged": _is_liveness_unjudged(run),
         "idle-faults": not violated and bool(idle_faults(run)),
@@ -104,14 +104,14 @@ def _judge(run: RunResult | RunSummary) -> Outcome:
     )
 
 
-def gravely_censored(fault: FaultLine) -> list[Censored]:
+def serious_censorship(fault: FaultLine) -> list[Censored]:
     """Return the censored requests that deserve a warning: the client was given a fake result, or
     the request was kept out of the blocks for at least ``LONG_OUTAGE_US``."""
     entries = fault.censored or ()
     return [entry for entry in entries if entry.faked or entry.waited_us >= LONG_OUTAGE_US]
 
 
-def loads_behind(run: RunResult | RunSummary) -> list[ServedLoad]:
+def loads_that_fell_behind(run: RunResult | RunSummary) -> list[ServedLoad]:
     """Return the constant-rate workloads with which the network failed to keep up. Only load tests
     count, because other scenarios may overload the network on purpose."""
     loads = run.load.steady if isinstance(run, RunSummary) else run.measures.tables.loads
@@ -164,7 +164,7 @@ def untested_faults(run: RunResult | RunSummary) -> list[FaultLine]:
     return list(first.values())
 
 
-def is_named(name: str, check: str, kind: str) -> bool:
+def name_selects_check(name: str, check: str, kind: str) -> bool:
     """Whether the user's ``name`` selects the check called ``check``: either directly, or by naming
     a group that includes the check's ``kind``."""
     return name == check or kind in CHECK_GROUPS.get(name, ())

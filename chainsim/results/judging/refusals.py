@@ -26,7 +26,7 @@ from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.refusal_causes import TOO_LATE
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.tables.expect_spec import Expect
 from scenarios.workload import Submission
 from scenarios.workload.log import Log
@@ -59,7 +59,7 @@ def refused_steps(
             partial.add((result.client, result.number))
     groups = _unexpected_refusals(expect, submissions, refused, partial)
     details = Refusals(scenario, (s for s, _ in submissions if groups))
-    missed = _missed_closes(requests) if requests and groups else set()
+    missed = _requests_past_close(requests) if requests and groups else set()
     for (index, type_name, _), (first, refusals) in groups.items():
         workload = scenario.workload[index]
         kind = workload.__struct_config__.tag
@@ -80,7 +80,7 @@ def refused_steps(
         yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=got)
 
 
-def _missed_closes(requests: Requests) -> set[tuple[str, int]]:
+def _requests_past_close(requests: Requests) -> set[tuple[str, int]]:
     """(sender, request number) of the bids and orders that an absence or outage made too late."""
     return {
         (row.plan.party, row.number)
@@ -114,7 +114,7 @@ def _unexpected_refusals(
         # A task that paid only some accounts is incomplete, but explains a refusal as a duplicate.
         if submission.task in (begun if receipt.code == E_DUP else completed):
             continue
-        if not _named(expect, receipt):
+        if not _is_expected_refusal(expect, receipt):
             _, refusals = groups.setdefault((index, receipt.type, receipt.code), (submission, []))
             refusals.append(receipt)
     return groups
@@ -127,7 +127,7 @@ def _is_partial(receipt: Receipt) -> bool:
 
 
 def _senders(refusals: Sequence[Receipt]) -> str:
-    return listed(dict.fromkeys(receipt.client for receipt in refusals), 1)
+    return join_capped(dict.fromkeys(receipt.client for receipt in refusals), 1)
 
 
 def _reason(refusals: Sequence[Receipt], reference: str, detail: str) -> str:
@@ -138,7 +138,7 @@ def _reason(refusals: Sequence[Receipt], reference: str, detail: str) -> str:
     return f"{code} {len(refusals):,} times" + (f" (first: {words})" if words else "")
 
 
-def _named(expect: Expect, receipt: Receipt) -> bool:
+def _is_expected_refusal(expect: Expect, receipt: Receipt) -> bool:
     """Whether a row of ``[[expect.receipts]]`` covers this refusal."""
     return any(
         (row.tx, row.code) == (receipt.type, receipt.code) and row.sender in (None, receipt.client)

@@ -142,11 +142,11 @@ def judge(before: Harm, after: Harm) -> Judgement:
     improved: list[Shift] = []
     worsened: list[Shift] = []
     offset: list[Shift] = []
-    for old, new, is_urgent in _pairs(before, after):
+    for old, new, is_urgent in _harm_pairs(before, after):
         for shift in _shifts(old, new, is_urgent=is_urgent):
             if not _is_notable(shift, shift.after - shift.before) or _is_unproven(shift):
                 continue
-            if shift.figure == "value_settled_late" and _is_offset(shift, old, new):
+            if shift.figure == "value_settled_late" and _mirrors_unsettled_change(shift, old, new):
                 offset.append(shift)
             elif shift.after < shift.before:
                 improved.append(shift)
@@ -184,7 +184,7 @@ def judge(before: Harm, after: Harm) -> Judgement:
     )
 
 
-def _pairs(before: Harm, after: Harm) -> Iterator[tuple[TotalHarm, TotalHarm, bool]]:
+def _harm_pairs(before: Harm, after: Harm) -> Iterator[tuple[TotalHarm, TotalHarm, bool]]:
     """Yield the harms to compare, and whether they cover only urgent payments."""
     for asset in _assets([before, after]):
         old = _in_asset(before, asset)
@@ -245,7 +245,7 @@ def _is_unproven(shift: Shift) -> bool:
     return shift.after_at_least if shift.after < shift.before else shift.before_at_least
 
 
-def _is_offset(late: Shift, old: TotalHarm, new: TotalHarm) -> bool:
+def _mirrors_unsettled_change(late: Shift, old: TotalHarm, new: TotalHarm) -> bool:
     """Whether a change in the late value only mirrors an opposite change in the unsettled value.
 
     Such a change is ignored. If failed payments now settle late, the late value rises, but that is

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from chainsim.results.figures.legacy import recorded_voters
-from chainsim.results.judging.outcome import gravely_censored
+from chainsim.results.figures.legacy import legacy_voters
+from chainsim.results.judging.outcome import serious_censorship
 from chainsim.results.values.service.voters import ValidatorSet, Voters
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import FaultLine, RunSummary
@@ -18,7 +18,7 @@ from consensus.types import NodeId
 
 def voters_of(summary: RunSummary) -> Voters:
     """Returns a summary's ``Voters``, which are reconstructed if an older release stored none."""
-    return summary.service.voters or recorded_voters(summary)
+    return summary.service.voters or legacy_voters(summary)
 
 
 def censoring_faults(summary: RunSummary) -> list[FaultLine]:
@@ -27,7 +27,7 @@ def censoring_faults(summary: RunSummary) -> list[FaultLine]:
     All validators of such a fault count against the tolerance, even those that never led and so
     never censored: they shielded the censor by not asking for another leader.
     """
-    return [fault for fault in summary.faults if gravely_censored(fault)]
+    return [fault for fault in summary.faults if serious_censorship(fault)]
 
 
 def worst_coalition(

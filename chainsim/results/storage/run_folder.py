@@ -15,10 +15,10 @@ from typing import Final
 
 from chainsim import __version__
 from chainsim.support.exit_codes import Refused
-from chainsim.support.output_files import valid_unicode
-from scenarios.errors import typing_hint
+from chainsim.support.output_files import to_valid_unicode
+from scenarios.errors import typo_hint
 from scenarios.support.paths import has_folder
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 RUNS: Final = Path("runs")
 """The default folder for runs, relative to the working directory."""
@@ -73,40 +73,40 @@ def find(argument: str, runs: Path = RUNS, taken: Collection[Path] = ()) -> Path
     Raises ``RunNotFound``, also for an unreadable folder or an unknown format.
     """
     try:
-        folder = _search(argument, runs, taken)
+        folder = _find_run_folder(argument, runs, taken)
     except OSError as error:
         raise RunNotFound(f"can't read {error.filename}: {error.strerror}") from error
-    _refuse_newer(folder)
+    _refuse_newer_format(folder)
     return folder
 
 
-def means_last(argument: str, runs: Path = RUNS) -> bool:
+def means_last_run(argument: str, runs: Path = RUNS) -> bool:
     """Whether an argument stands for the newest run: ``@last``, or ``last`` unless that names a
     file, a folder or a run. The second form exists because PowerShell swallows an unquoted
     ``@last``."""
     if argument != "last":
         return argument == LAST
     with suppress(OSError):  # ``find`` reports it
-        if any(name.startswith(argument) for name in finished(runs)):
+        if any(name.startswith(argument) for name in finished_run_names(runs)):
             return False
     return not os.path.lexists(argument)
 
 
-def is_validator(path: Path) -> bool:
+def is_node_folder(path: Path) -> bool:
     """Whether ``path`` is the folder of a deployed node, and not of a run."""
     return (path / "settings.toml").is_file()
 
 
-def as_argument(file: Path) -> str:
+def as_path_argument(file: Path) -> str:
     """Formats ``file`` with a slash, so that it can't be mistaken for a shipped scenario's name."""
     return file.as_posix() if "/" in file.as_posix() else f"./{file}"
 
 
-def portable(folder: Path) -> str:
+def portable_path(folder: Path) -> str:
     """The path of a run folder, for use in files that may be shared. An absolute path, or one that
     is not valid Unicode, is reduced to the folder's name."""
     path = folder.as_posix()
-    return folder.name if folder.anchor or valid_unicode(path) != path else path
+    return folder.name if folder.anchor or to_valid_unicode(path) != path else path
 
 
 def rules_version(folder: Path) -> int | None:
@@ -124,7 +124,7 @@ def _version(folder: Path, field: str) -> int | None:
     return version if isinstance(version, int) else None
 
 
-def _refuse_newer(folder: Path) -> None:
+def _refuse_newer_format(folder: Path) -> None:
     """Rejects a newer folder format, which gives exit code 2; ignores a missing or damaged
     summary."""
     version = _version(folder, "format")
@@ -135,9 +135,9 @@ def _refuse_newer(folder: Path) -> None:
         )
 
 
-def _search(argument: str, runs: Path, taken: Collection[Path]) -> Path:
-    if means_last(argument, runs):
-        return _last(runs)
+def _find_run_folder(argument: str, runs: Path, taken: Collection[Path]) -> Path:
+    if means_last_run(argument, runs):
+        return _newest_run(runs)
     as_path = Path(argument)
     if as_path.is_dir() and (as_path / SCENARIO).is_file():
         return as_path
@@ -149,27 +149,27 @@ def _search(argument: str, runs: Path, taken: Collection[Path]) -> Path:
             # The folder of a stress test or an attack test has its results ready.
             what += f". Open its {' or '.join(file.name for file in results[:2])} instead"
         raise RunNotFound(f"{argument} {what}")
-    names = finished(runs)
+    names = finished_run_names(runs)
     if argument in names:
         return runs / argument
     matching = [name for name in names if argument and name.startswith(argument)]
     matching = [name for name in matching if runs / name not in taken] or matching
-    if len({_unnumbered(name) for name in matching}) == 1:
+    if len({_strip_repeat_suffix(name) for name in matching}) == 1:
         return max((runs / name for name in matching), key=_finished_at)
     if matching:
-        shown = listed(matching, 5, " …")
+        shown = join_capped(matching, 5, " …")
         raise RunNotFound(f'"{argument}" is ambiguous; it matches {len(matching)} runs: {shown}')
-    hint = typing_hint(argument, names) or f"; {runs}/ holds {len(names)} runs"
+    hint = typo_hint(argument, names) or f"; {runs}/ holds {len(names)} runs"
     raise RunNotFound(f'run "{argument}" was not found{hint}')
 
 
-def _unnumbered(name: str) -> str:
+def _strip_repeat_suffix(name: str) -> str:
     """Strips the suffix, such as ".2", that the folder of a repeated run has after its digest."""
     stem, _, number = name.rpartition(".")
     return stem if number.isdigit() and len(stem.rpartition("-")[2]) == DIGEST_DIGITS else name
 
 
-def finished(runs: Path = RUNS) -> list[str]:
+def finished_run_names(runs: Path = RUNS) -> list[str]:
     """The names of all runs in a folder, sorted; unfinished ones are hidden. Raises ``OSError``."""
     if not runs.is_dir():
         return []
@@ -177,8 +177,8 @@ def finished(runs: Path = RUNS) -> list[str]:
     return sorted(path.name for path in folders if not path.name.startswith("."))
 
 
-def _last(runs: Path) -> Path:
-    names = finished(runs)
+def _newest_run(runs: Path) -> Path:
+    names = finished_run_names(runs)
     if not names:
         raise RunNotFound(f"no runs yet in {runs}/")
     return max((runs / name for name in names), key=_finished_at)

@@ -105,9 +105,9 @@ def log_lines(scenario: Scenario, tables: Tables, chain: Iterable[Block]) -> Ite
     for number, log in logs.items():
         for index, row in enumerate(log.rows):
             steps = sent.pop((number, index), [])
-            line = _as_written(number, row, row.date or scenario.calendar.start)
+            line = _line_from_log_row(number, row, row.date or scenario.calendar.start)
             if steps and steps[0].plan:
-                line, start_us = _as_sent(line, steps[0].plan, day_us)
+                line, start_us = _with_sent_details(line, steps[0].plan, day_us)
                 line = _with_outcome(line, steps, receipts, movements[steps[0].step], refusals)
                 if line.settled_us is not None:
                     delay_us = max(0, line.settled_us - start_us)
@@ -159,7 +159,7 @@ def log_delays(lines: Iterable[LogLine], day_us: int) -> LogDelays | None:
     )
 
 
-def _as_written(workload: int, row: LogRow, day: object) -> LogLine:
+def _line_from_log_row(workload: int, row: LogRow, day: object) -> LogLine:
     """The line for a row as the log states it, with the outcome "skipped"."""
     cash, face = (parse_amount(text) if text else None for text in (row.amount, row.quantity))
     return LogLine(
@@ -176,7 +176,7 @@ def _as_written(workload: int, row: LogRow, day: object) -> LogLine:
     )
 
 
-def _as_sent(line: LogLine, first: Submission, day_us: int) -> tuple[LogLine, int]:
+def _with_sent_details(line: LogLine, first: Submission, day_us: int) -> tuple[LogLine, int]:
     """Complete a log row with the accounts, id and amount of the first transaction sent for it.
 
     Also return the earliest time at which the row may settle.

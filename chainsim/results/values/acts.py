@@ -18,7 +18,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_DUP, E_NONCE
 
 RULINGS: Final = {
-    name: tx.BODIES[name].EVENT or tx.NOUNS[name] for name in sorted(tx.types_with("ruling"))
+    name: tx.BODIES[name].EVENT or tx.NOUNS[name] for name in sorted(tx.types_with_trait("ruling"))
 }
 """The transaction type of each ruling -> the label under which a run's events list it."""
 

@@ -132,7 +132,7 @@ class Cause(msgspec.Struct, frozen=True):
         return replace(self, party="", type="") if is_blameless else self
 
 
-def joint(causes: Iterable[Cause | None]) -> Cause | None:
+def merge_causes(causes: Iterable[Cause | None]) -> Cause | None:
     """Merges causes that acted together. If any are absences, the result is one absence that lists
     all their parties. Otherwise it is the first known cause, and ``slow`` only if there is no
     other."""

@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
-from chainsim.support.text.quantities import per_second, ppm_percent, seconds
+from chainsim.support.text.quantities import format_ppm_percent, format_rate, seconds
 from nodes.ledger.conventions.currencies import Units
 from scenarios.tables.metrics import ESCAPED, METRICS, OPERATORS, Metric, Unit
 
 FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
     "count": "{:,}".format,
     "duration": seconds,
-    "rate": per_second,
-    "share": ppm_percent,
+    "rate": format_rate,
+    "share": format_ppm_percent,
 }
 """The format of each unit but money, which needs its asset."""
 

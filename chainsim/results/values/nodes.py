@@ -13,7 +13,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.names import names, shown_node
+from chainsim.support.text.names import names, node_display_name
 from chainsim.support.text.quantities import plural
 from nodes.touched import Deeds
 
@@ -219,7 +219,9 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def sides(self) -> list[list[str]]:
         """The names of the affected nodes or cities; of each side, for a partition."""
-        return [[*map(shown_node, side)] for side in self.groups or (self.places or self.nodes,)]
+        return [
+            [*map(node_display_name, side)] for side in self.groups or (self.places or self.nodes,)
+        ]
 
     @property
     def who(self) -> str:
@@ -266,7 +268,7 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
         # If the coalition refused to sign a removal, don't report any member as having done
         # nothing.
         shown = (deeds for deeds in self.deeds or () if deeds.counts or not refusers)
-        lines = [_shown_deeds(deeds, clock) for deeds in shown]
+        lines = [_describe_byzantine_acts(deeds, clock) for deeds in shown]
         return lines + [f"{node}: refused to sign a removal" for node in refusers]
 
     def period(self, clock: Clock) -> tuple[str, str]:
@@ -275,7 +277,7 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
         return (clock.at(self.from_us), until) if self.began else ("never", "")
 
 
-def _shown_deeds(deeds: Deeds, clock: Clock) -> str:
+def _describe_byzantine_acts(deeds: Deeds, clock: Clock) -> str:
     """Describe a Byzantine validator's acts, as in ``v0: 3 withheld messages from 1.3 s``."""
     parts = [deeds.no_attack] if deeds.no_attack else []
     if deeds.first_us is not None:

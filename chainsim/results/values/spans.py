@@ -31,7 +31,7 @@ class Spans:
         return self.within(at_us, at_us + 1) > 0
 
     def __and__(self, other: Spans) -> Spans:
-        return Spans(part for span in self._spans for part in other._clipped(*span))
+        return Spans(part for span in self._spans for part in other._clipped_spans(*span))
 
     def __invert__(self) -> Spans:
         ends = [0, *(until_us for _, until_us in self._spans)]
@@ -56,7 +56,7 @@ class Spans:
 
     def between(self, from_us: int, until_us: int) -> Spans:
         """The parts of the intervals between two times."""
-        return Spans(self._clipped(from_us, until_us)) if self._spans else self
+        return Spans(self._clipped_spans(from_us, until_us)) if self._spans else self
 
     def within(self, from_us: int, until_us: int) -> int:
         """The total time that the intervals cover between ``from_us`` and ``until_us``."""
@@ -67,7 +67,7 @@ class Spans:
         begun = bisect_right(self._starts, at_us)
         return self._totals[begun] - max(0, self._spans[begun - 1][1] - at_us) if begun else 0
 
-    def _clipped(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
+    def _clipped_spans(self, from_us: int, until_us: int) -> Iterator[tuple[int, int]]:
         first, last = (bisect_right(self._starts, at_us) for at_us in (from_us, until_us))
         for since, until in self._spans[max(0, first - 1) : last]:
             yield max(since, from_us), min(until, until_us)

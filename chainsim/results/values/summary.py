@@ -41,7 +41,7 @@ from chainsim.results.values.measured import Measured, worth_showing
 from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.market import Settlement
 from chainsim.results.values.money.obligations import Obligations, ValueDate
-from chainsim.results.values.money.totals import Settlements, of_obligations
+from chainsim.results.values.money.totals import Settlements, totals_from_obligations
 from chainsim.results.values.nodes import FaultLine, NodeLine, Term, WatcherLine
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.reserves import Shortfall
@@ -94,8 +94,8 @@ __all__ = [
     "Transactions",
     "Wait",
     "WatcherLine",
-    "fork_first",
     "from_json",
+    "summary_with_fork_first",
     "to_json",
 ]
 
@@ -341,7 +341,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def money(self) -> Settlements:
         """What was due and what became of it; up to release 0.5.0, only for obligations."""
-        return self.settlements or of_obligations(self.obligations)
+        return self.settlements or totals_from_obligations(self.obligations)
 
     @property
     def changes(self) -> Changes | None:
@@ -436,14 +436,14 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return str(self.measured.get(f"finality_{name}") or seconds(None))
 
 
-def fork_first(summary: RunSummary) -> object:
+def summary_with_fork_first(summary: RunSummary) -> object:
     """The summary for a JSON encoder. A fork comes before all other fields."""
     return {"fork": None, **msgspec.to_builtins(summary)} if summary.fork else summary
 
 
 def to_json(summary: RunSummary, *, indent: int = 0) -> str:
     """Serialises the summary as one JSON object, ending in a newline."""
-    encoded = msgspec.json.encode(fork_first(summary))
+    encoded = msgspec.json.encode(summary_with_fork_first(summary))
     return (msgspec.json.format(encoded, indent=indent) if indent else encoded).decode() + "\n"
 
 

@@ -73,7 +73,7 @@ def window_end_us(scenario: Scenario, hours: OpeningHours | None, stopped_us: in
     return max(stopped_us, min(end_us, scenario.duration))
 
 
-def lengthening(service: Service) -> str:
+def lengthened_run_note(service: Service) -> str:
     """The words with which a heading says that a run outlasted its scenario; else empty."""
     stated_us = service.lengthened_from_us
     if not stated_us:
@@ -83,7 +83,7 @@ def lengthening(service: Service) -> str:
     return f"lengthened from {long_duration(stated_us)}"
 
 
-def stated_window(service: Service) -> str:
+def describe_window(service: Service) -> str:
     """Describes the time that the shares and totals of a lengthened run cover."""
     length = long_duration(service.counted_us(0, service.lengthened_from_us or 0))
     hours = " of opening hours" if service.hours else ""
@@ -101,7 +101,7 @@ def bound_note(name: str, faults: Iterable[FaultLine]) -> str:
     return UPPER_BOUND if name == "uptime_ppm" and may_hide_stop(faults) else ""
 
 
-def labelled(figure: Measured, service: Service, stopped_us: int) -> str:
+def labelled_figure(figure: Measured, service: Service, stopped_us: int) -> str:
     """Format a figure after its label.
 
     Readers take uptime for a share of the simulated time. So its window is stated too if that

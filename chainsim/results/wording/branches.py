@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from chainsim.results.values.fork import Fork
-from chainsim.support.text.prose import abridged, listed
+from chainsim.support.text.prose import abridge_list, join_with_and
 
 MAX_NAMED: Final = 8
 """The number of validators or owners that a sentence names; it counts the others."""
@@ -18,7 +18,7 @@ Name = Callable[[str], str]
 """Gives the display name of an id."""
 
 
-def headline(fork: Fork) -> str:
+def fork_headline(fork: Fork) -> str:
     """The clause with which a forked run's verdict begins."""
     # If blocks are missing, an earlier conflict may be among them.
     return f"the ledger forked {'at' if fork.differences else 'by'} block {fork.height:,}"
@@ -29,7 +29,7 @@ def scope(fork: Fork) -> str:
     if fork.inquiry == "diverged" and not fork.measured:
         return "as correct software would have it"
     if len(fork.measured) > 1:
-        return f"on a mix of branches {listed(list(fork.measured))}"
+        return f"on a mix of branches {join_with_and(list(fork.measured))}"
     return f"on branch {fork.measured[0]}" if fork.measured else "before the fork"
 
 
@@ -50,4 +50,4 @@ def scope_with_holders(fork: Fork, name: Name = str) -> str:
 
 def few_names(ids: Iterable[str], name: Name) -> str:
     """Lists up to ``MAX_NAMED`` names."""
-    return listed(abridged([name(id_) for id_ in dict.fromkeys(ids)], MAX_NAMED))
+    return join_with_and(abridge_list([name(id_) for id_ in dict.fromkeys(ids)], MAX_NAMED))

@@ -14,7 +14,7 @@ from typing import Final
 
 from chainsim.results.values.changes import Cause, Kind, Overtake
 from chainsim.support.text.names import NODES_NAMED, names
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 
 _CAUSES: Final[dict[Kind, str]] = {
     "deadline": "{type} of {party} missed a deadline",
@@ -38,10 +38,10 @@ _IN_OUTAGE: Final[dict[Kind, str]] = {
 
 def cause(root: Cause) -> str:
     """Describe a root cause in a clause, such as ``bank-a was absent``."""
-    return brief_cause(root) + outage_of(root)
+    return brief_cause(root) + outage_suffix(root)
 
 
-def outage_of(root: Cause) -> str:
+def outage_suffix(root: Cause) -> str:
     """The description of a cause's outage in parentheses, to append to its clause; else empty."""
     return f" ({root.outage})" if root.outage else ""
 
@@ -63,7 +63,7 @@ def brief_cause(root: Cause) -> str:
     parties = list(root.parties)
     return clause.format(
         type=root.type,
-        party=names(parties) if len(parties) > NODES_NAMED else listed(parties),
+        party=names(parties) if len(parties) > NODES_NAMED else join_with_and(parties),
         was="were" if len(parties) > 1 else "was",
         censor="a coalition" if root.by_coalition else root.censor,
         entry=entry_failure(dict(root.entry_nodes or ())),
@@ -81,7 +81,7 @@ def _effect_of(move: Overtake) -> str:
     return f"overtook {'an' if move.deal[0] in 'aeiou' else 'a'} {move.deal}"
 
 
-def lack_after(move: Overtake, when: str) -> str:
+def lack_of_funds_clause(move: Overtake, when: str) -> str:
     """A clause on why a step lacked its funds after a move, which took place at ``when``."""
     if not move.is_credit:
         return f"{move_name(move)} had emptied {move.account} at {when}"
@@ -95,4 +95,4 @@ def entry_failure(states: Mapping[str, str], *, is_present: bool = False) -> str
     if is_present:
         verb = "are" if len(states) > 1 else "is"
     how = " or ".join(dict.fromkeys(states.values()))
-    return f"entry {noun} ({listed(first_few(states))}) {verb} {how}"
+    return f"entry {noun} ({join_with_and(first_few(states))}) {verb} {how}"

@@ -40,6 +40,6 @@ def counts(owed: Obligations, gap: str = ", ") -> str:
     return words + (f" ({owed.delayed:,} of them delayed)" if owed.delayed else "")
 
 
-def rounded(summary: Settlements, minor: int, asset: str) -> str:
+def format_rounded_amount(summary: Settlements, minor: int, asset: str) -> str:
     """Format an amount of a currency or series in ``summary``, rounded for a sentence."""
     return spoken(minor, asset, summary.units.get(asset, ""), summary.details.decimals)

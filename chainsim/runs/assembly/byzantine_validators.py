@@ -14,21 +14,21 @@ from chainsim.simulation.world import World
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged
 from consensus.types import NodeId
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import Fault
-from scenarios.loading.cross_field_rules.fault_budget import clocks_apart, is_foreseen
+from scenarios.loading.cross_field_rules.fault_budget import clocks_apart, is_planned_clock_fault
 from scenarios.schema import Scenario
 
 
 def turns_validators(scenario: Scenario, fault: Fault) -> bool:
     """Whether a fault makes the validators that it hits count as Byzantine. It is False for
     scheduled clock errors, whose combined effect ``clocks_apart`` judges."""
-    if not fault.makes_hostile() or is_foreseen(fault):
+    if not fault.makes_hostile() or is_planned_clock_fault(fault):
         return False
-    return declared(scenario).fault_model != "crash" or fault.exceeds_crash_model()
+    return protocol_declaration(scenario).fault_model != "crash" or fault.exceeds_crash_model()
 
 
-def hostile_validators(
+def find_byzantine_validators(
     world: World, scenario: Scenario, dry_run: Callable[[Recorder, Callable[[], bool]], None]
 ) -> frozenset[NodeId]:
     """The validators that a fault ever makes Byzantine, or whose clocks deviate too far.

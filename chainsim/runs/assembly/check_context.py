@@ -11,7 +11,7 @@ from functools import partial
 from typing import Final
 
 from chainsim.checks.context import CheckContext, Watching
-from chainsim.results.history.final_state import standings
+from chainsim.results.history.final_state import node_statuses
 from chainsim.results.values.spans import NEVER_US
 from chainsim.runs.assembly.setup import Setup
 from chainsim.runs.assembly.vote_times import quorum_round_trip_us
@@ -22,7 +22,7 @@ from consensus.types import NodeId
 from nodes.chain_spec import padding
 from nodes.client_retries import max_retry_us
 from nodes.ledger.succession import first_state, opening_balances
-from nodes.mempool import block_room
+from nodes.mempool import requests_per_block
 from scenarios.derived_facts import light_observers, own_values
 from scenarios.loading.cross_field_rules.fault_budget import total_clock_error_us
 from scenarios.plan.watching import watch_list
@@ -54,7 +54,7 @@ def _largest_request(setup: Setup) -> Request:
     )
 
 
-def _own_settings(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
+def _node_override_paths(scenario: Scenario) -> dict[tuple[NodeId, str], str]:
     """Map (node, hardware setting) to the place in the scenario file where that node overrides the
     setting, so that a finding can point to it."""
     paths = {}
@@ -83,7 +83,7 @@ def update_delays(context: CheckContext, setup: Setup) -> None:
         context.fsync_us = REAL_FSYNC_US
 
 
-def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
+def build_check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
     """Builds the checks' context, given the honest clients."""
     scenario = setup.scenario
     committee = setup.genesis.committee
@@ -112,12 +112,12 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         loss_ppm=0 if is_simulated and not setup.spec.declared.opaque else scenario.network.loss,
         loses_all_messages=is_simulated and scenario.network.loss == PPM,
         client_settings=setup.spec.clients,
-        block_room=block_room(setup.parameters, _largest_request(setup)),
+        block_room=requests_per_block(setup.parameters, _largest_request(setup)),
         clock_error_us=total_clock_error_us(scenario),
         plan=setup.plan if setup.FOLLOWS_PLAN else (),
         places=setup.places if setup.FOLLOWS_PLAN else (),
         price_days=setup.price_days if setup.FOLLOWS_PLAN else {},
-        own_settings=_own_settings(scenario),
+        own_settings=_node_override_paths(scenario),
         sometimes=scenario.expect.sometimes,
         advisory=scenario.expect.advisory or ExpectAdvisory(),
         genesis=setup.genesis,
@@ -125,7 +125,7 @@ def check_context(setup: Setup, clients: Mapping[NodeId, str]) -> CheckContext:
         watching=watching,
         clock=clock_of(scenario) if has_clock_times else Clock(),
         node_of=setup.world.node if is_simulated else lambda _id: None,
-        statuses=partial(standings, setup.world) if is_simulated else dict,
+        statuses=partial(node_statuses, setup.world) if is_simulated else dict,
         round_trip_us=quorum_round_trip_us(scenario),
         faults=scenario.faults,
         submissions=() if setup.session is None else setup.session.submissions,

@@ -13,7 +13,7 @@ BYTES_PER_SUBMISSION: Final = 2_000
 """Memory per transaction, estimated low: 0.8 kB in the plan, and 6 kB with four validators."""
 
 
-def steady_transactions(scenario: Scenario) -> int:
+def steady_transaction_count(scenario: Scenario) -> int:
     """The total number of transactions of the workloads that send at a constant rate."""
     hours, weeks = hours_of(scenario), real_weeks_of(scenario)
     return sum(workload.steady_count(hours, weeks) for workload in scenario.workload)
@@ -21,7 +21,7 @@ def steady_transactions(scenario: Scenario) -> int:
 
 def require_memory(scenario: Scenario) -> None:
     """Raise ``Refused`` if the scenario's steady workloads need more memory than there is."""
-    count = steady_transactions(scenario)
+    count = steady_transaction_count(scenario)
     need = count * BYTES_PER_SUBMISSION
     # Runs below 100 MB are always allowed, without asking the system for its limit.
     if need > 10**8 and need > (limit := memory_limit()):

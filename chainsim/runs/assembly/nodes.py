@@ -45,7 +45,7 @@ from scenarios.derived_facts import light_observers
 from scenarios.places.cities import client_cities, default_city, investor_cities
 from scenarios.places.sites import NEAREST, party_standbys
 from scenarios.plan.clients import active_parties, room_problem
-from scenarios.plan.membership import Council, council_secretary, later_terms
+from scenarios.plan.membership import Council, council_secretary, spare_key_counts
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.plan.watching import WatchList, watch_list
 from scenarios.schema import Observer, Scenario
@@ -73,7 +73,7 @@ class _ObservedValidator(Validator):
         self.observe(now_us, None, [])
 
 
-def _guarded(create: Callable[[], Validator]) -> Validator:
+def _create_guarded_validator(create: Callable[[], Validator]) -> Validator:
     """Create a validator that runs a user's protocol code, guarded so that the code can't exit the
     process or print to standard output."""
     call = Guard(is_timed=False).call  # a timer for each message would slow down sweeps
@@ -139,7 +139,7 @@ class NodeFactories:
         self._cosigning_keys: Final = defaultdict[str, dict[str, Signer]](dict)
         self._council_keys: Final[dict[str, Signer]] = {}
         """The keys with which the validators' parties co-sign proactive key rotations."""
-        self._later_terms: Final = later_terms(scenario)
+        self._later_terms: Final = spare_key_counts(scenario)
         self.key_rings: Final[dict[NodeId, KeyRing]] = {}
         self._operators: Final = set(spec.directory)
         """The parties that run a node or may get one. The node has the party's id, so the party's
@@ -244,7 +244,7 @@ class NodeFactories:
             execute_us=self._machines.machine(id_).cpu.execute,
         )
         is_users_replica = self._spec.replica is None and self._spec.protocol not in PROTOCOLS
-        validator = _guarded(create) if is_users_replica else create()
+        validator = _create_guarded_validator(create) if is_users_replica else create()
         if self.observe is not None and isinstance(validator, _ObservedValidator):
             validator.observe = partial(self.observe, id_, is_twin)
         if self._miscalculations is not None:
@@ -259,7 +259,7 @@ class NodeFactories:
                 validator.discard()
         break_cycles(self._keys, self)
 
-    def _client(self, world: World, party: str, cosigners: dict[str, Signer]) -> Client:
+    def _create_client(self, world: World, party: str, cosigners: dict[str, Signer]) -> Client:
         id_, signer, spec = self.client_of(party), self._keys.party(party), self._spec
         nodes = spec.entry_nodes.of(party)
         if not nodes:
@@ -272,7 +272,7 @@ class NodeFactories:
     def _public_keys(self, id_: NodeId) -> list[bytes]:
         return [signer.public_key for signer in self.key_rings[id_].held]
 
-    def _observer(self, observer: Observer, watched: WatchList) -> LightObserver:
+    def _create_light_observer(self, observer: Observer, watched: WatchList) -> LightObserver:
         interval_us = self._spec.parameters.status_interval_us
         return LightObserver(
             observer.id,
@@ -309,7 +309,7 @@ class NodeFactories:
         city = newcomer.city if newcomer else self._cities.get(party)
         return NodeSpec(
             self.client_of(party),
-            partial(self._client, world, party, self._cosigning_keys[party]),
+            partial(self._create_client, world, party, self._cosigning_keys[party]),
             kind="client",
             city=city or self._default_city,
             party=party,
@@ -336,7 +336,7 @@ class NodeFactories:
             world.add_node(
                 NodeSpec(
                     observer.id,
-                    partial(self._observer, observer, watched),
+                    partial(self._create_light_observer, observer, watched),
                     kind="observer",
                     role=observer.role,
                     city=observer.city,

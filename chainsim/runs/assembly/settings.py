@@ -28,7 +28,7 @@ def chain_spec(scenario: Scenario, genesis: Genesis, verifier: Verifier) -> Chai
         verifier=verifier,
         parameters=parameters(scenario),
         protocol=scenario.consensus.protocol,
-        tuning=own_tuning(scenario),
+        tuning=protocol_tuning(scenario),
         observers=frozenset(observer.id for observer in scenario.observers),
         directory=tuple(node.id for node in derived_facts.ledger_nodes(scenario)),
         clients=scenario.clients or Clients(),
@@ -43,7 +43,7 @@ def parameters(scenario: Scenario) -> Parameters:
     return settings_of(Parameters, scenario.consensus)
 
 
-def own_tuning(scenario: Scenario) -> Any:
+def protocol_tuning(scenario: Scenario) -> Any:
     """The scenario's protocol-specific settings; None if the protocol declares none."""
     settings = scenario.consensus
     given, wrong = tuning(declaration_of(settings.protocol), settings.tuning)

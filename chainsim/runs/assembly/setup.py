@@ -22,7 +22,7 @@ from chainsim.runs.assembly.nodes import NodeFactories
 from chainsim.runs.assembly.settings import chain_spec, world_settings
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.simulation.settings import WorldSettings
-from chainsim.simulation.status import unhandled
+from chainsim.simulation.status import unhandled_messages
 from chainsim.simulation.world import World
 from chainsim.support.exit_codes import Refused
 from chainsim.support.guard import Guard
@@ -42,17 +42,17 @@ from nodes.byzantine import (
     Disguise,
     Draws,
     Options,
+    behaviour_traits,
     disguise,
-    is_users,
-    traits_of,
+    is_user_attack,
 )
 from nodes.byzantine.users import UsersBehaviour
 from nodes.hostile_clients import ATTACKS, ClientAttacker, Rogue, Tactics
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import Memo
-from scenarios.derived_facts import configured_bound
+from scenarios.derived_facts import configured_fault_bound
 from scenarios.market.genesis import make_genesis
-from scenarios.plan.attackers import purse_of
+from scenarios.plan.attackers import attack_accounts
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.order import StepPlace, places
 from scenarios.plan.submissions import price_days, submissions
@@ -126,7 +126,7 @@ class Setup:
         if legacy.work_stays_slow:
             settings = replace(settings, work_stays_slow=True)
         self.world: Final = world(settings, recorder, self.spec.declared)
-        self.world.fault_bound = configured_bound(scenario)
+        self.world.fault_bound = configured_fault_bound(scenario)
         self.world.first_committee = self.genesis.committee
         self.nodes: Final = NodeFactories(scenario, self.spec, self.keys, self._memo_of)
         if recorder.has_subscribers(Handled):
@@ -186,7 +186,7 @@ class Setup:
         First frees the old packets that were kept only to diagnose a stall."""
         if (activity := self.world.recorder.activity) is not None:
             activity.trim_packets()
-        return unhandled(self.world)
+        return unhandled_messages(self.world)
 
     def _virtual_us(self, node: NodeId, local_us: int) -> int:
         """The virtual time of the event that a node is handling at ``local_us`` on its clock."""
@@ -220,7 +220,7 @@ class Setup:
     def _adversary(self, id_: NodeId, behaviour: str, options: Options, draws: Draws) -> Disguise:
         """Returns the wrapper that makes validator ``id_`` Byzantine. The attacker gets only that
         validator's keys and, if the behaviour shares keys, those of its accomplices."""
-        kind = traits_of(behaviour)
+        kind = behaviour_traits(behaviour)
         members = options.members if kind.SHARES_KEYS else ()
         attacker = Attacker(
             id=id_,
@@ -237,7 +237,7 @@ class Setup:
             ),
         )
         twin = partial(self.nodes.validator, id_, is_twin=True)
-        if is_users(behaviour):
+        if is_user_attack(behaviour):
             return disguise(UsersBehaviour(attacker, find_attack(behaviour), Guard().call), twin)
         return disguise(kind(attacker), twin)
 
@@ -257,7 +257,7 @@ class Setup:
             validators=self.genesis.committee.ids,
             signer=self.keys.party(party),
             draws=draws,
-            purse=purse_of(party, self.genesis),
+            purse=attack_accounts(party, self.genesis),
             tactics=tactics,
         )
         return lambda inner: Rogue(inner, partial(ATTACKS[attack], attacker), key)

@@ -7,7 +7,7 @@ from chainsim.support.text.quantities import seconds
 from consensus.declaring.leader_timeout import leader_timeout
 from consensus.parameters import Parameters
 from consensus.types import quorum_size
-from scenarios.derived_facts import configured_bound, declared
+from scenarios.derived_facts import configured_fault_bound, protocol_declaration
 from scenarios.schema import Scenario
 from scenarios.tables.settings import settings_of
 
@@ -34,7 +34,9 @@ def quorum_round_trip_us(scenario: Scenario) -> int:
 
 def timeout_warning(scenario: Scenario) -> str:
     """A warning if links or disks are too slow for the leader's time-out; otherwise empty."""
-    timeout = leader_timeout(declared(scenario), settings_of(Parameters, scenario.consensus))
+    timeout = leader_timeout(
+        protocol_declaration(scenario), settings_of(Parameters, scenario.consensus)
+    )
     own_us = (validator.disk.fsync if validator.disk else None for validator in scenario.validators)
     fsync_us = _quorum_time_us(
         scenario, [scenario.disk.fsync if us is None else us for us in own_us]
@@ -51,4 +53,4 @@ def timeout_warning(scenario: Scenario) -> str:
 
 def _quorum_time_us(scenario: Scenario, times_us: list[int]) -> int:
     """The time by which a quorum of validators has finished, given each one's finishing time."""
-    return sorted(times_us)[quorum_size(len(times_us), configured_bound(scenario)) - 1]
+    return sorted(times_us)[quorum_size(len(times_us), configured_fault_bound(scenario)) - 1]

@@ -25,7 +25,7 @@ from consensus.messages import Message
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.types import Member, NodeId
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.market.committee import keyless_committee
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -52,7 +52,7 @@ def store_forks(folder: Path, logs: Logs, result: RunResult) -> Fork | None:
         return result.fork
     investigation = logs.investigate()
     if investigation.findings.forks:
-        write_file(folder / FORENSICS, msgspec.json.encode(_content(investigation)))
+        write_file(folder / FORENSICS, msgspec.json.encode(_to_stored_forks(investigation)))
     if result.fork is None:
         return None
     paths = write_found(folder, investigation.findings.proofs, investigation.origin)
@@ -63,7 +63,7 @@ def store_forks(folder: Path, logs: Logs, result: RunResult) -> Fork | None:
     return replace(result.fork, proofs=tuple(proofs))
 
 
-def _content(investigation: Investigation) -> StoredForks[Message]:
+def _to_stored_forks(investigation: Investigation) -> StoredForks[Message]:
     origin, findings = investigation.origin, investigation.findings
     forks = tuple(
         forensics.Fork(replace(fork.first, votes={}), replace(fork.second, votes={}))
@@ -80,7 +80,7 @@ def _content(investigation: Investigation) -> StoredForks[Message]:
 
 def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
     """Reads the file and verifies its proofs; None if it is missing, damaged or forged."""
-    settings, message = scenario.consensus, declared(scenario).message
+    settings, message = scenario.consensus, protocol_declaration(scenario).message
     try:
         text = (folder / FORENSICS).read_bytes()
         stored = msgspec.json.decode(text, type=StoredForks[message])  # type: ignore[valid-type]

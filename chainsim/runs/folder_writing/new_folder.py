@@ -19,7 +19,7 @@ from chainsim.support import system
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_file
 from chainsim.support.stopping import Abandoned
-from chainsim.support.system.files import rename_patiently, require_valid_name
+from chainsim.support.system.files import rename_with_retries, require_valid_name
 
 CUTS: Final = (Abandoned, KeyboardInterrupt, SystemExit)
 """The exceptions by which the deadline or a signal cuts a run off."""
@@ -43,7 +43,7 @@ def unfinished(parent: Path, scenario: str, seed: int) -> Iterator[Path]:
     except OSError as error:
         raise Unwritable(f"can't write runs to {parent}: {error.strerror}") from error
     try:
-        with removed_if_cut(folder):
+        with remove_if_interrupted(folder):
             _require_database(folder)
             yield folder
     finally:
@@ -62,7 +62,7 @@ def _new_folder(parent: Path, prefix: str) -> Path:
 
 
 @contextmanager
-def removed_if_cut(folder: Path) -> Iterator[None]:
+def remove_if_interrupted(folder: Path) -> Iterator[None]:
     """Removes a partial run that a signal or the deadline would leave at ``folder``."""
     try:
         yield
@@ -111,10 +111,10 @@ def _rename_if_free(folder: Path, target: Path) -> Path:
     """Raises ``FileExistsError`` if the name is taken, even by a run that ends at the same time."""
     if not system.IS_WINDOWS:
         target.mkdir()  # claims the name; rename replaces the empty folder
-        with removed_if_cut(target):
+        with remove_if_interrupted(target):
             return folder.rename(target)
     try:
-        return rename_patiently(folder.rename, target)  # Windows never replaces a folder
+        return rename_with_retries(folder.rename, target)  # Windows never replaces a folder
     except PermissionError as error:
         raise Unwritable(
             f"can't rename {folder} to {target.name}: {error.strerror}. Close any program that "

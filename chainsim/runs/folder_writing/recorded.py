@@ -40,7 +40,7 @@ from chainsim.runs.folder_writing.chain_forks import store_forks
 from chainsim.runs.folder_writing.check_lines import check_line, first_violation
 from chainsim.runs.folder_writing.run_database import write_database
 from chainsim.runs.users_code.digest_guard import ForeignDigest
-from chainsim.runs.users_code.recorded_code import fingerprints
+from chainsim.runs.users_code.recorded_code import code_fingerprints
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
 from chainsim.support import wall_clock
@@ -55,7 +55,7 @@ from consensus.declaring.external import command_of
 from scenarios.loader import resolved_toml
 from scenarios.market.committee import listed_leaders
 from scenarios.market.genesis import rules_version
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
 from scenarios.syntax.party_names import obscured_names
 
@@ -106,7 +106,7 @@ def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSumma
     alone, without ledger or clients. The trace is written after the run."""
     from chainsim.runs.schedule_run import ScheduledRun
 
-    code = fingerprints(scenario)
+    code = code_fingerprints(scenario)
     run = ScheduledRun(scenario)
     with new_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
         try:
@@ -121,7 +121,7 @@ def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSumma
             write_database(folder / run_folder.CHAIN, scenario, None, result)
             name = run_folder.run_name(scenario.name, scenario.seed, result.digest)
             final = new_folder.finish(folder, name)
-            with new_folder.removed_if_cut(final):
+            with new_folder.remove_if_interrupted(final):
                 summary = summarise(scenario, result, run.wall_s, final.as_posix(), code=code)
                 _write_summary(final, summary)
         except OSError as error:
@@ -156,7 +156,7 @@ def record(
     require_memory(scenario)
     # Hash the user's code now, because a file may be edited during the run. A replay compares
     # these hashes to explain why it differs.
-    code = fingerprints(scenario)
+    code = code_fingerprints(scenario)
     with new_folder.unfinished(runs, scenario.name, scenario.seed) as folder:
         recorder, collector = Recorder(), Collector()
 
@@ -188,7 +188,7 @@ def record(
                 collector.has_enough = lambda _at_us: bool(simulation.suite.violations())
                 # A load test may be too short for a verdict; a longer probe then supplies one.
                 simulation.measurement.revise_loads = partial(_with_probe, progress)
-                result, wall_s = play(simulation, progress, run=run)
+                result, wall_s = run_timed(simulation, progress, run=run)
                 played = Played(scenario, simulation, result)
             # Flush the trace. Windows also can't rename a folder that has an open file.
             recorder.close()
@@ -223,7 +223,7 @@ def record(
     return summary, played
 
 
-def play(
+def run_timed(
     simulation: Simulation,
     progress: Callable[[Progress], None] | None = None,
     until_us: int | None = None,
@@ -290,7 +290,7 @@ def _save(
     final = new_folder.finish(folder, name)
     try:
         # The folder is visible now, so a signal must not leave it there without a summary.
-        with new_folder.removed_if_cut(final):
+        with new_folder.remove_if_interrupted(final):
             summary = summarise(scenario, result, wall_s, final.as_posix(), misbehaviour, code)
             summary = msgspec.structs.replace(summary, fork=fork, load=load)
             _write_summary(final, summary)
@@ -307,7 +307,7 @@ def _write_scenario(folder: Path, scenario: Scenario) -> None:
 
 def _write_summary(folder: Path, summary: RunSummary) -> None:
     # Run folders get shared, so don't store an absolute path of this machine.
-    stored = msgspec.structs.replace(summary, run_dir=run_folder.portable(folder))
+    stored = msgspec.structs.replace(summary, run_dir=run_folder.portable_path(folder))
     write_file(folder / run_folder.SUMMARY, to_json(stored, indent=2))
 
 
@@ -387,7 +387,7 @@ def summarise(
         warnings=tuple(filter(None, warnings)),
         has_assets=any(check.kind == "money" for check in result.checks),
         settlements=result.money,
-        party_names=obscured_names(merged(scenario).parties),
+        party_names=obscured_names(merged_genesis(scenario).parties),
         highlights=highlights_of(result),
         schedule=result.schedule,
         fork=msgspec.UNSET if result.schedule else result.fork,

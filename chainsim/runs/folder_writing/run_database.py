@@ -12,7 +12,7 @@ from pathlib import Path
 import msgspec
 
 from chainsim import __version__
-from chainsim.chain.origin import describe_chain
+from chainsim.chain.origin import build_origin
 from chainsim.chain.writer import write_chain, write_empty_chain, write_table
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import Simulation
@@ -28,7 +28,7 @@ from chainsim.support.text.moments import clock_of
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
 from nodes.validator import Validator
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
 from scenarios.syntax.party_names import obscured_names
 
@@ -52,7 +52,7 @@ def write_database(
     _write_derived_tables(path, scenario, result)
 
 
-def write_present(path: Path, simulation: Simulation) -> None:
+def write_database_so_far(path: Path, simulation: Simulation) -> None:
     """Writes the blocks and requests that a run has so far, without changing the run."""
     measurement = simulation.measurement
     _write_blocks(path, simulation, measurement.forks.tree.chain, {})
@@ -63,7 +63,7 @@ def write_present(path: Path, simulation: Simulation) -> None:
 def _write_blocks(
     path: Path, simulation: Simulation, chain: Sequence[Block], meta: Mapping[str, str]
 ) -> None:
-    origin = describe_chain(
+    origin = build_origin(
         simulation.genesis,
         simulation.scenario.consensus.protocol,
         simulation.context.protocol,
@@ -97,7 +97,7 @@ def _write_derived_tables(path: Path, scenario: Scenario, result: RunResult) -> 
     write_table(path, "liquidity", liquidity_rows(tables.settlements, result.clock))
     if tables.settlements.credit:
         write_table(path, "credit", credit_rows(tables.settlements))
-    if names := obscured_names(merged(scenario).parties):
+    if names := obscured_names(merged_genesis(scenario).parties):
         write_table(path, "party_names", names.items())
     if result.log_delays is not None:
         write_table(path, "log", map(msgspec.structs.astuple, result.log_lines))

@@ -17,14 +17,14 @@ from typing import Final
 
 from chainsim.results.figures.harm.total_harm import waited_us
 from chainsim.results.figures.money.cash_bounds import Bounds, liquidity_bounds
-from chainsim.results.figures.money.totals import usage
+from chainsim.results.figures.money.totals import liquidity_usage
 from chainsim.results.figures.money.value_date import cut_off_outcome
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.rows.requested import PAYMENTS
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.changes import Cause
-from chainsim.results.values.money.obligations import Comparison, business_minutes, net_of
+from chainsim.results.values.money.obligations import Comparison, business_minutes, net_of_tax
 from chainsim.results.values.service.periods import Service
 from chainsim.results.wording.changes import cause
 from chainsim.support.text.moments import Clock
@@ -78,7 +78,7 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
             *(requests.wait_us(row), *later_us),
             *(requests.outage_us(row), requests.uncounted_us(row), requests.finality_us(row)),
             *(stamp(row.due_us), stamp(row.final_us), held_us),
-            *(*_payment(plan), stamp(close_us), outcome, stamp(settled_us), row.start_us),
+            *(*_payment_columns(plan), stamp(close_us), outcome, stamp(settled_us), row.start_us),
         )
     for row in requests.planned:
         if row.plan and requests.outcome(row) == "not-due":
@@ -87,7 +87,7 @@ def request_rows(tables: Tables, stamp: Stamp) -> Iterator[Row]:
             yield (*head, "not-due", "", "", row.plan.at_us, *[None] * 24)
 
 
-def _payment(plan: Submission | None) -> Row:
+def _payment_columns(plan: Submission | None) -> Row:
     """The receiving account, the amount and the asset of a planned payment."""
     body = body_of(plan) if plan and plan.type in PAYMENTS and not plan.is_move else None
     if isinstance(money := getattr(body, "amount", None), Money):
@@ -125,12 +125,12 @@ def settlement_rows(table: SettlementTable, stamp: Stamp) -> Iterator[Row]:
                 *head,
                 *(*map(table.owner, batch.sides(account)), payer, payee, amount, batch.currency),
                 *(*leg, tax, batch.payout.tax_account if tax else "", *result, source),
-                *_comparison(batch.comparisons.get(account), batch.cause),
+                *_baseline_columns(batch.comparisons.get(account), batch.cause),
                 *(int(batch.is_urgent), waited_us(table, batch)),
             )
 
 
-def _comparison(other: Comparison | None, own_cause: Cause | None) -> Row:
+def _baseline_columns(other: Comparison | None, own_cause: Cause | None) -> Row:
     """The columns that compare a settlement with the same one in the run without faults."""
     other = other or _SAME
     root = other.cause or own_cause
@@ -142,7 +142,7 @@ def liquidity_rows(table: SettlementTable, clock: Clock) -> Iterator[Row]:
     bounds = liquidity_bounds(table, clock.business_date)
     # A deployment has no plan, so its bounds are unknown.
     default = Bounds() if table.clock.timed else (None, None)
-    for need in usage(table, bounds):
+    for need in liquidity_usage(table, bounds):
         head = need.date and need.date.isoformat(), need.party, need.currency
         party_bounds = bounds.get((need.date, need.party, need.currency), default)
         yield *head, need.used, need.baseline_used, *party_bounds
@@ -174,6 +174,6 @@ def obligation_rows(batches: Iterable[Movement], day_us: int, stamp: Stamp) -> I
                 *legs,
                 *tail,
                 tax,
-                net_of(amount, tax),
+                net_of_tax(amount, tax),
                 batch.goods.unit,
             )

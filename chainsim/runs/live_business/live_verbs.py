@@ -27,7 +27,7 @@ from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.loading.user_notation.verb_amounts import amounts_of, plain_verb, price_warning
 from scenarios.plan.opposition import as_signed
 from scenarios.plan.submissions import context_of, price_days
-from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_changes, with_seat
+from scenarios.verbs.outcome import MAY_LAPSE, VerbOutcome, judge, with_partial_changes, with_seat
 from scenarios.verbs.spec import PlannedVerb, Verb, VerbError
 from scenarios.verbs.table import VERBS
 from scenarios.verbs.upgrades import upgrade_warning
@@ -183,7 +183,7 @@ class LiveVerbs:
         if run.verb.spec.move:
             self._on_lane(sent, run)
         elif run.has_outcome:
-            sent.outcome = sent.first.outcome if sent.first else self._judge(run)
+            sent.outcome = sent.first.outcome if sent.first else self._derive_outcome(run)
         if sent.on_done and sent.outcome:
             sent.on_done(sent.outcome)
 
@@ -195,14 +195,14 @@ class LiveVerbs:
         if not sent.lanes or len(sent.lanes) < len(sent.verb.lanes):
             return
         runs = (sent.lanes[lane.customer] for lane in sent.verb.lanes)
-        judged = [(lane, self._judge(lane)) for lane in runs]
+        judged = [(lane, self._derive_outcome(lane)) for lane in runs]
         failed = next((pair for pair in judged if not pair[1].ok), None)
         last = max(judged, key=lambda pair: pair[1].receipt.height if pair[1].receipt else 0)
         sent.run, outcome = failed or last
         leftovers = tuple(left for lane, _ in judged for left in lane.leftovers)
         sent.outcome = msgspec.structs.replace(outcome, leftovers=leftovers)
 
-    def _judge(self, run: VerbRun) -> VerbOutcome:
+    def _derive_outcome(self, run: VerbRun) -> VerbOutcome:
         """Derive an ended verb's outcome from its receipts; steps that weren't sent have None."""
         receipts = [self._receipt(step) for step in run.steps]
         receipts += [None] * (run.verb.length - len(receipts))
@@ -210,7 +210,7 @@ class LiveVerbs:
         outcome = judge(receipts, clean_up, run.stop, run.skipped, run.verb.purchase)
         outcome = with_seat(outcome, run.verb.spec, run.seat)
         operations = [step.plan.operation for step in run.steps]
-        return with_changes(outcome, run.verb.spec, receipts, operations)
+        return with_partial_changes(outcome, run.verb.spec, receipts, operations)
 
     def _receipt(self, step: DispatchStep) -> Receipt | None:
         """Return a step's receipt: the full one from the block for a settlement, else one built

@@ -15,10 +15,10 @@ from msgspec.structs import replace
 from chainsim.runs.assembly.setup import Setup
 from chainsim.runs.live_business.live_verbs import LiveVerbs, NeedsNewPlan, SentVerb
 from nodes.ledger.transactions import Transaction
-from scenarios.derived_facts import is_long, last_planned_us
+from scenarios.derived_facts import is_long_run, last_planned_us
 from scenarios.faults import Fault, When
 from scenarios.faults.clock import ClockFault
-from scenarios.loading.cross_field_rules.fault_budget import within_fault_budget
+from scenarios.loading.cross_field_rules.fault_budget import relax_safety_if_over_f
 from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.plan.attackers import hostile_parties
 from scenarios.plan.submissions import plan_of
@@ -178,14 +178,14 @@ class Recording:
         base = self.base
         scenario = replace(self.whole(), duration=max(1, end_us), stop_early=False)
         # The simulator skips idle time by other rules in long runs than in short ones.
-        may_skip_differently = is_long(scenario) != is_long(base)
+        may_skip_differently = is_long_run(scenario) != is_long_run(base)
         if base.plan_until is None and (base.workload or base.faults or may_skip_differently):
             # Keep planning for the original duration. With the shorter one, workloads would draw
             # other values, or not fit.
             scenario = replace(scenario, plan_until=base.duration)
         last_us = last_planned_us(scenario)
-        faults = tuple(_clipped(fault, last_us) for fault in self.faults_with_picks())
-        return within_fault_budget(replace(scenario, faults=faults))
+        faults = tuple(_clip_fault(fault, last_us) for fault in self.faults_with_picks())
+        return relax_safety_if_over_f(replace(scenario, faults=faults))
 
     def faults_with_picks(self) -> tuple[Fault, ...]:
         """The faults, with the choices that a test's functions have made so far."""
@@ -195,7 +195,7 @@ class Recording:
         return tuple(faults)
 
 
-def _clipped(fault: Fault, end_us: int) -> Fault:
+def _clip_fault(fault: Fault, end_us: int) -> Fault:
     """Remove a fault's times after ``end_us``, which the loader would reject."""
     changes: dict[str, Any] = {}
     if fault.at is not None and fault.at > end_us:

@@ -16,21 +16,21 @@ from msgspec.structs import replace
 
 from chainsim.results.values.steady_load import Bottleneck, Relief, ServedLoad, Use, second_half
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.candidates import Candidate, candidates_of, described
+from chainsim.runs.load_tests.candidates import Candidate, bottleneck_candidates, described
 from chainsim.runs.load_tests.relief import (
     MAX_TRIES,
     MIN_GAIN,
     OnProgress,
-    probe_us,
+    probe_length_us,
     relieved,
     try_reliefs,
     written,
 )
 from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.support.text.quantities import long_duration, per_second
+from chainsim.support.text.quantities import format_rate, long_duration
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import for_shell
+from scenarios.syntax.overrides import quote_override
 
 CAPPED_PERCENT: Final = 90
 """If a trial serves this percentage of the offered load, its rate is reported as "at least"."""
@@ -67,10 +67,10 @@ def with_bottlenecks(
     return tuple(completed)
 
 
-def identify(measured: Utilisation) -> Bottleneck:
+def bottleneck_without_trial(measured: Utilisation) -> Bottleneck:
     """A bottleneck that lists the measured candidates, without a trial. Call it before the
     simulation is discarded."""
-    return _untested(candidates_of(measured), measured.busiest())
+    return _untested_bottleneck(bottleneck_candidates(measured), measured.busiest())
 
 
 def by_trial(scenario: Scenario, load: ServedLoad, progress: OnProgress) -> Bottleneck | None:
@@ -80,9 +80,9 @@ def by_trial(scenario: Scenario, load: ServedLoad, progress: OnProgress) -> Bott
         return None
     (_, candidates, busiest), reliefs = trial
     if not reliefs:
-        return _untested(candidates, busiest)
+        return _untested_bottleneck(candidates, busiest)
     best = max(reliefs, key=lambda relief: relief.after_per_hour)
-    source = f"in a separate trial of {long_duration(probe_us(scenario))} with even arrivals"
+    source = f"in a separate trial of {long_duration(probe_length_us(scenario))} with even arrivals"
     if best.gains(MIN_GAIN):
         limit = next(candidate for candidate in candidates if candidate.setting == best.setting)
         sign = described(limit.use) if limit.use else limit.sign
@@ -106,12 +106,12 @@ def _find_by_repeating(
         measured = Utilisation(simulation, *period)
         with gc_disabled():
             simulation.world.run(period[1], progress=progress)
-        return identify(measured)
+        return bottleneck_without_trial(measured)
     finally:
         simulation.discard()
 
 
-def _untested(candidates: Sequence[Candidate], busiest: Use | None) -> Bottleneck:
+def _untested_bottleneck(candidates: Sequence[Candidate], busiest: Use | None) -> Bottleneck:
     notable = [candidate for candidate in candidates if candidate.sign][:MAX_TRIES]
     text = _signs(candidates, busiest) + _advice(notable or candidates)
     return _bottleneck_of(notable, text, busiest)
@@ -146,15 +146,15 @@ def _advice(candidates: Iterable[Candidate]) -> str:
     if first is None:
         return ""
     values = ",".join(written(first.setting, value) for value in (first.value, relieved(first)))
-    return f"; test with --vary {for_shell(f'{first.setting}={values}')}"
+    return f"; test with --vary {quote_override(f'{first.setting}={values}')}"
 
 
 def _gain(relief: Relief) -> str:
     """Describes the throughput before and after a setting was relieved."""
     is_capped = 100 * relief.after_per_hour >= CAPPED_PERCENT * relief.offered_per_hour
     after = min(relief.after_per_hour, relief.offered_per_hour)
-    before = f"about {per_second(relief.before_per_hour)}" if relief.before_per_hour else "nothing"
+    before = f"about {format_rate(relief.before_per_hour)}" if relief.before_per_hour else "nothing"
     return (
         f"{relief.setting}={relief.value} serves {'at least' if is_capped else 'about'} "
-        f"{per_second(after)} instead of {before}"
+        f"{format_rate(after)} instead of {before}"
     )

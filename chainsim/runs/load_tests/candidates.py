@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple
 
 from chainsim.results.values.steady_load import WINDOW_SETTING, Use
 from chainsim.runs.load_tests.utilisation import Utilisation
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from chainsim.support.text.quantities import percent
 from consensus.limits import BATCH_BYTES
 from consensus.types import NodeId
@@ -60,7 +60,7 @@ class Candidate(NamedTuple):
     """The client with more open requests than the setting allows."""
 
 
-def candidates_of(measured: Utilisation) -> list[Candidate]:
+def bottleneck_candidates(measured: Utilisation) -> list[Candidate]:
     """The candidates of the measured period, the likeliest first, and each setting once."""
     every = (
         *_resource_candidates(measured),
@@ -76,9 +76,9 @@ def candidates_of(measured: Utilisation) -> list[Candidate]:
 
 def described(use: Use) -> str:
     """A sentence such as ``v0's CPU was 97 % busy (signing 80 %, verifying 20 %)``."""
-    name = f"{shown_node(use.node)}'s {'CPU' if use.resource == 'cpu' else use.resource}"
+    name = f"{node_display_name(use.node)}'s {'CPU' if use.resource == 'cpu' else use.resource}"
     if use.peer:
-        name += f" to {shown_node(use.peer)}"
+        name += f" to {node_display_name(use.peer)}"
     if use.window:
         name = f"the TCP window on {name}"
     if use.in_turn:
@@ -97,7 +97,7 @@ def _resource_candidates(measured: Utilisation) -> Iterator[Candidate]:
             setting = _cost_setting(scenario, use, work)
             rank_ppm = use.busy_ppm * share_ppm // main_ppm
             sign = described(use) if rank_ppm >= BUSY_PPM else ""
-            yield Candidate(setting, _value(scenario, setting), rank_ppm, sign, use, work)
+            yield Candidate(setting, _setting_value(scenario, setting), rank_ppm, sign, use, work)
 
 
 def _block_candidates(measured: Utilisation) -> Iterator[Candidate]:
@@ -106,18 +106,18 @@ def _block_candidates(measured: Utilisation) -> Iterator[Candidate]:
     for limit, count in measured.block_limits.items():
         setting = f"consensus.{limit}"
         # Of these limits, only that in bytes is optional, so a missing value is its default.
-        value = _value(scenario, setting) or BATCH_BYTES
+        value = _setting_value(scenario, setting) or BATCH_BYTES
         sign = "blocks were full" if 2 * count > blocks else ""
         yield Candidate(setting, value, FULL_BLOCKS_RANK * count // blocks, sign)
     if paced := min(measured.paced_blocks, blocks):
         # A leader may propose smaller blocks than allowed, so that they are decided before the
         # shorter of the two time-outs. That time-out is then the limit.
         timeouts = "consensus.request_timeout", "consensus.view_change_timeout"
-        value, setting = min((_value(scenario, setting), setting) for setting in timeouts)
+        value, setting = min((_setting_value(scenario, setting), setting) for setting in timeouts)
         sign = "blocks had room while requests waited" if 2 * paced > blocks else ""
         yield Candidate(setting, value, SMALL_BLOCKS_RANK * paced // blocks, sign)
     for setting, waits in (("consensus.block_interval", 1), ("disk.fsync", FSYNCS_PER_BLOCK)):
-        value = _value(scenario, setting)
+        value = _setting_value(scenario, setting)
         waited_us = min(measured.length_us, blocks * waits * value)
         yield Candidate(setting, value, WAITING_RANK * waited_us // measured.length_us)
 
@@ -135,10 +135,10 @@ def _client_candidates(measured: Utilisation) -> Iterator[Candidate]:
     [(client, backlog)] = backlogs.most_common(1)
     window, pool = requests.window, simulation.context.parameters.limits.pool_per_client
     if pool < min(backlog, window):
-        sign = f"{shown_node(client)} had more requests open than a pool keeps"
+        sign = f"{node_display_name(client)} had more requests open than a pool keeps"
         yield Candidate("consensus.limits.pool_per_client", pool, POOL_RANK, sign, client=client)
     if window < backlog:
-        sign = f"{shown_node(client)}'s request window was full"
+        sign = f"{node_display_name(client)}'s request window was full"
         yield Candidate(WINDOW_SETTING, window, WINDOW_RANK, sign, client=client)
 
 
@@ -160,7 +160,7 @@ def _cost_setting(scenario: Scenario, use: Use, work: str) -> str:
     )
 
 
-def _value(scenario: Scenario, setting: str) -> int:
+def _setting_value(scenario: Scenario, setting: str) -> int:
     """The value of a setting; 0 if it is left out, or is no number."""
 
     def child(table: Any, step: str | int) -> Any:

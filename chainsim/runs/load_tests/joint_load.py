@@ -22,7 +22,7 @@ from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.steady_load import Backlog, second_half
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.calendar.real_weeks import RealWeeks
-from scenarios.loading.stage2_convert.lengthening import covering
+from scenarios.loading.stage2_convert.lengthening import lengthened_to
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
@@ -94,13 +94,13 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     def confirming_us(self) -> int:
         """The shortest load duration that can confirm a predicted capacity. ``SHORTEST_US`` is the
         minimum for any verdict on a backlog."""
-        return self._capped(max(self._min_requests_us, 2 * SHORTEST_US))
+        return self._capped_duration_us(max(self._min_requests_us, 2 * SHORTEST_US))
 
     @property
     def overloading_us(self) -> int:
         """The duration of a run that overloads the network mildly, to measure its throughput."""
         wanted_us = max(2 * self._min_requests_us, 3 * SHORTEST_US)
-        return self._capped(min(wanted_us, long_load_us(self.requests_per_hour)))
+        return self._capped_duration_us(min(wanted_us, long_load_us(self.requests_per_hour)))
 
     @property
     def _min_requests_us(self) -> int:
@@ -117,14 +117,14 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
             MIN_BLOCKS * self.scenario.consensus.block_interval,
             self.past_faults_us,
         )
-        return self._capped(wanted_us)
+        return self._capped_duration_us(wanted_us)
 
     @property
     def longest_us(self) -> int:
         """The maximum duration to which the load is extended while its backlog still grows."""
-        return self._capped(SETTLING * self.long_us)
+        return self._capped_duration_us(SETTLING * self.long_us)
 
-    def _capped(self, wanted_us: int) -> int:
+    def _capped_duration_us(self, wanted_us: int) -> int:
         """Limits a duration to ``MAX_REQUESTS``, in whole seconds, but never shortens the load."""
         allowed_us = min(wanted_us, MAX_REQUESTS * HOUR_US // self.requests_per_hour)
         return max(self.length_us, -(-allowed_us // 1_000_000) * 1_000_000)
@@ -139,7 +139,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
         longer = {i: replace(w, stop=max(w.stop, stop_us)) for i, w in self.workloads.items()}
         last_us = stop_us + max(workload.lasts_us for workload in longer.values())
         scenario = replace(
-            covering(scenario, last_us),
+            lengthened_to(scenario, last_us),
             calendar=replace(scenario.calendar, hours=None, extension=None),
             # A verdict needs the results of the last requests.
             duration=max(scenario.duration + stop_us - self.stop_us, last_us + DRAIN_US),

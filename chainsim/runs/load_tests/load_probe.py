@@ -23,13 +23,13 @@ from chainsim.results.tables.requests.steady_loads import arrivals_of, fault_cha
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.runs.build import Simulation, build
-from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
 from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
 from chainsim.runs.load_tests.utilisation import Utilisation
-from chainsim.runs.users_code.users_errors import keeping_origin
+from chainsim.runs.users_code.users_errors import attach_error_origin
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
-from chainsim.support.stopping import abandonable, checkpoint
+from chainsim.support.stopping import checkpoint, periodic_checkpoints
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
 
@@ -68,7 +68,7 @@ def with_probe(
     if stop_us <= max(load.stop_us, since_us):
         return loads
     span_us = max(FIRST_SPAN_US, 2 * (load.stop_us - since_us))
-    probed = _probe(load.lasting(stop_us - load.start_us), since_us, span_us, progress)
+    probed = _run_probe(load.lasting(stop_us - load.start_us), since_us, span_us, progress)
     served_per_hour = probed.served_per_hour
     # Report the full load's rate: with random arrivals, that of a prefix differs by chance.
     if probed.keeps_up:
@@ -91,18 +91,18 @@ def with_probe(
     return (tested, *others)
 
 
-def rough_rate(load: SteadyLoad) -> int:
+def estimate_hourly_rate(load: SteadyLoad) -> int:
     """Quickly estimates how many requests of the main workload the network serves in an hour.
 
     Under an overload, the estimate is some per cent too low, because the probe doesn't wait for the
     last results. Raises ``Abandoned`` if the caller gives up on the simulation.
     """
-    with abandonable(), keeping_origin(load.scenario):
-        served = _probe(load, load.start_us, SHORTEST_US, checkpoint, is_rough=True)
+    with periodic_checkpoints(), attach_error_origin(load.scenario):
+        served = _run_probe(load, load.start_us, SHORTEST_US, checkpoint, is_rough=True)
     return served.served_per_hour or 0
 
 
-def _probe(
+def _run_probe(
     load: SteadyLoad, since_us: int, span_us: int, progress: OnProgress, *, is_rough: bool = False
 ) -> ServedLoad:
     """Simulates growing prefixes of ``load``, and returns the first verdict on its main workload.
@@ -113,7 +113,7 @@ def _probe(
     index, lag_us = load.main, load.workloads[load.main].last_step_us
     simulation = build(load.scenario, memoise=True, baseline="unread", has_checks=False)
     simulation.enable_shortcuts()
-    served_until = partial(_served_until, simulation, index, progress, is_rough=is_rough)
+    served_until = partial(_run_and_judge_until, simulation, index, progress, is_rough=is_rough)
     try:
         stop_us = min(since_us + span_us, load.stop_us)
         meters = None
@@ -135,7 +135,7 @@ def _probe(
             until_us = min(simulation.world.now_us, load.stop_us)
             served = replace(served, served_per_hour=_rate(simulation, index, since_us, until_us))
         if meters is not None and served.behind_us and served.delay != "absent-client":
-            served = replace(served, bottleneck=identify(meters))
+            served = replace(served, bottleneck=bottleneck_without_trial(meters))
         return served
     finally:
         simulation.discard()
@@ -148,7 +148,7 @@ def _rate(simulation: Simulation, index: int, since_us: int, until_us: int) -> i
     return results * HOUR_US // (until_us - since_us)
 
 
-def _served_until(
+def _run_and_judge_until(
     simulation: Simulation, index: int, progress: OnProgress, due_us: int, *, is_rough: bool
 ) -> ServedLoad:
     """Runs until the requests due before ``due_us`` have results or count as lost; judges them."""

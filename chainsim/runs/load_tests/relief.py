@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from chainsim.results.tables.requests.steady_loads import arrivals_of
 from chainsim.results.values.steady_load import Relief, ServedLoad, Use
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.candidates import Candidate, candidates_of
+from chainsim.runs.load_tests.candidates import Candidate, bottleneck_candidates
 from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
 from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.simulation.scheduler import gc_disabled
@@ -71,7 +71,7 @@ def written(setting: str, value: int) -> str:
     return str(show_ppm(value) if setting.endswith("loss") else value)
 
 
-def probe_us(scenario: Scenario) -> int:
+def probe_length_us(scenario: Scenario) -> int:
     """The length of a probe's overload."""
     return max(PROBE_US, PROBE_BLOCKS * scenario.consensus.block_interval)
 
@@ -92,7 +92,7 @@ def try_reliefs(
         if 2 * requests > requests_left:
             return None
         requests_left -= requests
-        before = _probe(overload, since_us, progress, is_metered=True)
+        before = _run_probe(overload, since_us, progress, is_metered=True)
         if CLEAR_GAIN * before.served_per_hour < offered_per_hour:
             break
     else:
@@ -102,8 +102,8 @@ def try_reliefs(
     numeric = [candidate for candidate in before.candidates if candidate.value]
     for candidate in numeric[: min(MAX_TRIES, requests_left // requests)]:
         setting, value = candidate.setting, relieved(candidate)
-        changed = _changed(overload.scenario, parse_path(setting) or (), value)
-        after = _probe(replace(overload, scenario=changed), since_us, progress)
+        changed = _with_value_at(overload.scenario, parse_path(setting) or (), value)
+        after = _run_probe(replace(overload, scenario=changed), since_us, progress)
         relief = Relief(
             setting=setting,
             value=written(setting, value),
@@ -125,25 +125,25 @@ def _overload(scenario: Scenario, load: ServedLoad, per_hour: int) -> tuple[Stea
     steady = steady_load(replace(scenario, workload=tuple(workloads)), f"workload[{load.workload}]")
     assert steady is not None
     since_us = load.behind_us[0] if load.behind_us else steady.start_us
-    stop_us = since_us + probe_us(scenario)
+    stop_us = since_us + probe_length_us(scenario)
     faults = tuple(fault for fault in scenario.faults if (fault.at or 0) <= since_us)
     steady = replace(steady, scenario=replace(steady.scenario, faults=faults))
     return steady.lasting(stop_us - steady.start_us), since_us
 
 
-def _changed(table: Any, steps: Sequence[str | int], value: int) -> Any:
+def _with_value_at(table: Any, steps: Sequence[str | int], value: int) -> Any:
     """A copy of a scenario's ``table`` with ``value`` at the path ``steps``."""
     if not steps:
         return value
     step, *rest = steps
     if isinstance(step, int):
-        return (*table[:step], _changed(table[step], rest, value), *table[step + 1 :])
+        return (*table[:step], _with_value_at(table[step], rest, value), *table[step + 1 :])
     # Of the tables that contain candidates, only the consensus limits can be absent; use defaults.
     inner = getattr(table, step) or ConsensusLimits()
-    return replace(table, **{step: _changed(inner, rest, value)})
+    return replace(table, **{step: _with_value_at(inner, rest, value)})
 
 
-def _probe(
+def _run_probe(
     load: SteadyLoad, since_us: int, progress: OnProgress, *, is_metered: bool = False
 ) -> Probed:
     """Measures the last two thirds of the time from ``since_us``; the first third warms up."""
@@ -164,6 +164,6 @@ def _probe(
         served_per_hour = weights_us * HOUR_US // third_us**2
         if meters is None:
             return Probed(served_per_hour)
-        return Probed(served_per_hour, candidates_of(meters), meters.busiest())
+        return Probed(served_per_hour, bottleneck_candidates(meters), meters.busiest())
     finally:
         simulation.discard()

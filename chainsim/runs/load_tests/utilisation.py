@@ -172,17 +172,17 @@ class Utilisation:
         limit_bps = min((rule.bandwidth_bps for rule in rules if rule.bandwidth_bps), default=0)
         start_ns = max(1000 * record.at_us, hosts[record.node].card_free_ns)
         card_bps = hosts[record.node].machine.network.bandwidth
-        end_ns = self._transmit(record, "", start_ns, card_bps, sign)
+        end_ns = self._count_transmission(record, "", start_ns, card_bps, sign)
         if limit_bps:  # a fault slows this link: the message queues again after the network card
             link = record.node, record.peer
             if sign < 0:
                 self._free_ns[link] -= 8 * self._wire_bytes(record.size) * BIT_NS // limit_bps
             start_ns = max(end_ns, self._free_ns[link])
-            end_ns = self._transmit(record, record.peer, start_ns, limit_bps, sign)
+            end_ns = self._count_transmission(record, record.peer, start_ns, limit_bps, sign)
             if sign > 0:
                 self._free_ns[link] = end_ns
 
-    def _transmit(
+    def _count_transmission(
         self, record: MessageMoved, peer: NodeId, start_ns: int, bandwidth: int, sign: int
     ) -> int:
         """Counts a transmission's time within the measurement period; returns when it ends."""

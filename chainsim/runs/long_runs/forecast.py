@@ -104,7 +104,7 @@ class Forecast:
         text = f"At this speed, {subject} about {time} more"
         if left and not (has_load or self._open_requests.count):
             text += f", plus the time for {plural(left, 'transaction')}"
-        return f"{text}. {self._cause(window, left, is_quiet=is_quiet)}".rstrip()
+        return f"{text}. {self._slowness_cause(window, left, is_quiet=is_quiet)}".rstrip()
 
     def _baseline_ns(self, from_us: int, left_ns: int, transactions: int) -> int:
         """Estimate the baseline's real time: what the observed run takes from ``from_us`` to its
@@ -132,7 +132,7 @@ class Forecast:
         Extrapolating by virtual time overestimates during a burst of load, and extrapolating by the
         ``left`` transactions overestimates before a burst, so the lower result is taken."""
         cost_ns = window.wall_ns // window.finished  # per transaction
-        by_time_ns = self._until_ns(window, self._end_us())
+        by_time_ns = self._real_time_until_ns(window, self._end_us())
         return min(max(by_time_ns, self._open_requests.count * cost_ns), left * cost_ns)
 
     def _idle_ns(self, window: Totals, intervals: int) -> int:
@@ -143,14 +143,14 @@ class Forecast:
         if may_skip and (unsteady := self._unsteady()):  # nothing is skipped until these end
             end_us = self._end_us()
             last_us = max(fault.ends_us or end_us for fault in unsteady)
-            return self._until_ns(window, min(end_us, last_us))
+            return self._real_time_until_ns(window, min(end_us, last_us))
         if intervals < SAMPLING_INTERVALS and (may_skip or self._open_requests.count):
             return 0
         may_sample = settings.has_frequent_empty_blocks and settings.skip_idle and window.blocks
         if may_sample and self._last.blocks - window.blocks < SAMPLES_BEFORE * self._sample:
             return 0  # empty blocks may get cheaper after their sample
         changes_us = self._faults_us() if world.faults.active and may_skip else []
-        return self._until_ns(window, min([self._end_us(), *changes_us]))
+        return self._real_time_until_ns(window, min([self._end_us(), *changes_us]))
 
     def _unsteady(self) -> list[Window]:
         """The active faults under which no idle time is skipped."""
@@ -165,12 +165,12 @@ class Forecast:
         last_us = self._simulation.plan[self._planned - 1].at_us if self._planned else 0
         return min(max([last_us, *self._faults_us()]), self._simulation.scenario.duration)
 
-    def _until_ns(self, window: Totals, end_us: int) -> int:
+    def _real_time_until_ns(self, window: Totals, end_us: int) -> int:
         """The real time needed to reach the virtual time ``end_us`` at the speed of ``window``."""
         ahead_us = end_us - self._world.now_us
         return window.wall_ns * ahead_us // window.virtual_us if window.virtual_us else 0
 
-    def _cause(self, window: Totals, left: int, *, is_quiet: bool) -> str:
+    def _slowness_cause(self, window: Totals, left: int, *, is_quiet: bool) -> str:
         """The reason for most of the window's work, with its setting; empty if it is unclear."""
         world = self._world
         if world.settings.empty_blocks and window.blocks > 2 * max(0, window.finished):

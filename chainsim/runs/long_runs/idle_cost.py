@@ -16,12 +16,12 @@ from consensus.declaring.external import command_of
 from consensus.declaring.leader_timeout import leader_timeout
 from consensus.declaring.lookup import is_external
 from consensus.types import quorum_size
-from scenarios.derived_facts import configured_bound, declared, is_long
+from scenarios.derived_facts import configured_fault_bound, is_long_run, protocol_declaration
 from scenarios.faults.base import Fault, NodeFault
-from scenarios.faults.windows import windows
+from scenarios.faults.windows import active_windows
 from scenarios.market.committee import keyless_committee
 from scenarios.market.genesis import cheap_keys, make_genesis
-from scenarios.plan.selectors import selected
+from scenarios.plan.selectors import selected_node_ids
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
@@ -57,7 +57,7 @@ class Repetition(NamedTuple):
 
 def long_run_warning(scenario: Scenario) -> str:
     """A warning if idle time alone takes over a minute to simulate; otherwise empty."""
-    work = _empty_blocks(scenario) or _heartbeats(scenario)
+    work = _empty_block_cost(scenario) or _heartbeat_cost(scenario)
     if work is None or scenario.duration // work.period_us * work.cpu_us < LONG_US:
         return ""
     end_us = _end_us(scenario)
@@ -66,7 +66,7 @@ def long_run_warning(scenario: Scenario) -> str:
 
 def long_test_warning(scenario: Scenario, total_us: int) -> str:
     """Like ``long_run_warning``, for a test whose runs cover ``total_us`` without faults."""
-    work = _empty_blocks(scenario)
+    work = _empty_block_cost(scenario)
     return "" if work is None else _warning("on one core, the test", work, total_us)
 
 
@@ -77,7 +77,7 @@ def skipping_obstacle(scenario: Scenario) -> str:
     protocol = scenario.consensus.protocol
     if command_of(protocol) is not None:
         return "the idle time of an external process (--exec) can't be skipped"
-    if is_external(protocol) and not (allows_skipping(protocol) and is_long(scenario)):
+    if is_external(protocol) and not (allows_skipping(protocol) and is_long_run(scenario)):
         return (
             "the idle time of a Node is skipped only if its class declares skip_idle = True, "
             "and the duration is over an hour"
@@ -100,7 +100,7 @@ def _warning(subject: str, work: Repetition, length_us: int) -> str:
     )
 
 
-def _empty_blocks(scenario: Scenario) -> Repetition | None:
+def _empty_block_cost(scenario: Scenario) -> Repetition | None:
     """The cost of the empty blocks that the protocol makes while idle; None if it makes none."""
     from chainsim.runs.assembly.settings import world_settings
 
@@ -117,11 +117,11 @@ def _empty_blocks(scenario: Scenario) -> Repetition | None:
     )
 
 
-def _heartbeats(scenario: Scenario) -> Repetition | None:
+def _heartbeat_cost(scenario: Scenario) -> Repetition | None:
     """The cost of an idle network's heartbeats; None if they are skipped or their rate unknown."""
     from chainsim.runs.assembly.settings import parameters
 
-    protocol, shared = declared(scenario), parameters(scenario)
+    protocol, shared = protocol_declaration(scenario), parameters(scenario)
     advice = skipping_obstacle(scenario)
     if not advice or (is_external(scenario.consensus.protocol) and not protocol.elects):
         return None
@@ -147,7 +147,7 @@ def _end_us(scenario: Scenario) -> int:
             last_us = max((step.at_us for step in workload.submissions(context)), default=0)
         end_us = max(end_us, last_us)
     for fault in scenario.faults:
-        for window in () if fault.when else windows(fault, scenario.duration):
+        for window in () if fault.when else active_windows(fault, scenario.duration):
             end_us = max(end_us, window.until_us or window.from_us)
     return min(end_us, scenario.duration)
 
@@ -157,7 +157,7 @@ def _halted_us(scenario: Scenario, end_us: int) -> int:
     quorum or no leader. That time is left out of the estimate, so that it stays a lower bound."""
     outages = [fault for fault in scenario.faults if fault.is_outage() and not fault.when]
     n = len(scenario.validators)
-    tolerated = n - quorum_size(n, configured_bound(scenario))
+    tolerated = n - quorum_size(n, configured_fault_bound(scenario))
     stopped = {node for fault in outages for node in _targets(scenario, fault)}
     # A target that is known only during the run may be any of the leaders.
     unknown = stopped.difference(validator.id for validator in scenario.validators)
@@ -165,7 +165,7 @@ def _halted_us(scenario: Scenario, end_us: int) -> int:
     may_lack_leader = scenario.consensus.leaders and len(spared_leaders) <= len(unknown)
     if len(stopped) <= tolerated and not may_lack_leader:
         return 0
-    spans = (window for fault in outages for window in windows(fault, end_us))
+    spans = (window for fault in outages for window in active_windows(fault, end_us))
     total_us = sum(min(span.until_us or end_us, end_us) - span.from_us for span in spans)
     return min(total_us, end_us)
 
@@ -178,5 +178,5 @@ def _targets(scenario: Scenario, fault: Fault) -> list[str]:
     if fault.selectors() in (("primary",), ("random:1",)):
         # A placeholder for one validator that is not known yet.
         return [f"one at {fault.at}"]
-    selections = (selected(scenario, selector) for selector in fault.selectors())
+    selections = (selected_node_ids(scenario, selector) for selector in fault.selectors())
     return [node for nodes in selections for node in (everybody if nodes is None else nodes)]

@@ -20,7 +20,7 @@ from multiprocessing.connection import Pipe
 from types import MappingProxyType
 from typing import Any, Final
 
-from chainsim.results.figures.reference import Reference, reference_of
+from chainsim.results.figures.reference import Reference, baseline_reference
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
@@ -65,13 +65,13 @@ def _matters_from_the_start(fault: Fault) -> bool:
     return follows_messages or fault.when is not None
 
 
-def has_usual_deadlines(scenario: Scenario) -> bool:
+def has_baseline_deadlines(scenario: Scenario) -> bool:
     """Whether a run's checks have the same deadlines as its baseline's. If not, a forked baseline
     inherits the run's deadlines, and is exact only if it needs no extra time after its end."""
     return scenario.expect.within is None and not total_clock_error_us(scenario)
 
 
-def has_usual_clients(scenario: Scenario, plan: Collection[Submission]) -> bool:
+def has_baseline_clients(scenario: Scenario, plan: Collection[Submission]) -> bool:
     """Whether a run has the clients of its baseline. In a large market, a party that sends nothing
     has a client only if a fault names it."""
     # Steps that were typed into a running network don't affect the clients at the start.
@@ -99,7 +99,7 @@ class BaselineFile:
         """Store the part of the baseline that comparisons need, and signal ``written``. If storing
         fails, the file stays empty."""
         protocol = self._protocol
-        reference = reference_of(baseline)
+        reference = baseline_reference(baseline)
         reducers: dict[type, Callable[[Any], Any]] = {
             MappingProxyType: lambda mapping: (dict, (dict(mapping),)),
             type(declaration_of(protocol)): lambda _declared: (declaration_of, (protocol,)),

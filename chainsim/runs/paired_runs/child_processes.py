@@ -25,7 +25,7 @@ from typing import IO, Any, Final, Generic, NoReturn, Self, TypeVar
 from msgspec import UnsetType
 
 from chainsim.support import system
-from chainsim.support.guard import outgoing
+from chainsim.support.guard import picklable_error
 from chainsim.support.stopping import POLL_S, signals_postponed
 
 T = TypeVar("T")
@@ -159,23 +159,23 @@ class Forks(Generic[T]):
         """Collect results until a job slot is free; this process uses it to prepare the next
         task."""
         while len(self._receivers) >= self.jobs:
-            self._collect()
+            self._collect_results()
 
     def wait(self) -> None:
         """Collect all results. Raises a task's exception."""
         while any(self._receivers.values()):
-            self._collect()
+            self._collect_results()
 
     def wait_until_readable(self, source: socket) -> None:
         """Collect results until ``source`` has data or has been closed at its other end."""
         while not wait([source], 0):
-            self._collect(source)
+            self._collect_results(source)
 
-    def _collect(self, *others: socket) -> None:
+    def _collect_results(self, *others: socket) -> None:
         """Wait briefly for a result or for one of the ``others``, and take all results."""
         ready = wait([*self._receivers, *others], POLL_S)
         for reader in [reader for reader in self._receivers if reader in ready]:
-            result = _result(reader)
+            result = _receive_result(reader)
             if on_result := self._receivers[reader]:
                 on_result(result)
             self.forget(reader)
@@ -199,7 +199,7 @@ def send_result(task: Callable[[], object], writer: Connection) -> None:
     try:
         _send(task(), writer)
     except BaseException as error:
-        sent = outgoing(error)
+        sent = picklable_error(error)
         sent.add_note(traceback.format_exc())
         _send(sent, writer)
 
@@ -235,7 +235,7 @@ def _has_exited(pid: int) -> bool:
         return True
 
 
-def _result(reader: Connection) -> Any:
+def _receive_result(reader: Connection) -> Any:
     try:
         result = reader.recv()
     except (EOFError, OSError):  # killed before or while it sent its result

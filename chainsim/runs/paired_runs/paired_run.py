@@ -32,8 +32,8 @@ from chainsim.runs.build import Simulation, build
 from chainsim.runs.paired_runs.branching import (
     BaselineFile,
     end_as_baseline,
-    has_usual_clients,
-    has_usual_deadlines,
+    has_baseline_clients,
+    has_baseline_deadlines,
     shares_beginning,
     start_us,
 )
@@ -74,11 +74,11 @@ def run_paired(
 def _branch_us(simulation: Simulation) -> int:
     """The time at which the baseline can branch off; 0 if it needs a simulation of its own."""
     scenario = simulation.scenario
-    if not shares_beginning(scenario) or not has_usual_clients(scenario, simulation.plan):
+    if not shares_beginning(scenario) or not has_baseline_clients(scenario, simulation.plan):
         return 0
     # If the faults lengthen the checks' deadlines, a branched baseline inherits those. It is then
     # exact only if it needs no extra time after the scenario's end.
-    if not has_usual_deadlines(scenario) and simulation.plan:
+    if not has_baseline_deadlines(scenario) and simulation.plan:
         margin_us = scenario.duration - simulation.plan[-1].at_us
         if margin_us < simulation.world.settings.timeout_us:
             return 0  # The last transaction is so late that extra time is likely.
@@ -121,7 +121,7 @@ class _Pair:
             # A user's protocol may have started a thread meanwhile.
             if saves_time and threading.active_count() <= threads:
                 with suppress(OSError):  # there is no room for another process or file
-                    baseline = self._fork()
+                    baseline = self._fork_baseline()
         finally:  # an interrupted run reports its faults too
             if self._from_us:
                 simulation.adopt(simulation.scenario)
@@ -130,7 +130,7 @@ class _Pair:
             self._from_us, self._turn = 0, "later"
         return simulation.run(self._report)
 
-    def _fork(self) -> Callable[[], Reference | None]:
+    def _fork_baseline(self) -> Callable[[], Reference | None]:
         """Start the baseline's process, and return a function that waits for its result."""
         protocol = self._simulation.scenario.consensus.protocol
         file = self._resources.enter_context(closing(BaselineFile(protocol)))
@@ -143,9 +143,9 @@ class _Pair:
 
         self._publish(self._simulation.world.progress())
         self._children.fork(in_fork)
-        return partial(self._collect, file, partial(waker.send, None))
+        return partial(self._collect_baseline, file, partial(waker.send, None))
 
-    def _collect(self, file: BaselineFile, wake: Callable[[], None]) -> Reference | None:
+    def _collect_baseline(self, file: BaselineFile, wake: Callable[[], None]) -> Reference | None:
         """Wait for the baseline; None if its process has ended without one."""
         wake()
         self._turn = "last"
@@ -188,6 +188,6 @@ class _Pair:
                 result = complete(self._simulation)
                 # Fall back to a separate simulation if this one isn't exact; see ``_branch_us``.
                 needed_extra_time = result.ended != "settled" or result.settling_us > 0
-                if has_usual_deadlines(scenario) or not needed_extra_time:
+                if has_baseline_deadlines(scenario) or not needed_extra_time:
                     return result
             return complete(build(undisturbed(scenario), memoise=True))

@@ -63,7 +63,7 @@ class DigestGuard:
             named["certificate"] = certificate.digest
             named |= {f"vote from {vote.sender}": vote.digest for vote in certificate.votes}
         for part, digest in named.items():
-            if digest != expected and self._is_foreign(digest):
+            if digest != expected and self._is_invented_digest(digest):
                 raise ForeignDigest(
                     f"the protocol misuses the interface: {record.node} delivered batch "
                     f"{expected.hex()[:8]} at height {record.sequence}, but its {part} names "
@@ -72,12 +72,12 @@ class DigestGuard:
                     "own into another field"
                 )
 
-    def _is_foreign(self, digest: Digest) -> bool:
+    def _is_invented_digest(self, digest: Digest) -> bool:
         """Whether an honest node made the digest up. Deciding another batch's digest, or one that
         an attacker invented, is a real violation instead."""
         first_sender = None
         for sent in self._sent:
-            for part in _parts(sent.message):
+            for part in _nested_values(sent.message):
                 if isinstance(part, Batch) and part.digest == digest:
                     return False
                 if part == digest:
@@ -85,7 +85,7 @@ class DigestGuard:
         return digest != NULL_DIGEST and first_sender in (None, *self._context.honest)
 
 
-def _parts(value: object) -> Iterator[object]:
+def _nested_values(value: object) -> Iterator[object]:
     """A value and everything inside it."""
     yield value
     if isinstance(value, msgspec.Struct):
@@ -94,4 +94,4 @@ def _parts(value: object) -> Iterator[object]:
         value = tuple(value.items())
     if isinstance(value, tuple | list):
         for item in value:
-            yield from _parts(item)
+            yield from _nested_values(item)

@@ -37,7 +37,7 @@ class ComparedCode(NamedTuple):
         return _PHRASES[self.state].format(f"{self.kind} {self.name}")
 
 
-def fingerprints(scenario: Scenario) -> dict[str, str]:
+def code_fingerprints(scenario: Scenario) -> dict[str, str]:
     """The digest of each of the user's classes in a scenario; empty if it can't be imported."""
     digests = {}
     for name in users_code(scenario):
@@ -53,12 +53,12 @@ def compare_code(scenario: Scenario, recorded: Mapping[str, str]) -> tuple[Compa
     """Import the user's classes, and compare them with the ``recorded`` fingerprints."""
     kinds = users_code(scenario)
     return tuple(
-        ComparedCode(name, kinds[name], _state(recorded.get(name) or UNKNOWN, digest))
-        for name, digest in fingerprints(scenario).items()
+        ComparedCode(name, kinds[name], _code_state(recorded.get(name) or UNKNOWN, digest))
+        for name, digest in code_fingerprints(scenario).items()
     )
 
 
-def _state(recorded: str, now: str) -> CodeState:
+def _code_state(recorded: str, now: str) -> CodeState:
     if not now:
         return "missing"
     if UNKNOWN in (recorded, now):

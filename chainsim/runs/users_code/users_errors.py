@@ -13,7 +13,7 @@ from types import FrameType
 from typing import Final, NamedTuple
 
 from chainsim._packages import PACKAGES
-from chainsim.support.guard import make_portable
+from chainsim.support.guard import make_error_picklable
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import UsersCode, users_code
 
@@ -31,7 +31,7 @@ class Origin(NamedTuple):
     line: int | None
 
 
-def origin_of(error: Exception, code: UsersCode) -> Origin | None:
+def error_origin(error: Exception, code: UsersCode) -> Origin | None:
     """Return the user's line at which ``error`` arose; None if no user's code was running."""
     return getattr(error, _ORIGIN, None) or origin_in(traceback.walk_tb(error.__traceback__), code)
 
@@ -58,12 +58,12 @@ def origin_in(frames: Iterable[tuple[FrameType, int]], code: UsersCode) -> Origi
 
 
 @contextmanager
-def keeping_origin(scenario: Scenario) -> Iterator[None]:
+def attach_error_origin(scenario: Scenario) -> Iterator[None]:
     """Attach its ``Origin`` to any exception, whose traceback is lost when it leaves a worker."""
     try:
         yield
     except Exception as error:
-        make_portable(error, {_ORIGIN: origin_of(error, users_code(scenario))})
+        make_error_picklable(error, {_ORIGIN: error_origin(error, users_code(scenario))})
         raise
 
 

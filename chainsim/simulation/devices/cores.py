@@ -68,11 +68,11 @@ class Cores:
         # Verification starts in the past if the event waited in the queue.
         since_us = self._dequeued[1] if self._dequeued[0] == now_us else now_us
         self._dequeued = (-1, 0)
-        end_us = max(now_us, self._spread(since_us, work.verifications, verify_us))
+        end_us = max(now_us, self._spread_tasks(since_us, work.verifications, verify_us))
         if execute_us:
             end_us += execute_us
             self._free_us = [end_us] * count
-        end_us = self._spread(end_us, work.signatures, sign_us)
+        end_us = self._spread_tasks(end_us, work.signatures, sign_us)
         # Work out the load for the utilisation figures.
         shared_us = work.verifications * verify_us + work.signatures * sign_us + self._remainder
         load_us, self._remainder = divmod(shared_us, count)
@@ -85,7 +85,7 @@ class Cores:
         self._load_until_us = from_us + load_us
         return Scheduled(end_us, from_us, load_us)
 
-    def _spread(self, from_us: int, count: int, each_us: int) -> int:
+    def _spread_tasks(self, from_us: int, count: int, each_us: int) -> int:
         """Give each of ``count`` tasks to the core that is free first; return when all are done."""
         free_us, end_us = self._free_us, from_us
         for _ in range(count if each_us else 0):

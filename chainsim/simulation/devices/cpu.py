@@ -108,7 +108,7 @@ class Ingress:
         return lost
 
 
-def work_done(now_us: int, node: NodeId, cost_us: int, effects: Iterable[Effect]) -> Worked:
+def worked_record(now_us: int, node: NodeId, cost_us: int, effects: Iterable[Effect]) -> Worked:
     """Build the ``Worked`` trace record that sums the ``Compute`` effects."""
     work = [effect for effect in effects if type(effect) is Compute]
     return Worked(

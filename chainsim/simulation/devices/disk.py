@@ -192,7 +192,7 @@ class Disk(nodes.host.Disk):
             return {}
         marks: dict[str, Mark] = {area: file.mark for area, file in self._files.items()}
         superblock = Superblock(self._owner, self._booted, marks)
-        image = {durable.SUPERBLOCK: durable.write_superblock(superblock)}
+        image = {durable.SUPERBLOCK: durable.encode_superblock(superblock)}
         for area, file in self._files.items():
             image[area] = bytes(file.image())
             if file.replacement:

@@ -87,7 +87,7 @@ class FileImage:
         if not data:
             initial = [encode(record) for record in self._unencoded[: self._initial]]
             data += wal.new_file(self._id, initial)
-            self._ends = wal.ends(bytes(data))
+            self._ends = wal.frame_end_offsets(bytes(data))
             del self._unencoded[: self._initial]
         for index, record in enumerate(self._unencoded, len(self._ends)):
             data += wal.frame(self._id.key, index, encode(record))

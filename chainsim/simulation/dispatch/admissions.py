@@ -88,7 +88,7 @@ class Admissions:
         if run.candidacy is None:
             return None
         if self._candidates.is_out_of_time(now_us, run):
-            self._fail(now_us, run)
+            self._fail_admission(now_us, run)
             return None
         self._progress.seats.queued[vote] = None
         return run.candidacy
@@ -98,9 +98,9 @@ class Admissions:
         on."""
         for admission in self._candidates.waiting_for(node):
             if admission.awaits_absent_node:
-                self._fail(now_us, admission)
+                self._fail_admission(now_us, admission)
 
-    def _fail(self, now_us: int, run: VerbRun) -> None:
+    def _fail_admission(self, now_us: int, run: VerbRun) -> None:
         self._candidates.unseated.add(run.verb.spec.subject)
         self._progress.note_seat(now_us, run, "none")
         self._progress.give_up(now_us, run, E_DEADLINE)

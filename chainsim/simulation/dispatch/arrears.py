@@ -131,13 +131,13 @@ class Arrears:
         """Return a draw or repayment, encoded and corrected for arrears; None for other steps."""
         if step not in self._owed_until:
             return None
-        owed = self._owed(step)
+        owed = self._overdue_face_values(step)
         transaction = tx.decode(step.plan.operation)
         assert transaction is not None
         body = transaction.body
         if isinstance(body, tx.CreditDraw):
             holding = body.securities_account, body.series
-            today = max(0, body.keep - self._ended_on(self._draw_days[step], holding))
+            today = max(0, body.keep - self._ended_face_value(self._draw_days[step], holding))
             keep = today + owed.get(holding, 0)
             body = replace(body, keep=min(keep, MAX_AMOUNT))
         elif isinstance(body, tx.CreditRepay):
@@ -148,12 +148,12 @@ class Arrears:
             body = replace(body, first=(*first, *body.first)[:MAX_RELEASES])
         return replace(transaction, body=body).encode()
 
-    def _ended_on(self, day: datetime.date, holding: Holding) -> int:
+    def _ended_face_value(self, day: datetime.date, holding: Holding) -> int:
         """The face value of the deliveries that were due on ``day`` but have already ended."""
         ended = self._ended[holding].items()
         return sum(face for due, face in ended if payment_day(due, self._closed) == day)
 
-    def _owed(self, step: DispatchStep) -> dict[Holding, int]:
+    def _overdue_face_values(self, step: DispatchStep) -> dict[Holding, int]:
         """The overdue face value of each holding that the step's bank pledges."""
         owed: dict[Holding, int] = defaultdict(int)
         pledged, last_day = self._pledged[step.plan.party], self._owed_until[step]

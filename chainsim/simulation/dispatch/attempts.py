@@ -165,7 +165,7 @@ class Attempts:
         is_believed = code == OK and not (self.doubts_receipts and plan.type in BIDS)
         if is_believed and self._auctions:  # With real processes, a reply can precede its block.
             self._auctions.books.enter(plan.party, plan.type, answered.operation)
-        if code == OK or not self._keep_refused(now_us, answered):
+        if code == OK or not self._keep_for_retry(now_us, answered):
             self.finish(now_us, answered)
         self._waiting.review_closings()
 
@@ -174,7 +174,7 @@ class Attempts:
         too."""
         undecided = [ended]
         for step in undecided:
-            if step is not ended and self._keep_refused(now_us, step):
+            if step is not ended and self._keep_for_retry(now_us, step):
                 continue
             step.state, step.ended_us = "done", now_us
             self._on_done(now_us, step)
@@ -186,7 +186,7 @@ class Attempts:
                 for (account, _), _ in step.debits:
                     self._release_displaced(now_us, account)
 
-    def _keep_refused(self, now_us: int, step: DispatchStep) -> bool:
+    def _keep_for_retry(self, now_us: int, step: DispatchStep) -> bool:
         """Hold or park a refused step for another attempt; return False if it gets none."""
         if isinstance(step, CleanUp):  # It undoes a failed action, which has its own retry logic.
             return False

@@ -21,7 +21,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.values.codes import OK
-from scenarios.workload.auction_book import Book, Books, Decision, is_same
+from scenarios.workload.auction_book import Book, Books, Decision, is_same_decision
 
 BIDS: Final = types_of("bid")
 _DECISIONS: Final = ("AUCTION_CLOSE", "AUCTION_ALLOT")
@@ -52,12 +52,12 @@ class Auctions:
         if not isinstance(stated, Decision) or (book := self.books.get(stated.auction)) is None:
             return plan.operation
         # Generated steps have a function, ``revised``, that decides again from the actual bids.
-        decided = plan.revised(book) if plan.revised else self._adapted(stated, book)
-        if is_same(decided, stated) or (transaction := tx.decode(plan.operation)) is None:
+        decided = plan.revised(book) if plan.revised else self._fit_to_book(stated, book)
+        if is_same_decision(decided, stated) or (transaction := tx.decode(plan.operation)) is None:
             return plan.operation
         return replace(transaction, body=decided).encode()
 
-    def _adapted(self, stated: Decision, book: Book) -> Decision:
+    def _fit_to_book(self, stated: Decision, book: Book) -> Decision:
         """Fit a hand-written close or allotment to the book, if only delays have made it wrong.
 
         A decision that would be wrong even with the delayed bids is returned unchanged, because
@@ -83,4 +83,4 @@ class Auctions:
                     and not isinstance(body, tx.BidCommit)
                 ):
                     planned.bids[bid_key] = body
-        return book.fitted(stated) if is_same(planned.fitted(stated), stated) else stated
+        return book.fitted(stated) if is_same_decision(planned.fitted(stated), stated) else stated

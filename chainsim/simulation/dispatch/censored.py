@@ -24,7 +24,7 @@ from chainsim.trace.records import Offered, Submitted
 from consensus.types import NodeId
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.plan.censoring import opposes, picks_own_victim, stops_all
+from scenarios.plan.censoring import censors_step, picks_own_victim, stops_all
 from scenarios.plan.order import opens_day
 from scenarios.workload.base import Submission
 
@@ -82,7 +82,7 @@ class Censored:
             if self._is_selective[index]:
                 self._censors[index] = fault
         for client in list(self._open if self._censors or self._has_seen_via else self._holds_up):
-            self._review(client)
+            self._review_client(client)
 
     def on_offered(self, record: Offered) -> None:
         if record.step is UNSET:  # a request outside the plan, such as a test of the network
@@ -108,9 +108,9 @@ class Censored:
             unsigned.pop()
         else:
             self._open[client].pop(answer.number, None)
-        return bool(self._censors or self._has_seen_via) and self._review(client)
+        return bool(self._censors or self._has_seen_via) and self._review_client(client)
 
-    def _review(self, client: NodeId) -> bool:
+    def _review_client(self, client: NodeId) -> bool:
         """Decide again whether a client is censored; return whether its entry changed."""
         before = self._holds_up.pop(client, None)
         steps = self._open[client].values()
@@ -131,6 +131,6 @@ class Censored:
             if picks_own_victim(fault) and self._victims.get(index) != step.party:
                 continue
             members = voting.hit.get(index, ())
-            if opposes(fault, members, step, voting.committee.quorum):
+            if censors_step(fault, members, step, voting.committee.quorum):
                 censors.update(node for node in members if not voting.failure(node))
         return voting.can_keep_out(censors)

@@ -30,7 +30,7 @@ CLOSES: Final = ("AUCTION_CLOSE", "OFFER_CLOSE")
 _BIDS: Final = types_of("bid", "order")
 
 
-def _sale(step: DispatchStep) -> tuple[str, str] | None:
+def _sale_key(step: DispatchStep) -> tuple[str, str] | None:
     """The kind and id of the sale that a step bids in or closes; None for any other step. A close
     that cancels an offer also gives None, since it need not wait for bids."""
     match body := step.intended_body():
@@ -43,11 +43,11 @@ def _sale(step: DispatchStep) -> tuple[str, str] | None:
 
 def _bids_before(close: DispatchStep, senders: Mapping[NodeId, Sender]) -> list[DispatchStep]:
     """The unfinished bids of a sale that are planned before its close, in planned order."""
-    if (sale := _sale(close)) is None:
+    if (sale := _sale_key(close)) is None:
         return []
     steps = (step for sender in senders.values() for step in sender.steps)
     bids = (step for step in steps if step.plan.type in _BIDS)
-    earlier = (bid for bid in bids if bid.plan.at_us < close.plan.at_us and _sale(bid) == sale)
+    earlier = (bid for bid in bids if bid.plan.at_us < close.plan.at_us and _sale_key(bid) == sale)
     return sorted(earlier, key=lambda bid: bid.index)
 
 
@@ -73,7 +73,7 @@ class Closing:
         """Decide the central bank's next action. ``is_free`` says that the close need not wait for
         any earlier step, such as the bid of a dealer that is not absent."""
         is_probed, self._is_probed = self._is_probed, False
-        if is_free and (is_probed or not self._has_outstanding()):
+        if is_free and (is_probed or not self._has_unfinished_bids()):
             return "close"
         if self.probe is not None or now_us < self._extended_until_us:
             return "wait"
@@ -107,7 +107,7 @@ class Closing:
         self.probe, self._is_probed = None, bool(self._extended_until_us)
         self._extended_until_us = until_us
 
-    def _has_outstanding(self) -> bool:
+    def _has_unfinished_bids(self) -> bool:
         return any(bid.state != "done" for bids in self._bids.values() for bid in bids)
 
     def has_queued(self, impaired: Collection[NodeId]) -> bool:

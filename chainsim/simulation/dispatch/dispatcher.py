@@ -114,7 +114,8 @@ class Dispatcher:
         """The steps that ``_wait_for_return`` holds back until their clients are properly
         online."""
         self._will_examine = self._will_check = False
-        """Whether an alarm is already set for ``_examine_next`` and for ``_find_absent``."""
+        """Whether an alarm is already set for ``_examine_next`` and for
+        ``_mark_absent_clients``."""
         self._effects: Final[list[Effect]] = []
         """The effects of the current event. The helper objects share the list, to keep the
         order."""
@@ -233,7 +234,7 @@ class Dispatcher:
             self._will_examine = False
             self._examine_next(now_us)
         elif alarm.timer == "patience":
-            self._find_absent(now_us)
+            self._mark_absent_clients(now_us)
         elif alarm.timer == "extension":
             self._waiting.review_closings()
         elif alarm.timer == "resume":
@@ -510,7 +511,7 @@ class Dispatcher:
 
     # Absence
 
-    def _find_absent(self, now_us: int) -> None:
+    def _mark_absent_clients(self, now_us: int) -> None:
         """Mark as absent the clients that have waited too long while the network served others."""
         self._will_check = False
         while (first := self._patience.first(now_us)) and first[1] <= 0:

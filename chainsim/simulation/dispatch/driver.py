@@ -38,7 +38,7 @@ from consensus.messages import Batch
 from consensus.types import NodeId
 
 
-def conditions_of(at_us: int, availability: Availability) -> Conditions:
+def conditions_event(at_us: int, availability: Availability) -> Conditions:
     """The present state of the network, as the dispatcher's event."""
     can_serve = availability.voting.quorum_works and not availability.blocks_all
     return Conditions(at_us, can_serve, availability.impaired(), availability.offline)
@@ -208,7 +208,7 @@ class DispatchDriver:
         """Tell the dispatcher the state of the network, including which clients are censored."""
         assert self._availability is not None
         assert self._censored is not None
-        conditions = conditions_of(at_us, self._availability)
+        conditions = conditions_event(at_us, self._availability)
         if censored := self._censored.clients:
             conditions = replace(conditions, censored=censored)
         if self._censored.has_seen_attack:

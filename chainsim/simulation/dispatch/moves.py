@@ -33,7 +33,7 @@ from nodes.block import Block
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_FROZEN, OK
 from scenarios.plan.order import body_of
-from scenarios.plan.refusal_causes import names_of
+from scenarios.plan.refusal_causes import ids_named_by
 from scenarios.verbs.register import Register
 from scenarios.verbs.spec import Lane, Leftover
 
@@ -84,7 +84,7 @@ class Moves:
         nothing could move, and to any step outside a move that uses an account left unopened so."""
         lane = step.plan.lane
         if lane is None:
-            return bool(self._withheld) and self._has_unopened(names_of(step.plan, step.place))
+            return bool(self._withheld) and self._has_unopened(ids_named_by(step.plan, step.place))
         if step.plan.type != "ACCOUNT_OPEN" or self.can_move(lane):
             return False
         return self._has_unopened(lane.accounts[:-1]) or any(
@@ -104,7 +104,7 @@ class Moves:
         otherwise overtake it. Returns None if there is none."""
         if not self._lanes:
             return None
-        for account in names_of(step.plan, step.place):
+        for account in ids_named_by(step.plan, step.place):
             for run in self._lanes.get(account, ()):
                 delayed = run.current
                 if run.failure or delayed is None or delayed.plan.at_us >= step.plan.at_us:
@@ -157,7 +157,7 @@ class Moves:
         """
         asset, substitutes = body.amount.asset, self._substitutes.get(lane, {})
         if (body.source, asset) in substitutes or self._funds.free(body.source, asset):
-            return self._source(lane, body.source, asset)
+            return self._chosen_source(lane, body.source, asset)
         taken = {account for holding, account in substitutes.items() if holding[1] == asset}
         for account in lane.accounts[:-1]:
             if account in lane.sources or account in taken or not self._funds.free(account, asset):
@@ -166,7 +166,7 @@ class Moves:
                 return account
         return body.source
 
-    def _source(self, lane: Lane, planned: str, asset: str) -> str:
+    def _chosen_source(self, lane: Lane, planned: str, asset: str) -> str:
         """Returns the substitute that was chosen for the account ``planned``, or else that
         account."""
         return self._substitutes.get(lane, {}).get((planned, asset), planned)
@@ -187,7 +187,7 @@ class Moves:
         # The receipt code of each transfer. The first step opens the account, and later steps are
         # missing if the lane ended early.
         codes = {
-            (self._source(lane, account, asset), asset): step.code
+            (self._chosen_source(lane, account, asset), asset): step.code
             for (account, asset), step in zip(lane.holdings, run.steps[1:], strict=False)
         }
         for account, asset in lane.old_holdings:
@@ -215,19 +215,19 @@ class Moves:
             if source != body.source:
                 self._substitutes[step.plan.lane][body.source, asset] = source
             self._unbooked.add((source, asset))
-        if account := self._ordered_account(step):
+        if account := self._account_under_order(step):
             self._orders[account].append(step)
 
     def wait_for_rival(self, step: DispatchStep) -> DispatchStep | None:
         """Make a forced transfer wait for a freeze of its account that is under way, and vice
         versa. Returns that other order, if there is one."""
-        for other in self._orders.get(self._ordered_account(step), ()):
+        for other in self._orders.get(self._account_under_order(step), ()):
             if other.state == "sent" and other.plan.type != step.plan.type:
                 step.follow(other)
                 return other
         return None
 
-    def _ordered_account(self, step: DispatchStep) -> str:
+    def _account_under_order(self, step: DispatchStep) -> str:
         """Returns the account that the step freezes, or empties by a move's forced transfer, or
         ""."""
         if step.plan.type != "FREEZE" and not step.plan.is_move:

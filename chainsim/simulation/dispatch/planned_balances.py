@@ -104,7 +104,7 @@ class Timeline:
 
     def balance_before(self, holding: Holding, position: int) -> int:
         """A free balance without the postings at this position and later ones."""
-        self._sort_in()
+        self._insert_unsorted()
         return self._free[holding] - self._histories[holding].total_from(position)
 
     def enter(self, block: Block, positions: Mapping[int, int]) -> None:
@@ -146,7 +146,7 @@ class Timeline:
     def credits(self) -> list[tuple[str, int]]:
         """The account and the position of each credit in the block that was just entered."""
         booked, settled, _ = self._unsorted[-1]
-        self._sort_in()
+        self._insert_unsorted()
         return [
             (account, position)
             for position, changes in booked + settled
@@ -154,18 +154,18 @@ class Timeline:
             if delta > 0
         ]
 
-    def _sort_in(self) -> None:
+    def _insert_unsorted(self) -> None:
         for booked, settled, free in self._unsorted:
             for position, changes in booked + settled:
                 self._add(position, changes)
-            self._postpone(settled, free)
+            self._postpone_unaffordable(settled, free)
         self._unsorted.clear()
 
     def _add(self, position: int, changes: Iterable[Change], sign: int = 1) -> None:
         for holding, delta in changes:
             self._histories[holding].add(position, sign * delta)
 
-    def _postpone(
+    def _postpone_unaffordable(
         self, settled: list[tuple[int, list[Change]]], free: Mapping[Holding, int]
     ) -> None:
         """Move each of the ``settled`` payments and trades to the first position at which its payer

@@ -130,9 +130,9 @@ class Purchases:
     def _can_pay(self, account: str, fallback: Fallback) -> bool:
         """Whether an account has the price, or will have it if the payments under way succeed."""
         missing = fallback.price - self._funds.free(account, fallback.currency)
-        return missing <= 0 or self._in_flight(account, fallback.currency) >= missing
+        return missing <= 0 or self._incoming_amount(account, fallback.currency) >= missing
 
-    def _in_flight(self, account: str, currency: str) -> int:
+    def _incoming_amount(self, account: str, currency: str) -> int:
         """The total, in minor units, that sent but unanswered steps will pay into an account."""
         total = 0
         for client, sender in self._clients.items():

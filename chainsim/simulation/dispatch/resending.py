@@ -150,7 +150,7 @@ class Resending:
         ):
             return False
         if refused not in self.credited and refused not in self._uncredited.keys:
-            self._uncredited.add(refused, _accounts(refused, code))
+            self._uncredited.add(refused, _unfunded_account_keys(refused, code))
         return True
 
     def unwatch(self, step: DispatchStep) -> None:
@@ -172,12 +172,12 @@ class Resending:
         bring the money. If there is none, return None: the refusal is final."""
         self.credited.discard(refused)
         self.watch(refused, refused.code)
-        return self._park(refused, [*_accounts(refused, refused.code), _ANY])
+        return self._park(refused, [*_unfunded_account_keys(refused, refused.code), _ANY])
 
     def park_displaced(self, refused: DispatchStep) -> None:
         """Park a step whose funds were spent by later steps, until any new money replaces them."""
         self.unwatch(refused)
-        self._displaced.add(refused, _accounts(refused, refused.code))
+        self._displaced.add(refused, _unfunded_account_keys(refused, refused.code))
 
     def release_displaced(
         self, account: str, can_pay: Callable[[DispatchStep], bool]
@@ -214,7 +214,7 @@ class Resending:
         return released
 
 
-def _accounts(refused: DispatchStep, code: str) -> list[Key]:
+def _unfunded_account_keys(refused: DispatchStep, code: str) -> list[Key]:
     """The keys of the accounts in which a step may have lacked funds."""
     keys = refusal_causes.lacked(refused.plan, refused.place, code)
     return [key for key in dict.fromkeys(keys) if key[0] == "account"]

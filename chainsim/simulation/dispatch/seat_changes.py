@@ -69,7 +69,7 @@ class SeatChanges:
             self._ask_for_block(now_us, run.steps[-1])
             seat = self._admission(now_us, run) if run.verb.spec.admit else self._removal(run)
             if seat:
-                self._decide(now_us, run, seat)
+                self._report_outcome(now_us, run, seat)
 
     def queue(self, now_us: int, step: DispatchStep) -> None:
         """Hold a change back until the ledger can take another."""
@@ -94,7 +94,7 @@ class SeatChanges:
         """
         for run in list(self.pending):
             if run.taking_effect and run.taking_effect.absent == expulsion.verb.spec.expel:
-                self._decide(now_us, run, "unused")
+                self._report_outcome(now_us, run, "unused")
         (step,) = expulsion.steps
         until_us = step.plan.at_us + self._patience_us
         if expulsion.prerequisites and step not in self.queued:
@@ -109,7 +109,7 @@ class SeatChanges:
             return False
         return len(self._permissions.register.members) > FEWEST
 
-    def _decide(self, now_us: int, run: VerbRun, seat: Seat) -> None:
+    def _report_outcome(self, now_us: int, run: VerbRun, seat: Seat) -> None:
         del self.pending[run]
         self._on_decided(now_us, run, seat)
 

@@ -28,7 +28,7 @@ from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.values.codes import E_PAUSED, E_STATE, OK
-from scenarios.verbs.outcome import Stop, is_harmless, shows_trade_ended
+from scenarios.verbs.outcome import Stop, is_harmless_refusal, shows_trade_ended
 from scenarios.verbs.spec import Leftover, PlannedVerb, Seat
 from scenarios.workload.base import Submission
 
@@ -129,7 +129,7 @@ class VerbRun:
 
     def on_result(self, step: DispatchStep) -> None:
         """Handle a step's final result: advance to the next step, or fail and plan the clean-up."""
-        code = _code_of(step)
+        code = _step_result_code(step)
         if self.failure:
             # The verb was given up after this step was sent. If this is its first step, no clean-up
             # was planned then. The step has now succeeded, so it must be undone.
@@ -182,12 +182,12 @@ def lane_verb(verb: PlannedVerb, step: Submission) -> PlannedVerb:
     return replace(for_customer, length=length, binding=length - 1)
 
 
-def _code_of(step: DispatchStep) -> str:
+def _step_result_code(step: DispatchStep) -> str:
     """The step's result as the verb sees it: OK to go on, or else the reason for the failure."""
     if isinstance(step.answer, records.Refused) and not step.code:
         return step.answer.reason
     if step.plan.is_move and step.plan.type != "ACCOUNT_OPEN" and step.code:
         return OK  # a move goes on with its other assets even if one transfer is refused
-    if is_harmless(step.plan.type, step.code):
+    if is_harmless_refusal(step.plan.type, step.code):
         return OK
     return step.code or "unreadable"  # Only Byzantine validators send a reply without a code.

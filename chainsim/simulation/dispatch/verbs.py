@@ -35,7 +35,7 @@ from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
 from consensus.types import NodeId
-from nodes.ledger.transactions import VaultReport, type_of
+from nodes.ledger.transactions import VaultReport, operation_type_name
 from nodes.ledger.values.codes import E_STATE, OK
 from scenarios.plan.order import body_of
 from scenarios.plan.refusal_causes import UNFUNDED
@@ -126,7 +126,7 @@ class Verbs:
     def _prepare_need_check(self, run: VerbRun, step: DispatchStep) -> None:
         """If the ledger's state may make a step unnecessary, queue it behind the earlier steps that
         could change that state. Also note whether the verb's node has a seat now."""
-        if not run.failure and _may_be_needless(step):
+        if not run.failure and _may_be_unnecessary(step):
             step.wait_in_queues(may_overlap=False)
             run.had_seat = run.verb.spec.subject in self._permissions.register.members
 
@@ -138,17 +138,17 @@ class Verbs:
             return True
         if run.failure:
             return not isinstance(step, CleanUp)
-        return self._is_needless(run, step)
+        return self._is_unnecessary(run, step)
 
     def drop(self, now_us: int, step: DispatchStep) -> None:
         """End a step that ``is_unwanted``, and record why."""
         self._progress.drop(now_us, step)
 
-    def _is_needless(self, run: VerbRun, step: DispatchStep) -> bool:
+    def _is_unnecessary(self, run: VerbRun, step: DispatchStep) -> bool:
         if step.plan.type == "VAULT_ATTEST":
             # A newer report of the stock came first, and this attestation could hide its shortfall.
             return (step.client, run.verb.series) in self._reported
-        if not _may_be_needless(step):
+        if not _may_be_unnecessary(step):
             return False
         if step.is_behind_others() or self._moves.delayed_move_before(step):
             return False  # It is examined again after those steps.
@@ -215,7 +215,9 @@ class Verbs:
             elif step.place is None:
                 step.code, step.state = code, "done"
                 self.on_done(answer.at_us, step)
-        elif self._progress.runs and code == OK and type_of(step.operation) == "UNPAUSE":
+        elif (
+            self._progress.runs and code == OK and operation_type_name(step.operation) == "UNPAUSE"
+        ):
             self._progress.on_unpaused(answer.at_us)
 
     def _was_overtaken(self, step: DispatchStep, code: str) -> bool:
@@ -237,6 +239,6 @@ class Verbs:
             step.followers = None
 
 
-def _may_be_needless(step: DispatchStep) -> bool:
+def _may_be_unnecessary(step: DispatchStep) -> bool:
     """Whether a step is planned only in case it is needed, such as a party's registration."""
     return step.plan.type in REGISTERED_TYPES or step.plan.is_move

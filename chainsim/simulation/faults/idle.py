@@ -11,7 +11,7 @@ from enum import IntEnum, auto
 from typing import Final
 
 from chainsim.support.text.names import names
-from nodes.byzantine import traits_of
+from nodes.byzantine import behaviour_traits
 from nodes.ledger.governance.validators import IN_PROGRESS
 from nodes.ledger.values.receipts import Receipt
 from nodes.touched import Deeds, Touched
@@ -62,7 +62,7 @@ def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
     if wraps_node and not touched.chances and processes in _STOPPED:
         return _STOPPED[processes]
     if isinstance(primitive, Hostile):
-        return _of_behaviour(primitive, touched, processes)
+        return _explain_idle_behaviour(primitive, touched, processes)
     if isinstance(primitive, OnLinks) and not touched.chances:
         return OnLinks.IDLE
     if isinstance(primitive, Link):
@@ -82,9 +82,9 @@ def reason(primitive: Primitive, touched: Touched, processes: Processes) -> str:
     return primitive.IDLE or NOT_ORDERED
 
 
-def _of_behaviour(primitive: Hostile, touched: Touched, processes: Processes) -> str:
+def _explain_idle_behaviour(primitive: Hostile, touched: Touched, processes: Processes) -> str:
     """Explain why a Byzantine behaviour had no effect."""
-    kind = traits_of(primitive.behaviour)
+    kind = behaviour_traits(primitive.behaviour)
     if touched.chances and kind.IDLE:
         return kind.IDLE
     if kind.AS_PRIMARY and not touched.chances and processes is not Processes.LEADING:
@@ -94,9 +94,9 @@ def _of_behaviour(primitive: Hostile, touched: Touched, processes: Processes) ->
     return f"it changed none of the messages that it sent ({names(sorted(touched.unchanged))})"
 
 
-def no_attack(primitive: Hostile, deeds: Deeds, processes: Processes) -> str:
+def explain_no_attack(primitive: Hostile, deeds: Deeds, processes: Processes) -> str:
     """Explain why a Byzantine validator never made the attack that its behaviour stands for."""
-    kind = traits_of(primitive.behaviour)
+    kind = behaviour_traits(primitive.behaviour)
     if processes in _STOPPED:
         return _STOPPED[processes]
     if kind.AS_PRIMARY and not deeds.has_led and processes is not Processes.LEADING:

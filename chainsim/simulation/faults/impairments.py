@@ -20,7 +20,7 @@ from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import CERTAIN, LinkRule
 from chainsim.simulation.mangling import Flapping
-from chainsim.simulation.network.paths import cuts
+from chainsim.simulation.network.paths import cuts_link
 from chainsim.trace.records import FlappingLinks, Hindered
 from consensus.messages import Message, Reply, Request
 from scenarios.faults.primitives import Slow, SlowDisk
@@ -33,7 +33,7 @@ _CLIENT_MESSAGES: Final[tuple[type[Message], ...]] = (Request, Reply)
 """The message type that a client sends, and the one that it receives."""
 
 
-def hindered(
+def impairment_record(
     now_us: int, world: Cluster, active: Iterable[Window], occupied: Iterable[SimHost] = ()
 ) -> Hindered:
     """Return the record of what the ``active`` faults impair. ``occupied`` are hosts whose fault
@@ -73,7 +73,7 @@ class _LinkEffects:
         self.shared: set[_Link] = set()
 
     def add_client_links(self, window: Window, targeted_clients: set[int]) -> None:
-        for client, link, rule in _client_links(self.world, window):
+        for client, link, rule in _faulty_client_links(self.world, window):
             if _filters_all(rule):
                 self.filtered.append(link)
             if client in targeted_clients:
@@ -83,9 +83,9 @@ class _LinkEffects:
 
     def add_blockages(self, fault: int, rule: LinkRule, links: list[_Link]) -> None:
         types = rule.mangler.action.types if rule.mangler else ()
-        if carries_nothing(rule) or rule.flapping or _filters_all(rule):
+        if blocks_all_messages(rule) or rule.flapping or _filters_all(rule):
             self.losses.append((fault, types, links))
-        if carries_nothing(rule):
+        if blocks_all_messages(rule):
             # An ordered connection needs both directions, so a cut in one stops the other too.
             if self.world.network.ORDERED:
                 self.losses.append((fault, (), [(b, a) for a, b in links]))
@@ -158,12 +158,12 @@ class _LinkEffects:
         )
 
 
-def carries_nothing(rule: LinkRule) -> bool:
+def blocks_all_messages(rule: LinkRule) -> bool:
     """Whether no message passes a link while the rule applies."""
-    return bool(rule.gate) or cuts(rule)
+    return bool(rule.gate) or cuts_link(rule)
 
 
-def _client_links(world: Cluster, window: Window) -> Iterator[tuple[int, _Link, LinkRule]]:
+def _faulty_client_links(world: Cluster, window: Window) -> Iterator[tuple[int, _Link, LinkRule]]:
     """Yield (client, link, rule) wherever a fault may lose or delay requests or replies."""
     for rule, entries in groupby(window.links or (), itemgetter(2)):
         loses = rule.cut or rule.gate or rule.loss or rule.corrupt

@@ -23,7 +23,7 @@ import msgspec
 from chainsim.simulation.cluster import Cluster
 from chainsim.simulation.devices.clock import Clock
 from chainsim.simulation.devices.clock import Pace as ClockPace
-from chainsim.simulation.faults.impairments import carries_nothing, hindered
+from chainsim.simulation.faults.impairments import blocks_all_messages, impairment_record
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule
@@ -34,7 +34,7 @@ from consensus.effects import Effect, TimerKey
 from consensus.events import Event
 from consensus.messages import Message
 from consensus.types import NodeId
-from nodes.byzantine import Options, traits_of
+from nodes.byzantine import Options, behaviour_traits
 from nodes.hostile_clients import Tactics
 from nodes.node import Node
 from nodes.touched import WITHHELD
@@ -74,14 +74,14 @@ class Interpreter:
     def change(self, now_us: int, window: Window) -> None:
         """Update links, hosts and clocks after a fault began or ended."""
         if window.rules:
-            self._rewire(now_us, window)
+            self._update_links(now_us, window)
         kinds = {type(primitive) for primitive in window.planned.primitives}
         if kinds & {Slow, SlowDisk}:
             self._set_speeds()
             if window not in self._active:
                 self._report_until_free(now_us, window)
         if kinds & {LyingDisk, TornDisk, FullDisk, PowerCut}:
-            self._watch_disks()
+            self._apply_disk_faults()
         if kinds & {Step, Pace}:
             self._set_clocks(now_us, window)
         if kinds & {Hostile, HostileInRound, HostileClient}:
@@ -98,7 +98,7 @@ class Interpreter:
         """Give a host the links, speeds, disk faults and clock of the site that it has moved to."""
         self._set_rules(now_us)
         self._set_speeds()
-        self._watch_disks()
+        self._apply_disk_faults()
         host.set_clock(now_us, self._clock(host))
         self._emit_impairments(now_us)
 
@@ -128,14 +128,14 @@ class Interpreter:
         sender = self._world.network.hosts[client].instance
         for window in self._active:
             rules = (entry[2] for entry in window.links or () if entry[0] == sender)
-            if any(map(carries_nothing, rules)):
+            if any(map(blocks_all_messages, rules)):
                 self._world.network.transmission.touch(now_us, window.touched, WITHHELD)
 
     def _emit_impairments(self, now_us: int) -> None:
         """Record which nodes and links the faults impair now, for the liveness checks."""
         hosts = self._world.hosts
         occupied = [hosts[index] for index, until_us in self._occupied.items() if until_us > now_us]
-        self._world.recorder.detail(hindered(now_us, self._world, self._active, occupied))
+        self._world.recorder.detail(impairment_record(now_us, self._world, self._active, occupied))
 
     def set_reach(self) -> None:
         """Set how far ahead of virtual time each validator may process its messages.
@@ -165,12 +165,12 @@ class Interpreter:
     def _set_rules(self, now_us: int) -> None:
         """Rebuild each host's table of the rules on its outgoing links."""
         rules: dict[int, dict[int, list[LinkRule]]] = {}
-        for window in self._by_start():
+        for window in self._faults_by_start():
             if window.links is None:
                 window.links = [
                     (source, target, rule)
                     for primitive, rule in window.rules
-                    for source, target in self._links(window, primitive)
+                    for source, target in self._affected_links(window, primitive)
                 ]
             for source, target, rule in window.links:
                 rules.setdefault(source, {}).setdefault(target, []).append(rule)
@@ -179,7 +179,7 @@ class Interpreter:
             host.rules = {target: tuple(several) for target, several in links.items()}
         self._world.network.rules_changed(now_us)
 
-    def _rewire(self, now_us: int, window: Window) -> None:
+    def _update_links(self, now_us: int, window: Window) -> None:
         """Update the link rules. If the fault has ended, release the messages that it held back."""
         self._set_rules(now_us)
         for _, rule in window.rules:
@@ -199,7 +199,7 @@ class Interpreter:
             if isinstance(buffer, Holding):
                 self._release(now_us + 1, buffer.released_by(sender.instance, message))
 
-    def _by_start(self) -> list[Window]:
+    def _faults_by_start(self) -> list[Window]:
         """The active faults by start time. An effect of several faults is credited to the first."""
         return sorted(self._active, key=lambda window: (window.began_us, window.order))
 
@@ -208,10 +208,10 @@ class Interpreter:
             sender = self._world.hosts[arrival[1] >> INSTANCE_SHIFT]
             self._world.network.transmission.release(now_us, sender, arrival)
 
-    def _links(self, window: Window, primitive: Primitive) -> list[tuple[int, int]]:
+    def _affected_links(self, window: Window, primitive: Primitive) -> list[tuple[int, int]]:
         """The links that one action of a fault affects, as (sender, receiver) host numbers."""
         if isinstance(primitive, Partition):
-            sides = self._sides(window, primitive)
+            sides = self._partition_sides(window, primitive)
             return [
                 (source, target)
                 for source, side in sides.items()
@@ -228,7 +228,7 @@ class Interpreter:
             pairs = [(one, other) for one, other in links if one in sources or other in sources]
         return [(one.instance, other.instance) for one, other in pairs if one is not other]
 
-    def _sides(self, window: Window, partition: Partition) -> dict[int, int]:
+    def _partition_sides(self, window: Window, partition: Partition) -> dict[int, int]:
         """Map each node in a partition's groups, by instance number, to the index of its group."""
         sides: dict[int, int] = {}
         for host in self._world.hosts[1:]:
@@ -294,13 +294,13 @@ class Interpreter:
                     because.append(window.touched)
         return Clock(ahead_us, tuple(paces), tuple(because)) if ahead_us or paces else None
 
-    def _watch_disks(self) -> None:
+    def _apply_disk_faults(self) -> None:
         """Apply the active disk faults. A *watched* disk is one at which a write may crash the
         host."""
         for host in self._world.hosts[1:]:
             host.disk.lies = host.disk_watched = False
             host.disk.tears = None
-        for window in reversed(self._by_start()):
+        for window in reversed(self._faults_by_start()):
             for primitive in window.planned.primitives:
                 if not isinstance(primitive, LyingDisk | TornDisk | FullDisk | PowerCut):
                     continue
@@ -320,7 +320,7 @@ class Interpreter:
             return
         freezing = [
             window
-            for window in self._by_start()
+            for window in self._faults_by_start()
             if any(host in window.hit(freeze.nodes) for freeze in window.of(Freeze))
         ]
         if freezing:
@@ -350,7 +350,7 @@ class Interpreter:
             host.set_handler(self.handler(host), forget)
             # Some attacks act unprompted, so their timers must fire at once.
             takes_lead = any(
-                traits_of(hostile.behaviour).TAKES_LEAD for hostile in window.of(Hostile)
+                behaviour_traits(hostile.behaviour).TAKES_LEAD for hostile in window.of(Hostile)
             )
             starts_at_once = takes_lead or any(window.of(HostileClient))
             if starts_at_once and host.instance in window.wrappers:

@@ -32,7 +32,7 @@ from chainsim.trace.records import (
     Reached,
     Record,
 )
-from consensus.causes import Cause, cause_of
+from consensus.causes import Cause, parse_cause
 from consensus.effects import Effect, Milestone
 from consensus.events import Boot
 from consensus.messages import Batch, Certificate
@@ -41,7 +41,7 @@ from nodes.block import Block, block_of
 from nodes.chain_spec import ChainSpec
 from nodes.effects import BlockExecuted, StateInstalled
 from nodes.ledger.execution import Ledger
-from nodes.ledger.store.kinds import BALANCE, Key, entry_of
+from nodes.ledger.store.kinds import BALANCE, Key, decode_entry
 from nodes.ledger.store.state import key_bytes, value_bytes
 from nodes.ledger.values.receipts import EPOCH_END, BlockOutcome, Posting
 from nodes.ledger.values.records import NO_BALANCE
@@ -113,14 +113,14 @@ class Miscalculations:
             is_booting = True  # the blocks on the disk must give the same results as before
             effects = boot(event)
             is_booting = False
-            if cause_of(validator.halted) is Cause.DIVERGED and validator.id not in self._muted:
+            if parse_cause(validator.halted) is Cause.DIVERGED and validator.id not in self._muted:
                 # The previous process recorded its halt on disk, but crashed before reporting it
                 # to the trace. Report it now, before any other protocol event.
                 steps = (n for n, effect in enumerate(effects) if isinstance(effect, Milestone))
                 halt = Milestone("halted", 0, validator.ledger.height, cause=validator.halted)
                 effects.insert(next(steps, len(effects)), halt)
             elif not (validator.halted or is_twin) and validator.id in self._muted:
-                self._forget(validator)
+                self._forget_halt(validator)
             return effects
 
         def appending(height: Sequence, *decision: Any) -> tuple[Block, BlockOutcome]:
@@ -136,7 +136,7 @@ class Miscalculations:
 
         vars(validator).update(_boot=booting, _append=appending)
 
-    def _forget(self, validator: Validator) -> None:
+    def _forget_halt(self, validator: Validator) -> None:
         """Treat a halted validator as voting again, after it has lost the record of its halt, as
         with a new disk. If it still has spoilt blocks, replaying them marks it as diverged
         again."""
@@ -146,7 +146,7 @@ class Miscalculations:
             self._heights.difference_update([place for place in self._heights if place[0] == node])
         self._muted.remove(node)
         self._since.pop(node, None)
-        self._disqualify(self._world.now_us)
+        self._record_disqualified(self._world.now_us)
 
     def _append(
         self,
@@ -166,7 +166,7 @@ class Miscalculations:
             return *append(height, batch, certificate), None
         # Each validator has an error of its own size, so that no two of them agree.
         size = self._world.network.hosts[validator.id].instance if errs else 0
-        outcome, error = _execute(ledger, height, time_us, batch, size)
+        outcome, error = _execute_with_miscredit(ledger, height, time_us, batch, size)
         block = block_of(height, parent_hash, batch, outcome, certificate)
         chain.append(block)
         if parent is None and error is None:
@@ -177,7 +177,7 @@ class Miscalculations:
             spec.genesis, None, spec.verifier, spec.declared
         )
         spare.install(height - 1, time_us, *(parent.own_trees if parent else before))
-        if _execute(spare, height, time_us, batch, size)[0] == outcome:
+        if _execute_with_miscredit(spare, height, time_us, batch, size)[0] == outcome:
             spare.install(height - 1, time_us, *(parent.correct_trees if parent else before))
             correct_parent = parent.correct.header.hash if parent else parent_hash
             result = spare.execute_block(height, time_us, batch)
@@ -201,7 +201,7 @@ class Miscalculations:
         if spoilt is None:
             return {}
         changes = spoilt.own_trees[0].changes_to(spoilt.correct_trees[0])
-        return dict(entry_of(*change) for change in changes)
+        return dict(decode_entry(*change) for change in changes)
 
     # The trace
 
@@ -212,12 +212,12 @@ class Miscalculations:
             return
         if isinstance(record, Executed | Installed):
             self._record_block(record)
-            self._disqualify(record.at_us)
+            self._record_disqualified(record.at_us)
             return
-        is_halt = isinstance(record, Reached) and cause_of(record.cause) is Cause.DIVERGED
+        is_halt = isinstance(record, Reached) and parse_cause(record.cause) is Cause.DIVERGED
         if is_halt and any(node == record.node for node, _ in self._heights):
             self._muted.add(record.node)
-            self._disqualify(record.at_us)
+            self._record_disqualified(record.at_us)
         self._world.recorder.record(record)
 
     def _record_block(self, record: Executed | Installed) -> None:
@@ -247,7 +247,7 @@ class Miscalculations:
             effect = BlockExecuted(replace(correct, certificate=block.certificate), record.replayed)
         recorder.record(RECORDS[type(effect)](at_us, node, effect))
 
-    def _disqualify(self, at_us: int) -> None:
+    def _record_disqualified(self, at_us: int) -> None:
         """Record which diverged validators can't help to decide further blocks.
 
         A diverged validator's checkpoints match no others, so none becomes stable for it. Even if
@@ -267,7 +267,7 @@ class Miscalculations:
         self._disqualified = states
 
 
-def _execute(
+def _execute_with_miscredit(
     ledger: Ledger, height: Sequence, time_us: int, batch: Batch, size: int
 ) -> tuple[BlockOutcome, Posting | None]:
     """Execute a block, and credit its first receiver of cash with ``size`` minor units too many."""

@@ -59,16 +59,16 @@ class Outsiders:
     def schedule(self, at_us: int, window: Window) -> None:
         """Schedule an attempt. Like any fault event, it stops the simulated CPUs from running ahead
         of its time."""
-        self._world.scheduler.push(at_us, FAULT, self._event_id(), self._attempt, window)
+        self._world.scheduler.push(at_us, FAULT, self._event_id(), self._send_forgeries, window)
 
     def stop(self, window: Window) -> None:
-        self._world.scheduler.cancel(self._attempt, window)
+        self._world.scheduler.cancel(self._send_forgeries, window)
 
     def _event_id(self) -> int:
         self._events += 1
         return self._events << COUNTER_SHIFT
 
-    def _attempt(self, now_us: int, _event_id: int, window: Window) -> None:
+    def _send_forgeries(self, now_us: int, _event_id: int, window: Window) -> None:
         if self._world.closed:
             return
         self._announce(now_us)

@@ -17,7 +17,7 @@ from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.windows import Window
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.scheduler import TIMER
-from chainsim.simulation.status import is_changing
+from chainsim.simulation.status import is_committee_changing
 from nodes.host import Write
 from nodes.touched import STARTED
 from scenarios.faults.primitives import Down, FullDisk, Leave, NewKey, PowerCut, RecoverNext, Rot
@@ -127,7 +127,7 @@ class ProcessFaults:
         members = [h for h in world.validators if committee is not None and h.id in committee]
         if committee is None or world.council is None:
             return "nobody could order the new key"
-        if is_changing(world):
+        if is_committee_changing(world):
             return "put off: another change of the committee was under way"
         down = sum(1 for host in members if not host.up or host.paused)
         if down >= committee.n - committee.quorum:

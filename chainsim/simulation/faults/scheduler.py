@@ -45,7 +45,7 @@ from scenarios.faults import Fault
 from scenarios.faults.base import SENT, STAGE_ENDED, is_picked_in_run
 from scenarios.faults.network import Mangle
 from scenarios.faults.primitives import EVERYBODY, Gate, Hold, Intrude, Miscalculate, Slow, SlowDisk
-from scenarios.loading.cross_field_rules.fault_budget import is_foreseen
+from scenarios.loading.cross_field_rules.fault_budget import is_planned_clock_fault
 
 _BEGIN_BIT: Final = 1 << 34
 _INDEX_SHIFT: Final = 20
@@ -117,9 +117,9 @@ class FaultScheduler:
         planned = self._plan(fault)
         begins_us = fault.begins_us()
         if begins_us is not None:
-            self._schedule(planned, begins_us)
+            self._schedule_begin(planned, begins_us)
         if fault.when is not None:
-            self._await(planned, fault.when.event)
+            self._await_trigger(planned, fault.when.event)
         if any(isinstance(primitive, Gate) for primitive in planned.primitives):
             self._last_stage = planned
             network = self._world.network
@@ -148,7 +148,7 @@ class FaultScheduler:
         if fault.when is not None:
             self._trigger(now_us, planned, fault.when.event)
         elif fault.at is not None and fault.at > now_us:
-            self._schedule(planned, fault.at)
+            self._schedule_begin(planned, fault.at)
         else:
             self._begin(now_us, planned)
 
@@ -170,13 +170,13 @@ class FaultScheduler:
             self._triggers.listen_for([SENT])
         return planned
 
-    def _await(self, planned: Planned, event: str) -> None:
+    def _await_trigger(self, planned: Planned, event: str) -> None:
         """Make a fault wait for ``event``. A stage waits for the previous stage, if there is
         one."""
         if event != STAGE_ENDED:
             self._triggers.add(planned, event)
         elif self._last_stage is None:
-            self._schedule(planned, 0)
+            self._schedule_begin(planned, 0)
         else:
             self._last_stage.successors.append(planned)
 
@@ -193,7 +193,7 @@ class FaultScheduler:
         them."""
         byzantine: dict[NodeId, None] = {}
         for planned in self._planned:
-            if not planned.fault.makes_hostile() or is_foreseen(planned.fault):
+            if not planned.fault.makes_hostile() or is_planned_clock_fault(planned.fault):
                 continue
             begins_us = planned.fault.begins_us()
             if "primary" in planned.fault.selectors() and begins_us != 0:
@@ -258,10 +258,10 @@ class FaultScheduler:
         site."""
         now_us = self._world.now_us
         # After the scenario's end, a move is awaited for as long as the end of a fault would be.
-        near_us = self._near_us(self._closed_us) if self._world.closed else None
+        near_us = self._end_wait_limit_us(self._closed_us) if self._world.closed else None
         return bool(self.ahead) or self.standbys.is_waiting(now_us, near_us)
 
-    def _near_us(self, closed_us: int) -> int:
+    def _end_wait_limit_us(self, closed_us: int) -> int:
         """How long after the scenario's end, at ``closed_us``, a fault's end is still awaited."""
         return max(closed_us, NEAR_INTERVALS * self._world.settings.status_interval_us)
 
@@ -317,14 +317,14 @@ class FaultScheduler:
         interval_us = self._world.settings.status_interval_us
         for window in self.active:
             left_us = 0 if window.ends_us is None else window.ends_us - now_us
-            if left_us > self._near_us(now_us) and window not in self.distant:
+            if left_us > self._end_wait_limit_us(now_us) and window not in self.distant:
                 self.ahead -= 1
                 if left_us > DISTANT_INTERVALS * interval_us:
                     window.ends_us = None
                 else:
                     self.distant.append(window)
 
-    def _schedule(self, planned: Planned, at_us: int) -> None:
+    def _schedule_begin(self, planned: Planned, at_us: int) -> None:
         self.ahead += 1
         self._beginnings += 1
         number = _BEGIN_BIT | planned.index << _INDEX_SHIFT | planned.windows
@@ -340,7 +340,7 @@ class FaultScheduler:
         if fault.every is not None:
             next_us = now_us + fault.every
             if fault.until is None or next_us < fault.until:
-                self._schedule(planned, next_us)
+                self._schedule_begin(planned, next_us)
 
     def _begin(self, now_us: int, planned: Planned) -> None:
         fault = planned.fault
@@ -504,7 +504,7 @@ class FaultScheduler:
 
     def _trigger(self, now_us: int, planned: Planned, event: str) -> None:
         if event == SENT:  # Begin a microsecond later, so that the message still leaves.
-            self._schedule(planned, now_us + 1)
+            self._schedule_begin(planned, now_us + 1)
         else:
             self._begin(now_us, planned)
 

@@ -25,7 +25,7 @@ from scenarios.support.rng import Stream
 from scenarios.values.client_ids import client_id
 
 
-def _clients_meant(world: Cluster, fault: Fault) -> dict[str, NodeId]:
+def _clients_named_by(world: Cluster, fault: Fault) -> dict[str, NodeId]:
     """Party name -> its client, for the names that mean a client and not a node in ``fault``.
 
     The name of a party with a planned ``admit`` means its client if the fault ends before the
@@ -49,7 +49,7 @@ class Selection:
     def __init__(self, world: Cluster, name: str, fault: Fault | None = None) -> None:
         self._world = world
         self._name = name
-        self._clients = _clients_meant(world, fault) if fault else {}
+        self._clients = _clients_named_by(world, fault) if fault else {}
         self._known: dict[str, tuple[SimHost, ...]] = {}
 
     def hosts(self, selectors: Sequence[str]) -> tuple[SimHost, ...]:
@@ -78,7 +78,7 @@ class Selection:
     def differs_in(self, fault: Fault) -> bool:
         """Whether a name that is already resolved would mean a client instead in ``fault``, a copy
         of this fault with another end time."""
-        changed = _clients_meant(self._world, fault).keys() - self._clients.keys()
+        changed = _clients_named_by(self._world, fault).keys() - self._clients.keys()
         return not changed.isdisjoint(self._known)
 
     def include(self, host: SimHost, *, by_place: bool) -> list[str]:

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from chainsim.simulation.cluster import Cluster
-from chainsim.simulation.faults.impairments import carries_nothing
+from chainsim.simulation.faults.impairments import blocks_all_messages
 from chainsim.simulation.faults.interpreter import Interpreter
 from chainsim.simulation.faults.processes import ProcessFaults
 from chainsim.simulation.faults.windows import Window
@@ -64,7 +64,7 @@ class Standbys:
         """Start or stop the hosts' timers; call it whenever faults may have changed their state."""
         for host in self.hosts:
             assert host.standby is not None
-            if not self._is_out(host):
+            if not self._is_site_unavailable(host):
                 self._due_us.pop(host, None)
                 continue
             if host not in self._due_us:
@@ -72,7 +72,7 @@ class Standbys:
             elif self._due_us[host] < now_us and not any(self._outages_of_spare(host)):
                 due_us = self._due_us[host] = now_us  # the other site has just been repaired
             else:
-                self._blame_spare(now_us, host)
+                self._record_blocked_switch(now_us, host)
                 continue
             # A host's events follow the faults of the same instant, so a node that is repaired
             # just in time stays where it is.
@@ -84,13 +84,13 @@ class Standbys:
         # Mark the move as overdue, so that `review` makes it as soon as the spare is repaired.
         self._due_us[host] = now_us - 1
         if any(self._outages_of_spare(host)):
-            self._blame_spare(now_us, host)
+            self._record_blocked_switch(now_us, host)
             return
         del self._due_us[host]
         self._move(now_us, host)
         self.review(now_us)
 
-    def _blame_spare(self, now_us: int, host: SimHost) -> None:
+    def _record_blocked_switch(self, now_us: int, host: SimHost) -> None:
         """If faults at the spare site block an overdue move, record that among their effects, so
         that the report doesn't call them harmless."""
         if self._due_us[host] < now_us:
@@ -119,7 +119,7 @@ class Standbys:
         self._interpreter.moved(now_us, host)
         host.boot(now_us)
 
-    def _is_out(self, host: SimHost) -> bool:
+    def _is_site_unavailable(self, host: SimHost) -> bool:
         """Whether a fault keeps the host's present site down, paused or cut off."""
         if host.paused or (not host.up and self._processes.holds_down(host)):
             return True
@@ -151,7 +151,7 @@ class Standbys:
             if isinstance(primitive, Partition):
                 if window.is_apart(primitive, host, city):
                     return True
-            elif carries_nothing(rule) and not rule.gate and window.hits_site(host, city):
+            elif blocks_all_messages(rule) and not rule.gate and window.hits_site(host, city):
                 return True
         return False
 
@@ -168,4 +168,4 @@ class Standbys:
 
 def _are_linked(one: SimHost, other: SimHost) -> bool:
     rules = (*one.rules.get(other.instance, ()), *other.rules.get(one.instance, ()))
-    return not any(map(carries_nothing, rules))
+    return not any(map(blocks_all_messages, rules))

@@ -131,7 +131,7 @@ class Window:
         self.rules: Final = tuple(
             (primitive, rule)
             for number, primitive in enumerate(planned.primitives)
-            if (rule := _rule(self, number, primitive, now_us)) is not None
+            if (rule := _link_rule(self, number, primitive, now_us)) is not None
         )
         self.links: list[tuple[int, int, LinkRule]] | None = None
         """The affected links as (sender, receiver, rule); None until computed."""
@@ -307,7 +307,7 @@ class Window:
         for deeds in copies:
             if not deeds.attacked:
                 process = (self.processes_at_end or self.processes())[deeds.node]
-                deeds.no_attack = idle.no_attack(next(self.of(Hostile)), deeds, process)
+                deeds.no_attack = idle.explain_no_attack(next(self.of(Hostile)), deeds, process)
         return tuple(copies)
 
     def _idle_reason(self) -> str:
@@ -329,9 +329,9 @@ class Window:
     def processes(self) -> dict[NodeId, idle.Processes]:
         """For each selected node: whether it has been down, paused, running or leading since the
         fault began. That helps to explain why a fault had no effect."""
-        return {host.id: self._process(host) for host in self.hosts}
+        return {host.id: self._process_state(host) for host in self.hosts}
 
-    def _process(self, host: SimHost) -> idle.Processes:
+    def _process_state(self, host: SimHost) -> idle.Processes:
         has_booted = host.incarnation != self._incarnations[host]
         if not (host in self._ran or has_booted or host.resumed_us > self.began_us):
             return idle.Processes.PAUSED if host.up else idle.Processes.DOWN
@@ -349,7 +349,7 @@ def _virtual_us(host: SimHost, local_us: int) -> int:
     return local_us if host.clock is None else host.clock.read_at_us
 
 
-def _rule(window: Window, number: int, primitive: Primitive, now_us: int) -> LinkRule | None:
+def _link_rule(window: Window, number: int, primitive: Primitive, now_us: int) -> LinkRule | None:
     """The link rule for one action of a fault; None if it doesn't affect links."""
     planned = window.planned
     head: dict[str, Any] = {

@@ -118,11 +118,11 @@ class Flow:
             self.in_flight -= count
             self._armed_us, self._backoffs, self._has_probed = at_us, 0, False
             if at_us <= self._grows_until_us:
-                self._grow(count)
+                self._grow_window(count)
         if self.window > INITIAL_WINDOW and not self.in_flight and not self.queue:
-            self._restart(now_us)
+            self._shrink_idle_window(now_us)
 
-    def _restart(self, now_us: int) -> None:
+    def _shrink_idle_window(self, now_us: int) -> None:
         """Halve the window once for each RTO without data (RFC 2861; ``tcp_cwnd_restart``)."""
         idle_us = now_us - max(self.sent_us, self._validated_us)
         if halvings := max(0, idle_us) // (self.rtt_us + MIN_RTO_US):
@@ -135,7 +135,7 @@ class Flow:
             self.window = window
         self._validated_us, self._used = now_us, 0
 
-    def _grow(self, count: int) -> None:
+    def _grow_window(self, count: int) -> None:
         """Enlarge the window for ``count`` acknowledged segments: by one for each in slow start,
         and afterwards by one for each full window."""
         slow_start = max(0, min(count, self.threshold - self.window))
@@ -184,13 +184,13 @@ class Flow:
         if len(lost) > tail:
             add_hole(inner_bytes, len(lost) - tail, piece.is_copy)
         if ack_us is not None:
-            self._expect(ack_us, arrived)
+            self._schedule_ack(ack_us, arrived)
         elif arrived:
             add_hole(arrived_bytes, arrived, True)
         if tail:
             add_hole(lost_bytes - inner_bytes, tail, piece.is_copy)
 
-    def _expect(self, at_us: int, count: int) -> None:
+    def _schedule_ack(self, at_us: int, count: int) -> None:
         """Schedule an acknowledgement of ``count`` segments, which also reveals earlier losses."""
         if self.acks:
             at_us = max(at_us, self.acks[-1][0])
@@ -214,7 +214,7 @@ class Flow:
             return False
         self._armed_us, self._has_probed = now_us, True
         if is_probe:
-            self._requeue(now_us, [self._last_segment()])
+            self._requeue(now_us, [self._split_last_segment()])
             return True
         due, self.holes = self.holes, []  # an RTO: resend everything, and return to slow start
         self._requeue(now_us, due)
@@ -222,7 +222,7 @@ class Flow:
         self._backoffs += 1
         return True
 
-    def _last_segment(self) -> Hole:
+    def _split_last_segment(self) -> Hole:
         """Split off the last unacknowledged segment, which a tail loss probe sends again."""
         hole = self.holes[-1]
         piece = hole.piece

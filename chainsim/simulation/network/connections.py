@@ -21,7 +21,7 @@ from chainsim.simulation.draws import Draws
 from chainsim.simulation.links import LinkRule
 from chainsim.simulation.meter import Meter
 from chainsim.simulation.network import timing
-from chainsim.simulation.network.paths import Paths, blocking, cuts
+from chainsim.simulation.network.paths import Paths, blocking_rules, cuts_link
 from chainsim.simulation.network.streams import Connection, Pair, Segment
 from chainsim.simulation.scheduler import MESSAGE, Scheduler
 from consensus.effects import Send
@@ -106,7 +106,7 @@ class Connections:
         pair.is_dialling = False
         if not (pair.host(0).up and pair.host(1).up):
             return
-        if rule := next(filter(cuts, blocking(now_us, *pair.routes)), None):
+        if rule := next(filter(cuts_link, blocking_rules(now_us, *pair.routes)), None):
             self._paths.touch(now_us, rule.touched, BROKEN)
         else:
             self.connect(now_us, pair, dialler)
@@ -119,7 +119,7 @@ class Connections:
         there, back = pair.routes[dialler], pair.routes[1 - dialler]
         words = self.word(pair), self.word(pair), self.word(pair)
         done_us = now_us + paths.signal_us(there, words[0]) + paths.signal_us(back, words[1])
-        rule = next(blocking(now_us, there, back), None)
+        rule = next(blocking_rules(now_us, there, back), None)
         if rule or paths.loses_signal(there, words[0]) or paths.loses_signal(back, words[1]):
             connection.failures += 1
             if rule:
@@ -162,7 +162,7 @@ class Connections:
         cut_us, connection.cut_us = connection.cut_us, None
         for route in connection.pair.routes:
             for rule in route.rules:
-                if cuts(rule):
+                if cuts_link(rule):
                     connection.cut_us = now_us if cut_us is None else cut_us
                     times.append((connection.cut_us + timing.RESET_AFTER_US, rule))
                 elif (flap := rule.flapping) and flap.down_us > timing.RESET_AFTER_US:
@@ -206,7 +206,7 @@ class Connections:
         self._close(now_us, 0, (connection, side))
         route, word = pair.routes[side], self.word(pair)
         wait_us = self._paths.signal_us(route, word)
-        if any(blocking(now_us, route)) or self._paths.loses_signal(route, word):
+        if any(blocking_rules(now_us, route)) or self._paths.loses_signal(route, word):
             wait_us = timing.RESET_AFTER_US
         self.later(now_us + wait_us, self._close, (connection, 1 - side))
 

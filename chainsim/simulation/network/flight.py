@@ -20,7 +20,7 @@ import msgspec
 
 from chainsim.simulation.draws import Draws, Identity
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
-from chainsim.simulation.mangling import Claims, Clogged, Mangler, corrupted, corrupted_by
+from chainsim.simulation.mangling import Claims, Clogged, Mangler, corrupt_field, corrupted_by
 from consensus.messages import Message
 from nodes.touched import COPIED, DAMAGED, DELAYED, HELD, LOST, Touched
 from scenarios.faults.primitives import Mangle
@@ -96,7 +96,7 @@ def flight_of(
     for rule in rules:
         touched = rule.touched
         touched.chances += 1
-        if _loses(rule, flight, identity, message, now_us, draws):
+        if _drops_message(rule, flight, identity, message, now_us, draws):
             if flight.cause:
                 touched.covered += 1
             else:
@@ -112,9 +112,9 @@ def flight_of(
             if flight.bandwidth_bps is None or rule.bandwidth_bps < flight.bandwidth_bps:
                 flight.bandwidth_bps, narrowest = rule.bandwidth_bps, rule
         if rule.duplicate is not None:
-            flight.duplicate = either(flight.duplicate or 0, rule.duplicate)
+            flight.duplicate = chance_of_either(flight.duplicate or 0, rule.duplicate)
         if rule.reorder is not None:
-            flight.reorder = either(flight.reorder or 0, rule.reorder)
+            flight.reorder = chance_of_either(flight.reorder or 0, rule.reorder)
     for rule in pacing:
         if rule is not slowest and rule is not narrowest:
             rule.touched.covered += 1
@@ -140,12 +140,12 @@ def is_held_by(rule: LinkRule, claims: Claims, message: Message, now_us: int, dr
     return claims.is_selected[rule.holding] and rule.holding.holds(claims.identity[1], message)
 
 
-def either(one: int, other: int) -> int:
+def chance_of_either(one: int, other: int) -> int:
     """The chance that at least one of two independent events happens."""
     return one + other - (one * other >> CHANCE_BITS)
 
 
-def _loses(
+def _drops_message(
     rule: LinkRule,
     flight: Flight,
     identity: Identity,
@@ -154,7 +154,7 @@ def _loses(
     draws: Draws,
 ) -> bool:
     """Whether a rule drops the message; its other effects are noted in ``flight``."""
-    if rule.cut or (rule.loss and _happens(rule.loss, rule, identity, draws)):
+    if rule.cut or (rule.loss and _draw_chance(rule.loss, rule, identity, draws)):
         return True
     if rule.flapping is not None:
         return rule.flapping.is_down(now_us)
@@ -170,7 +170,7 @@ def _loses(
             _mangle(rule.touched, rule.mangler, flight)
         elif rule.holding.holds(identity[1], message):
             _buffer(rule.touched, rule.holding, flight)
-    elif rule.corrupt and _happens(rule.corrupt, rule, identity, draws):
+    elif rule.corrupt and _draw_chance(rule.corrupt, rule, identity, draws):
         draw = draws.words(*identity, 2, rule.salt)[1]
         flight.message = corrupted_by(flight.message, draw)
         flight.acts.append((rule.touched, DAMAGED))
@@ -194,10 +194,10 @@ def _selects(
     rule.touched.matches = max(rule.touched.matches, mangler.seen)
     if is_match and mangler.picker is not None:
         is_match = mangler.picker.picks(now_us, identity, message)
-    return is_match and _happens(mangler.chance, rule, identity, draws)
+    return is_match and _draw_chance(mangler.chance, rule, identity, draws)
 
 
-def _happens(chance: int, rule: LinkRule, identity: Identity, draws: Draws) -> bool:
+def _draw_chance(chance: int, rule: LinkRule, identity: Identity, draws: Draws) -> bool:
     """Draw whether an effect of ``rule`` with the probability ``chance`` hits this message."""
     word = draws.words(*identity, 1, rule.salt)[0]
     return word >> LOSS_SHIFT & CHANCE_MASK < chance
@@ -214,7 +214,7 @@ def _buffer(touched: Touched, buffer: Clogged, flight: Flight) -> None:
 def _mangle(touched: Touched, mangler: Mangler, flight: Flight) -> None:
     action = mangler.action
     if action.field is not None:
-        flight.message = corrupted(flight.message, action.field)
+        flight.message = corrupt_field(flight.message, action.field)
         flight.acts.append((touched, DAMAGED))
         return
     flight.manglings.append(action)

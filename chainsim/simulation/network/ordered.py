@@ -51,7 +51,7 @@ from chainsim.simulation.network.connections import Connections, Switch
 from chainsim.simulation.network.datagrams import Network
 from chainsim.simulation.network.flight import is_held_by
 from chainsim.simulation.network.gates import Gates
-from chainsim.simulation.network.paths import Paths, Route, blocking
+from chainsim.simulation.network.paths import Paths, Route, blocking_rules
 from chainsim.simulation.network.streams import Connection, Pair, Segment
 from chainsim.simulation.scheduler import MESSAGE, Scheduler
 from chainsim.simulation.send_queue import COALESCED
@@ -253,7 +253,7 @@ class OrderedNetwork(Network):
         if now_us and not pair.host(1 - side).up:  # at time 0 it may be about to boot
             return None
         # A reconnection fails while a fault blocks the link.
-        if pair.latest and (rule := next(blocking(now_us, *pair.routes), None)):
+        if pair.latest and (rule := next(blocking_rules(now_us, *pair.routes), None)):
             self._paths.touch(now_us, rule.touched, LOST)
             return None
         return self._connections.connect(now_us, pair, side)
@@ -298,7 +298,7 @@ class OrderedNetwork(Network):
         at_us = leaves_us + timing.backoff_us(segment.failures, word)
         at_us += sum(route.target.delay_us(word) for route in pair.routes)
         is_late = now_us - segment.failed_us >= timing.RESET_AFTER_US
-        if not any(blocking(now_us, *pair.routes)):
+        if not any(blocking_rules(now_us, *pair.routes)):
             until_us = now_us + self.recovery_us() if is_late else at_us
             self._waits.wait(now_us, segment.failed_us, until_us, "link")
         if is_late:

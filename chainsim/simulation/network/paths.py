@@ -24,7 +24,7 @@ from chainsim.simulation.network.flight import (
     CHANCE_MASK,
     LOSS_SHIFT,
     Flight,
-    either,
+    chance_of_either,
     flight_of,
 )
 from chainsim.simulation.network.transmission import Transmission
@@ -43,16 +43,16 @@ class Route(NamedTuple):
         return self.sender.rules.get(self.target.instance, ())
 
 
-def cuts(rule: LinkRule) -> bool:
+def cuts_link(rule: LinkRule) -> bool:
     """Whether a fault's link rule blocks all messages for as long as the fault is active."""
     return rule.cut or rule.clog is not None or max(rule.loss, rule.corrupt) >= CERTAIN
 
 
-def blocking(now_us: int, *routes: Route) -> Iterator[LinkRule]:
+def blocking_rules(now_us: int, *routes: Route) -> Iterator[LinkRule]:
     """Yield the fault rules that block all messages on any of the given routes right now."""
     for route in routes:
         for rule in route.rules:
-            if cuts(rule) or (rule.flapping is not None and rule.flapping.is_down(now_us)):
+            if cuts_link(rule) or (rule.flapping is not None and rule.flapping.is_down(now_us)):
                 yield rule
 
 
@@ -139,5 +139,5 @@ class Paths(Transmission):
         """Whether random loss or corruption drops a packet without data, as of a handshake."""
         loss = self._loss
         for rule in route.rules:
-            loss = either(loss, either(rule.loss, rule.corrupt))
+            loss = chance_of_either(loss, chance_of_either(rule.loss, rule.corrupt))
         return word >> LOSS_SHIFT & CHANCE_MASK < loss

@@ -39,7 +39,7 @@ from chainsim.simulation.network.congestion import (
 from chainsim.simulation.network.datagrams import Network, Words
 from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT
 from chainsim.simulation.network.ordered import OrderedNetwork
-from chainsim.simulation.network.paths import blocking
+from chainsim.simulation.network.paths import blocking_rules
 from chainsim.simulation.network.streams import Connection, Segment
 from chainsim.simulation.network.tcp_paths import ACK_SHIFT, MEDIAN, TcpPaths
 from chainsim.simulation.scheduler import MESSAGE, NEVER_US, Scheduler
@@ -128,7 +128,7 @@ class TcpNetwork(OrderedNetwork):
         occurrence: int,
     ) -> None:
         """Send a message to each target, by the fast path if possible and else through its flow's
-        queue. For speed, the fast path is an inlined ``_send_piece`` without faults or loss."""
+        queue. For speed, the fast path is an inlined ``_send_segments`` without faults or loss."""
         now_ns, size, loss = now_us * 1000, message.wire_size, self._loss
         flows, paths, is_traced = self._flows, self._paths, self._recorder.messages
         for target in targets:
@@ -167,7 +167,7 @@ class TcpNetwork(OrderedNetwork):
                             flow.note_use(now_us)
                     arrivals_us = flow.connection.last_arrival_us
                     if arrivals_us[flow.side] > at_us:
-                        at_us = self._in_order_us(now_us, flow, at_us)
+                        at_us = self._in_order_delivery_us(now_us, flow, at_us)
                     arrivals_us[flow.side] = at_us
                     paths.arrives(at_us, arrival, target, message)
                     continue
@@ -236,7 +236,7 @@ class TcpNetwork(OrderedNetwork):
             allowed = max(flow.window - flow.in_flight, int(is_forced))
             if count and not allowed:
                 break
-            self._send_piece(now_us, flow, min(count, allowed))
+            self._send_segments(now_us, flow, min(count, allowed))
             is_forced = False
         if connection.is_reset:
             return
@@ -246,7 +246,7 @@ class TcpNetwork(OrderedNetwork):
         if at_us != NEVER_US and (at_us != flow.wake_us or at_us == now_us):
             self._scheduler.push_own(at_us, MESSAGE, self._wake, flow)
         flow.wake_us, flow.stalled_us = at_us, None
-        if at_us != NEVER_US and not any(blocking(now_us, there, back)):
+        if at_us != NEVER_US and not any(blocking_rules(now_us, there, back)):
             self._report_waits(now_us, flow, there.sender)
 
     def _report_waits(self, now_us: int, flow: Flow, sender: SimHost) -> None:
@@ -260,7 +260,7 @@ class TcpNetwork(OrderedNetwork):
             meter = sender.link_meter if sender.kind == "validator" else self._waits
             meter.wait(now_us, flow.queue[0].of.queued_us, flow.wake_us, "link")
 
-    def _send_piece(self, now_us: int, flow: Flow, count: int) -> None:
+    def _send_segments(self, now_us: int, flow: Flow, count: int) -> None:
         """Transmit ``count`` segments from the head of the queue, and decide which are lost. The
         count is 0 if the data fits into the spare room of the previous segment."""
         piece, paths = flow.queue[0], self._paths
@@ -310,7 +310,7 @@ class TcpNetwork(OrderedNetwork):
         failed_us = piece.failed_us
         is_late = failed_us is not None and now_us - failed_us >= timing.RESET_AFTER_US
         if is_late and count and ack_us is None:
-            if not any(blocking(now_us, there, back)):
+            if not any(blocking_rules(now_us, there, back)):
                 self._waits.wait(now_us, segment.queued_us, now_us + self.recovery_us(), "link")
                 self.count_loss(now_us)
             self._connections.time_out(now_us, flow.connection)
@@ -339,7 +339,7 @@ class TcpNetwork(OrderedNetwork):
             self._waits.wait(now_us, piece.failed_us, flow.sent_us, "link")
         segment.arrives_us, segment.leaves_ns = segment.latest_us, flow.sent_us * 1000
         if self._reports:
-            self._in_order_us(now_us, flow, segment.latest_us)
+            self._in_order_delivery_us(now_us, flow, segment.latest_us)
             heappush(
                 self._heap, (segment.latest_us, MESSAGE, segment.event_id, self._arrive, segment)
             )
@@ -348,10 +348,10 @@ class TcpNetwork(OrderedNetwork):
         while stream and stream[0].arrives_us is not None:
             segment = stream.popleft()
             del self._undelivered[segment]
-            at_us = self._in_order_us(now_us, flow, segment.latest_us)
+            at_us = self._in_order_delivery_us(now_us, flow, segment.latest_us)
             self._paths.arrives(at_us, segment.event_id, target, segment.message)
 
-    def _in_order_us(self, now_us: int, flow: Flow, at_us: int) -> int:
+    def _in_order_delivery_us(self, now_us: int, flow: Flow, at_us: int) -> int:
         """A message's time of delivery, which is never before that of an earlier message."""
         arrivals_us = flow.connection.last_arrival_us
         if arrivals_us[flow.side] > at_us:

@@ -16,8 +16,8 @@ import msgspec
 from chainsim.simulation.draws import Identity
 from chainsim.simulation.latency import QUANTILES
 from chainsim.simulation.links import CHANCE_BITS, LinkRule
-from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT, either
-from chainsim.simulation.network.paths import Paths, Route, blocking, cuts
+from chainsim.simulation.network.flight import CHANCE_MASK, LOSS_SHIFT, chance_of_either
+from chainsim.simulation.network.paths import Paths, Route, blocking_rules, cuts_link
 from nodes.touched import DAMAGED, LOST
 
 MEDIAN: Final = QUANTILES // 2
@@ -48,12 +48,12 @@ class TcpPaths(Paths):
         lost: set[int] = set()
         if self._loss and count:
             words = self._draws.words(*identity, count)[1:] if count > 1 else ()
-            lost = _below(self._loss, (word, *words))
+            lost = _hit_positions(self._loss, (word, *words))
             if lost and self._spare():  # background loss is paused
                 lost.clear()
         for rule in filter(_is_lossy, route.rules):
             words = self._draws.words(*identity, count, rule.salt)
-            hit = _below(either(rule.loss, rule.corrupt), words)
+            hit = _hit_positions(chance_of_either(rule.loss, rule.corrupt), words)
             if hit - lost:
                 self.touch(now_us, rule.touched, LOST if rule.loss else DAMAGED)  # statistics
             lost |= hit
@@ -61,11 +61,11 @@ class TcpPaths(Paths):
 
     def loses_acks(self, now_us: int, back: Route, word: int, count: int) -> bool:
         """Whether the acknowledgements of ``count`` segments are all lost on the way ``back``."""
-        if any(blocking(now_us, back)):
+        if any(blocking_rules(now_us, back)):
             return True
         loss = 0 if self.is_loss_paused() else self._loss
         for rule in back.rules:
-            loss = either(loss, either(rule.loss, rule.corrupt))
+            loss = chance_of_either(loss, chance_of_either(rule.loss, rule.corrupt))
         acks = min(-(-count // 2), CHANCE_BITS)  # one for every second segment
         # All are lost with the probability loss**acks; the shift keeps it in CHANCE_BITS bits.
         return bool(word >> ACK_SHIFT < loss**acks >> CHANCE_BITS * (acks - 1))
@@ -73,9 +73,9 @@ class TcpPaths(Paths):
 
 def _is_lossy(rule: LinkRule) -> bool:
     """Whether a fault rule loses or corrupts some segments at random, but doesn't block all."""
-    return bool(rule.loss or rule.corrupt) and not cuts(rule)
+    return bool(rule.loss or rule.corrupt) and not cuts_link(rule)
 
 
-def _below(chance: int, words: tuple[int, ...]) -> set[int]:
+def _hit_positions(chance: int, words: tuple[int, ...]) -> set[int]:
     """The positions of the random words that make an event of probability ``chance`` happen."""
     return {i for i, word in enumerate(words) if word >> LOSS_SHIFT & CHANCE_MASK < chance}

@@ -1,9 +1,10 @@
 """The ways in which a dishonest group can misuse government debt, for ``chainsim attack``.
 
-Each public function except ``renew_rate`` tries one misuse on a ``Misuse``, a private copy of the
-ledger. It returns the party and amount concerned (a ``Subject``), or None if the ledger refused.
-``trial.do`` sends a transaction that only the group signs. ``trial.routine`` sends ordinary
-business that sets the scene, which honest parties may sign too. Both return whether it succeeded.
+Each public function except ``renew_exchange_rate`` tries one misuse on a ``Misuse``, a private copy
+of the ledger. It returns the party and amount concerned (a ``Subject``), or None if the ledger
+refused. ``trial.do`` sends a transaction that only the group signs. ``trial.routine`` sends
+ordinary business that sets the scene, which honest parties may sign too. Both return whether it
+succeeded.
 
 The role ``mof`` is the ministry of finance, and ``dealer`` a bank. The *cap* limits the total debt.
 It is set in US cents, so the day's exchange rate decides how much of it a sale uses. Names with
@@ -26,7 +27,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.codes import E_FROZEN
 from nodes.ledger.values.records import MAX_AMOUNT, MAX_RATE_E4, Series
-from scenarios.tables.genesis_spec import foreign
+from scenarios.tables.genesis_spec import currency_unless_home
 from scenarios.values.derived_ids import opening_ids
 
 BILL: Final = "TRIAL-BILL"
@@ -73,13 +74,13 @@ def _bill(trial: Misuse, days: int = 2) -> Series | None:
     return trial.ledger.get(kinds.SERIES, BILL)
 
 
-def _sell(trial: Misuse, bill: Series, face: int, price_e4: int, bank: str) -> bool:
+def _auction_to_bank(trial: Misuse, bill: Series, face: int, price_e4: int, bank: str) -> bool:
     """Auction ``face`` to a bank, which pays with money that the group creates for it."""
     account = next(opening_ids(bank, bank, "trial"), "")
     share = tx.Allotment(bank, 1, face)
     # At the highest possible exchange rate, the sale uses up the least of the cap.
     if trial.ledger.genesis.policies.has_cap:
-        currency = foreign(bill.currency, trial.ledger.genesis.currency)
+        currency = currency_unless_home(bill.currency, trial.ledger.genesis.currency)
         trial.do(tx.FxFixing(date=trial.today, rate_e4=MAX_RATE_E4, currency=currency))
     cost = tx.Money(bill.currency, ceil(Fraction(face * price_e4, PAR_E4)))
     bid = tx.Bid(
@@ -111,18 +112,18 @@ def _sell_at_par(trial: Misuse, bill: Series, units: int) -> Subject | None:
     # A bid at a fair price is ordinary business, so the bank need not belong to the group.
     bank = _own_bank(trial) or trial.opening.others.get("dealer")
     face = units * bill.denomination
-    if bank and _sell(trial, bill, face, PAR_E4, bank):
+    if bank and _auction_to_bank(trial, bill, face, PAR_E4, bank):
         return Subject(bank, face, bill.currency)
     return None
 
 
-def issue(trial: Misuse) -> Subject | None:
+def issue_without_order(trial: Misuse) -> Subject | None:
     """Sell more of a series, without an order from its issuer."""
     bill = _bill(trial)
     return _sell_at_par(trial, bill, 1000) if bill else None
 
 
-def exceed_cap(trial: Misuse) -> Subject | None:
+def exceed_debt_cap(trial: Misuse) -> Subject | None:
     """Sell more debt than the cap allows at the true exchange rate, by fixing a false rate."""
     genesis = trial.ledger.genesis
     cap_cents = genesis.policies.programme_cap_cents
@@ -178,7 +179,7 @@ def sell_cheaply(trial: Misuse) -> Subject | None:
         used = trial.ledger.get(*kinds.PROGRAMME)
         face = min(face, cap_cents - (used.locked_cents if used else 0))
     face -= face % bill.denomination
-    if _sell(trial, bill, face, PAR_E4 // 100, bank) and _pass_two_days(trial):
+    if _auction_to_bank(trial, bill, face, PAR_E4 // 100, bank) and _pass_two_days(trial):
         trial.do(tx.Redeem(series=BILL))
     loss = before - trial.ledger.balance(*treasury)
     return Subject(bank, loss, bill.currency) if loss > 0 else None
@@ -255,15 +256,15 @@ def _subscribe(trial: Misuse, investor: str, account: str, bill: Series) -> None
     if trial.routine(offer) and trial.send([investor], order):
         trial.routine(tx.OfferClose(offer=id_))
         trial.routine(tx.DayOpen(date=trial.tomorrow))
-        renew_rate(trial, bill.currency)
+        renew_exchange_rate(trial, bill.currency)
         trial.routine(tx.OfferSettle(offer=id_))
 
 
-def renew_rate(trial: Misuse, currency: str) -> None:
+def renew_exchange_rate(trial: Misuse, currency: str) -> None:
     """Repeat the last exchange rate for today. Under a cap, a sale needs the day's rate."""
     genesis = trial.ledger.genesis
     if genesis.policies.has_cap:
         last = trial.ledger.reader().get(latest_fx_key(genesis, currency))
         rate_e4 = last.rate_e4 if last else UNIT_E4
-        named = foreign(currency, genesis.currency)
+        named = currency_unless_home(currency, genesis.currency)
         trial.routine(tx.FxFixing(date=trial.today, rate_e4=rate_e4, currency=named))

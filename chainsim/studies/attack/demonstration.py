@@ -45,7 +45,7 @@ class Conditions(NamedTuple):
     """The time from a member's first sight of a freeze order to the suspect's payment."""
 
 
-def answer_of(prospect: Prospect, seen: Demonstration) -> Answer:
+def goal_answer(prospect: Prospect, seen: Demonstration) -> Answer:
     """Answer "yes" if the run reached the goal, and "no" only if theory excludes it and a real
     attack failed. Otherwise, the goal is "not shown"."""
     if seen.reached:
@@ -68,16 +68,16 @@ def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, s
     text = ""
     for _ in range(min(count, MAX_ATTEMPTS)):
         untried.remove(first)
-        text, run = _attempt(plan, conditions, first)
-        if row.prospect is Prospect.IMPOSSIBLE and _is_reached(plan, run):
+        text, run = _run_attack(plan, conditions, first)
+        if row.prospect is Prospect.IMPOSSIBLE and _is_goal_reached(plan, run):
             longer = conditions._replace(watch_us=OVERTIME * conditions.watch_us)
-            text, run = _attempt(plan, longer, first)
-        seen = _observe(plan, run, members)
+            text, run = _run_attack(plan, longer, first)
+        seen = _summarise_attack(plan, run, members)
         if row.goal is Aim.VETO_BID and seen.reached and seen.code:
             # The bid was executed but refused, because it came too late. So a delay sufficed, which
             # a single member can cause.
             row = replace(row, means=Means.DELAY, needs=1, prospect=Prospect.POSSIBLE)
-        row = replace(row, answer=answer_of(row.prospect, seen), demonstration=seen)
+        row = replace(row, answer=goal_answer(row.prospect, seen), demonstration=seen)
         if row.answer is not Answer.NOT_SHOWN or run.is_cut_short or not untried:
             break
         # Under some protocols, the leader changes with every block. Shift the order so that a
@@ -88,10 +88,10 @@ def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, s
     return row, text
 
 
-def _attempt(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[str, ExcerptRun]:
+def _run_attack(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[str, ExcerptRun]:
     """Run the attack with the leader at index ``first`` in front; return its file and its run."""
     excerpt, steps, honest = plan.excerpt, plan.steps, conditions.members.honest
-    scenario = _under_attack(plan, conditions, first)
+    scenario = _attack_scenario(plan, conditions, first)
     if plan.row.goal is Aim.DELAY_FREEZE:
         # The suspect pays shortly after a member first sees the freeze order. Runs are
         # deterministic, so a trial run without the payment finds that moment.
@@ -104,7 +104,7 @@ def _attempt(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[str,
     return text, ExcerptRun(text, honest, excerpt.at_us)
 
 
-def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scenario:
+def _attack_scenario(plan: AttackPlan, conditions: Conditions, first: int) -> Scenario:
     """Add the members' fault to the scenario, and rotate the leader order to start at ``first``."""
     base, members, request = conditions.base, conditions.members, plan.steps[0]
     scenario = replace(
@@ -130,11 +130,11 @@ def _under_attack(plan: AttackPlan, conditions: Conditions, first: int) -> Scena
     elif plan.row.goal not in (Aim.HALT, Aim.FORGE):
         fault = replace(fault, clients=(request.from_,), transactions=(request.tx,))
     if plan.row.means is Means.ENTRY_NODE and members.serve(request.from_):
-        scenario = _rerouted(scenario, request.from_, members.route(request.from_))
+        scenario = _with_entry_route(scenario, request.from_, members.route(request.from_))
     return replace(scenario, faults=(fault,))
 
 
-def _rerouted(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenario:
+def _with_entry_route(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenario:
     """The scenario in which ``sender`` tries its *entry nodes*, which relay its requests to the
     validators, in the order of ``route``."""
     parties = {party.id: party for party in scenario.genesis.parties}
@@ -145,7 +145,7 @@ def _rerouted(scenario: Scenario, sender: str, route: tuple[str, ...]) -> Scenar
     return replace(scenario, genesis=replace(scenario.genesis, parties=tuple(parties.values())))
 
 
-def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstration:
+def _summarise_attack(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstration:
     """Sum up a run: whether the members got to attack, and whether they reached their goal."""
     executions, at_us = run.executions(0), plan.excerpt.at_us
     # Up to f members can do harm only while one of them leads. If they could have led but didn't,
@@ -165,7 +165,7 @@ def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstrati
         subject=plan.subject,
         at_us=at_us,
         watched_us=end_us - at_us,
-        reached=_is_reached(plan, run),
+        reached=_is_goal_reached(plan, run),
         attacked=attacked,
         wait_us=executions[0].at_us - at_us if executions else None,
         code=executions[0].receipt.code if executions else "",
@@ -173,7 +173,7 @@ def _observe(plan: AttackPlan, run: ExcerptRun, members: Members) -> Demonstrati
     )
 
 
-def _is_reached(plan: AttackPlan, run: ExcerptRun) -> bool | None:
+def _is_goal_reached(plan: AttackPlan, run: ExcerptRun) -> bool | None:
     """Whether the members reached their goal; None if the run doesn't tell."""
     # Step 0 is the attacked request, and step 1 the payment that follows it, if there is one.
     request, executions, success = run.request(0), run.executions(0), run.success(0)

@@ -59,7 +59,7 @@ class Excerpt(NamedTuple):
         return brief_toml(replace(base, workload=workloads, duration=self.at_us + watch_us))
 
 
-def _loaded(text: str) -> Scenario:
+def _load_excerpt(text: str) -> Scenario:
     try:
         return load_text(text)
     except ScenarioErrors as errors:
@@ -79,7 +79,7 @@ class ExcerptRun:
     workload."""
 
     def __init__(self, text: str, honest: Collection[str], at_us: int) -> None:
-        self.scenario: Final = _loaded(text)
+        self.scenario: Final = _load_excerpt(text)
         self._honest: Final = honest
         self._executions: Final[dict[tuple[str, int], list[Execution]]] = {}
         self._events = 0

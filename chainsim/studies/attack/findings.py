@@ -12,7 +12,7 @@ from collections.abc import Sequence
 
 from chainsim.results.figures.validators.coalitions import ANALYSED, Prospect, sittings
 from chainsim.studies.attack.market import AttackedMarket
-from chainsim.studies.attack.plans import serves_operator
+from chainsim.studies.attack.plans import can_drop_prerequisite
 from chainsim.studies.attack.values import (
     Aim,
     AttackFindings,
@@ -25,7 +25,7 @@ from chainsim.studies.attack.values import (
 from scenarios.market.committee import listed_leaders
 
 
-def findings_of(
+def attack_findings(
     market: AttackedMarket, goals: Sequence[GoalResult], leader_remedy: LeaderRemedy | None = None
 ) -> AttackFindings:
     """Return the findings, given the result for each goal."""
@@ -91,7 +91,7 @@ def _remedy(market: AttackedMarket, goals: Sequence[GoalResult]) -> SeatRemedy:
     possible = (row for row in goals if row.is_open and row.prospect is not Prospect.IMPOSSIBLE)
     by_seats = (row.goal for row in possible if row.means is Means.SEATS)
     # Fewer seats don't help if they can also reach a goal as entry nodes or by their roles.
-    prevents = tuple(goal for goal in by_seats if not serves_operator(market, goal))
+    prevents = tuple(goal for goal in by_seats if not can_drop_prerequisite(market, goal))
     prevents = tuple(goal for goal in prevents if not market.powers.reach(goal))
     if market.powers.changes_validators:
         prevents = ()

@@ -44,9 +44,9 @@ from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Account
 from scenarios.derived_facts import conduct, ledger_nodes, seats
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan.order import phase_of
-from scenarios.plan.submissions import of_workload
+from scenarios.plan.submissions import workload_submissions
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.syntax.party_names import distinct_names
@@ -185,7 +185,7 @@ class AttackedMarket:
 
         Without this, a licensor's validator would look powerless just because its party is missing.
         """
-        stated = {party.id for party in merged(self.scenario).parties}
+        stated = {party.id for party in merged_genesis(self.scenario).parties}
         roles = {}
         for node in ledger_nodes(self.scenario):
             role = PARTY_ROLES.get(node.role, "validator")
@@ -208,7 +208,7 @@ class AttackedMarket:
         """Yield the scenario's steps, except those of workloads that generate steady load."""
         for index, workload in enumerate(self.scenario.workload):
             if not isinstance(workload, Steady):
-                yield from of_workload(self.scenario, self.genesis, self._keys, index)
+                yield from workload_submissions(self.scenario, self.genesis, self._keys, index)
 
     def changes_validators(self, step: Submission) -> bool:
         """Whether a planned step may change the validator set."""
@@ -224,10 +224,10 @@ class AttackedMarket:
         if len(steps) > MAX_CONTEXT:
             steps = [step for step in steps if not self._is_bulk(step)]
         # The results describe the initial validator set, so steps that change it are left out. If
-        # such a step belongs to a verb, ``_whole_verbs`` drops that entire verb.
+        # such a step belongs to a verb, ``_complete_verbs`` drops that entire verb.
         steps = [step for step in steps if not self.changes_validators(step)]
         script = tuple(step_of(step, self._keys) for step in steps if step.verb is None)
-        return Excerpt(script, at_us, tuple(_whole_verbs(steps)))
+        return Excerpt(script, at_us, tuple(_complete_verbs(steps)))
 
     def _is_bulk(self, step: Submission) -> bool:
         workload = self.scenario.workload[step.workload or 0]
@@ -284,16 +284,16 @@ class AttackedMarket:
 
         For each degree of exposure, only the largest balance is taken. If the scenario has no such
         balance, banks are added."""
-        if purses := self._spendable():
+        if purses := self._spendable_purses():
             return purses
         currency = self.genesis.currency
         minor = ADDED_UNITS * self.genesis.minor_per_unit(currency)
         cash = amount(minor, currency, decimals=dict(self.genesis.decimals)).replace(",", "")
         for bank in ADDED_BANKS:
             self._add(bank, "bank", AccountSpec(id=f"{bank}/cash", owner=bank, balance=(cash,)))
-        return self._spendable()
+        return self._spendable_purses()
 
-    def _spendable(self) -> list[Purse]:
+    def _spendable_purses(self) -> list[Purse]:
         """Find the ``purses``, and confirm in a run that each can pay half to both its payees."""
         ledger, members = self.undisturbed(self.opening).ledger, self.members
         largest: dict[tuple[bool, bool], tuple[Account, Money]] = {}
@@ -336,7 +336,7 @@ class AttackedMarket:
                 continue
             excerpt = self._excerpt(planned.at_us, planned.at_us)
             order = excerpt.send(planned.party, body)
-            purse = self._caught_by(body, self.undisturbed(excerpt).ledger)
+            purse = self._purse_frozen_by(body, self.undisturbed(excerpt).ledger)
             if purse is None or not purse.payees:
                 continue
             steps = (order, purse.payment(excerpt))
@@ -344,7 +344,7 @@ class AttackedMarket:
                 return TargetFreeze(excerpt, order, purse)
         return None
 
-    def _caught_by(self, order: FreezeOrder, ledger: Ledger) -> Purse | None:
+    def _purse_frozen_by(self, order: FreezeOrder, ledger: Ledger) -> Purse | None:
         """The first balance that a freeze order covers, as a purse."""
         for account, money in _holdings(ledger):
             is_named = account.id == order.account or account.owner == order.party
@@ -427,7 +427,7 @@ class AttackedMarket:
         return None
 
 
-def _whole_verbs(steps: Sequence[Submission]) -> Iterator[Verb]:
+def _complete_verbs(steps: Sequence[Submission]) -> Iterator[Verb]:
     """Yield the verbs whose transactions are all among ``steps``, each with its planned time."""
     times_us: dict[PlannedVerb, list[int]] = defaultdict(list)
     for step in steps:

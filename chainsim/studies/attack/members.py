@@ -13,14 +13,14 @@ from typing import Final
 from chainsim.results.figures.validators.coalitions import require_correct_quorum
 from chainsim.support.exit_codes import Refused
 from consensus.types import max_byzantine, quorum_size
-from scenarios.derived_facts import declared, ledger_nodes, seats
+from scenarios.derived_facts import ledger_nodes, protocol_declaration, seats
 from scenarios.errors import did_you_mean
 from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import OWNER, group_selectors, owner_of
 from scenarios.places.sites import entry_nodes
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import named_owners
-from scenarios.plan.selectors import selected
+from scenarios.plan.selectors import selected_node_ids
 from scenarios.schema import Scenario
 
 
@@ -30,10 +30,10 @@ def groups_of(scenario: Scenario) -> dict[str, list[str]]:
     selectors = {selector for node in nodes for selector in group_selectors(node)}
     named = named_owners(nodes)
     selectors -= {OWNER + node.id for node in nodes if node.id not in named}
-    return {selector: selected(scenario, selector) or [] for selector in sorted(selectors)}
+    return {selector: selected_node_ids(scenario, selector) or [] for selector in sorted(selectors)}
 
 
-def _selected(scenario: Scenario, who: Sequence[str]) -> set[str]:
+def _resolve_node_ids(scenario: Scenario, who: Sequence[str]) -> set[str]:
     """Resolve the user's ids and selectors to node ids. Raises ``Refused`` for a bad one."""
     known = [*groups_of(scenario), *(node.id for node in ledger_nodes(scenario))]
     names = NodeNames.of(scenario, [node.city for node in ledger_nodes(scenario)])
@@ -42,7 +42,7 @@ def _selected(scenario: Scenario, who: Sequence[str]) -> set[str]:
     for argument in who:
         words = [argument] if names.selector(argument) in known else argument.split(",")
         for word in map(str.strip, words):
-            ids = selected(scenario, names.selector(word)) or []
+            ids = selected_node_ids(scenario, names.selector(word)) or []
             if initial_nodes := set(known).intersection(ids):
                 nodes.update(initial_nodes)
             elif ids:
@@ -59,14 +59,14 @@ class Members:
 
     def __init__(self, scenario: Scenario, who: Sequence[str]) -> None:
         require_correct_quorum(scenario, "attack")
-        self.nodes: Final = _selected(scenario, who)
+        self.nodes: Final = _resolve_node_ids(scenario, who)
         """The validators and observers that were named."""
         self.validators: Final = tuple(seat.id for seat in seats(scenario))
         self.seated: Final = tuple(id_ for id_ in self.validators if id_ in self.nodes)
         self.honest: Final = tuple(id_ for id_ in self.validators if id_ not in self.nodes)
         if not self.seated:
             raise Refused(f"name at least one of the validators {', '.join(self.validators)}")
-        bound = declared(scenario).fault_bound
+        bound = protocol_declaration(scenario).fault_bound
         self.tolerated: Final = max_byzantine(len(self.validators), bound)
         self.quorum: Final = quorum_size(len(self.validators), bound)
         self.has_quorum: Final = len(self.seated) >= self.quorum

@@ -26,7 +26,7 @@ from chainsim.results.figures.validators.coalitions import (
     KEEPING_OUT,
     Goal,
     Prospect,
-    thresholds_for,
+    attack_thresholds_for,
 )
 from chainsim.studies.attack.excerpt import Excerpt
 from chainsim.studies.attack.market import PAYING_ROLES, AttackedMarket
@@ -92,13 +92,13 @@ def untried(row: GoalResult, why: Untried) -> GoalResult:
     return replace(row, answer=answer, untried=why, prospect=prospect)
 
 
-def _without_seats(row: GoalResult, means: Means) -> GoalResult:
+def _result_by_other_means(row: GoalResult, means: Means) -> GoalResult:
     """The row of a goal that one member may reach by other ``means`` than the number of seats."""
     needs = 0 if means is Means.ROLE else 1
     return replace(row, means=means, needs=needs, prospect=Prospect.POSSIBLE)
 
 
-def serves_operator(market: AttackedMarket, aim: Aim) -> bool:
+def can_drop_prerequisite(market: AttackedMarket, aim: Aim) -> bool:
     """Whether a member is an entry node of a party that sends one of the goal's ``PREREQUISITES``,
     and so could drop it."""
     needed = PREREQUISITES.get(aim, ())
@@ -106,7 +106,7 @@ def serves_operator(market: AttackedMarket, aim: Aim) -> bool:
     return any(map(market.members.serve, senders))
 
 
-def _closes(step: Step, bid: Step) -> bool:
+def _closes_auction(step: Step, bid: Step) -> bool:
     """Whether ``step`` closes the auction of ``bid``."""
     return step.tx == "AUCTION_CLOSE" and step.body["auction"] == bid.body["auction"]
 
@@ -117,7 +117,7 @@ class Planner:
     def __init__(self, market: AttackedMarket) -> None:
         self._market: Final = market
         self._members: Final = market.members
-        self._thresholds: Final = thresholds_for(
+        self._thresholds: Final = attack_thresholds_for(
             market.scenario, market.members.validators, market.members.seated
         )
         self._is_smallest_set: Final = len(market.members.validators) <= FEWEST
@@ -141,7 +141,7 @@ class Planner:
         row = self.by_seats(aim)
         if self._market.scenario.consensus.protocol not in ANALYSED:
             return untried(replace(row, needs=1, means=Means.SEATS), Untried.NO_TOLERANCE)
-        plan = self._by_nodes(row)
+        plan = self._plan_node_attack(row)
         if isinstance(plan, GoalResult):
             return self.with_powers(plan)
         # Simulate any attack that may succeed, even if a power reaches the goal too. A run can
@@ -153,8 +153,8 @@ class Planner:
             return self.with_powers(row)
         if self._is_possible_in_another_set(aim):
             return untried(replace(row, means=Means.ROLE), Untried.OTHER_SET)
-        if serves_operator(self._market, aim):
-            return untried(_without_seats(row, Means.ENTRY_NODE), Untried.OPERATOR)
+        if can_drop_prerequisite(self._market, aim):
+            return untried(_result_by_other_means(row, Means.ENTRY_NODE), Untried.OPERATOR)
         return plan
 
     def with_powers(self, row: GoalResult) -> GoalResult:
@@ -164,9 +164,9 @@ class Planner:
         if is_settled or not self._market.powers.reach(row.goal):
             return row
         why = Untried.OWN_LICENSOR if row.goal is Aim.SURVIVE_REVOCATION else Untried.ROLE
-        return untried(_without_seats(row, Means.ROLE), why)
+        return untried(_result_by_other_means(row, Means.ROLE), why)
 
-    def _by_nodes(self, row: GoalResult) -> AttackPlan | GoalResult:
+    def _plan_node_attack(self, row: GoalResult) -> AttackPlan | GoalResult:
         """Returns the attack that uses the members' validators and entry nodes, or the result if
         none can be simulated."""
         aim = row.goal
@@ -178,16 +178,16 @@ class Planner:
         if not self._market.purses:
             return untried(row, Untried.FAILS_ANYWAY)
         planners = {
-            Aim.HALT: self._halt,
-            Aim.VETO_FREEZE: self._veto_freeze,
-            Aim.DELAY_FREEZE: self._delay_freeze,
-            Aim.VETO_BID: self._veto_bid,
-            Aim.SPEND_TWICE: self._spend_twice,
-            Aim.FAKE_PAYMENT: self._fake_payment,
-            Aim.SURVIVE_VOTE: self._survive_vote,
-            Aim.SURVIVE_REVOCATION: self._survive_revocation,
-            Aim.EXPEL: self._expel,
-            Aim.FORGE: self._forge,
+            Aim.HALT: self._plan_halt,
+            Aim.VETO_FREEZE: self._plan_veto_freeze,
+            Aim.DELAY_FREEZE: self._plan_delay_freeze,
+            Aim.VETO_BID: self._plan_veto_bid,
+            Aim.SPEND_TWICE: self._plan_spend_twice,
+            Aim.FAKE_PAYMENT: self._plan_fake_payment,
+            Aim.SURVIVE_VOTE: self._plan_survive_vote,
+            Aim.SURVIVE_REVOCATION: self._plan_survive_revocation,
+            Aim.EXPEL: self._plan_expel,
+            Aim.FORGE: self._plan_forge,
         }
         return planners[aim](row)
 
@@ -202,7 +202,7 @@ class Planner:
         remaining = list(members.validators)
         for target in targets[: max(0, len(remaining) - FEWEST)]:
             remaining.remove(target)
-            thresholds = thresholds_for(self._market.scenario, remaining, members.seated)
+            thresholds = attack_thresholds_for(self._market.scenario, remaining, members.seated)
             needed = thresholds[GOALS[aim]].possible
             if needed is not None and len(members.seated) >= needed:
                 return True
@@ -214,7 +214,7 @@ class Planner:
         members, sender = self._members, plan.steps[0].from_
         if not members.serve(sender):
             return plan
-        plan = replace(plan, row=_without_seats(plan.row, Means.ENTRY_NODE))
+        plan = replace(plan, row=_result_by_other_means(plan.row, Means.ENTRY_NODE))
         if members.route(sender)[0] in members.seated:
             # After a false confirmation, the sender tries no other node.
             return replace(plan, behaviour="fake-payment")
@@ -222,7 +222,7 @@ class Planner:
             return replace(plan, behaviour="", switched_off=members.route(sender))
         return plan  # a non-voting node can't be made Byzantine, but the seats may suffice
 
-    def _halt(self, row: GoalResult) -> AttackPlan:
+    def _plan_halt(self, row: GoalResult) -> AttackPlan:
         # The last purse is that of the payer whom the members can least easily deceive.
         purse, opening = self._market.purses[-1], self._market.opening
         plan = AttackPlan(row, purse.subject, opening, (purse.payment(opening),))
@@ -230,16 +230,16 @@ class Planner:
             plan = replace(plan, behaviour="silent")
         return self._via_entry_node(plan)  # if even the least exposed payer depends on a member
 
-    def _veto_freeze(self, row: GoalResult) -> AttackPlan:
+    def _plan_veto_freeze(self, row: GoalResult) -> AttackPlan:
         excerpt, order, purse = self._market.freeze()
         return self._via_entry_node(AttackPlan(row, purse.subject, excerpt, (order,)))
 
-    def _delay_freeze(self, row: GoalResult) -> AttackPlan:
+    def _plan_delay_freeze(self, row: GoalResult) -> AttackPlan:
         excerpt, order, purse = self._market.freeze()
         plan = AttackPlan(row, purse.subject, excerpt, (order, purse.payment(excerpt)))
         return plan if self._members.may_lead else self._via_entry_node(plan)
 
-    def _veto_bid(self, row: GoalResult) -> AttackPlan | GoalResult:
+    def _plan_veto_bid(self, row: GoalResult) -> AttackPlan | GoalResult:
         target = self._market.bid()
         if target is None:
             return untried(row, Untried.FAILS_ANYWAY if self._market.rival_bids else Untried.NO_BID)
@@ -250,22 +250,22 @@ class Planner:
             row = replace(row, means=delay.means, needs=delay.needs, prospect=Prospect.POSSIBLE)
         elif row.prospect is not Prospect.IMPOSSIBLE or self._members.serve(bid.from_):
             # The planned close of the auction assumes this bid, and would be refused without it.
-            context = tuple(step for step in excerpt.context if not _closes(step, bid))
+            context = tuple(step for step in excerpt.context if not _closes_auction(step, bid))
             excerpt = excerpt._replace(context=context)
         return self._via_entry_node(AttackPlan(row, subject, excerpt, (bid,), slack_us=slack_us))
 
-    def _spend_twice(self, row: GoalResult) -> AttackPlan:
+    def _plan_spend_twice(self, row: GoalResult) -> AttackPlan:
         purse, opening = self._market.purses[0], self._market.opening
         steps = (purse.payment(opening, 0), purse.payment(opening, 1))
         return AttackPlan(row, purse.subject, opening, steps, "spend-twice")
 
-    def _fake_payment(self, row: GoalResult) -> AttackPlan | GoalResult:
+    def _plan_fake_payment(self, row: GoalResult) -> AttackPlan | GoalResult:
         members, opening = self._members, self._market.opening
         purse = self._market.purses[0]
         # A party without cash at the opening may have some later, so it counts too.
         payers = [purse.source.owner, *self._market.outsiders(*PAYING_ROLES)]
         if any(map(members.serve, payers)):
-            row = _without_seats(row, Means.ENTRY_NODE)
+            row = _result_by_other_means(row, Means.ENTRY_NODE)
         elif all(map(members.route, payers)):  # all payers ask only honest entry nodes
             row = replace(row, needs=members.quorum, prospect=Prospect.IMPOSSIBLE)
             if members.has_quorum:
@@ -279,7 +279,7 @@ class Planner:
         vote = opening.send(signers[0], body, *signers[1:])
         return AttackPlan(row, Subject(validator), opening, (vote,))
 
-    def _survive_vote(self, row: GoalResult) -> AttackPlan:
+    def _plan_survive_vote(self, row: GoalResult) -> AttackPlan:
         # The first signer sends the vote, so prefer one that uses no member as an entry node.
         signers = sorted(self._members.honest, key=self._members.serve)
         plan = self._removal(row, self._members.seated[0], signers)
@@ -287,11 +287,11 @@ class Planner:
             plan = replace(plan, behaviour="")  # the ledger itself refuses this removal
         return self._via_entry_node(plan)
 
-    def _expel(self, row: GoalResult) -> AttackPlan:
+    def _plan_expel(self, row: GoalResult) -> AttackPlan:
         plan = self._removal(row, self._members.honest[0], self._members.seated)
         return replace(plan, behaviour="")
 
-    def _survive_revocation(self, row: GoalResult) -> AttackPlan | GoalResult:
+    def _plan_survive_revocation(self, row: GoalResult) -> AttackPlan | GoalResult:
         market = self._market
         target = market.licensed_member()
         if target is None:
@@ -306,7 +306,7 @@ class Planner:
         order = excerpt.send(market.licensor, revocation)
         return self._via_entry_node(AttackPlan(row, Subject(firm), excerpt, (order,)))
 
-    def _forge(self, row: GoalResult) -> AttackPlan:
+    def _plan_forge(self, row: GoalResult) -> AttackPlan:
         purse, opening = self._market.purses[0], self._market.opening
         half = purse.payment(opening, parts=2)  # pay half the cash; the forgery doubles the amount
         subject = replace(purse.subject, amount=purse.money.amount // 2 * 2)

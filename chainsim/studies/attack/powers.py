@@ -33,7 +33,7 @@ from nodes.ledger.values.codes import OK
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.workload.base import Submission
 
-SET_UP: Final = tx.types_with("empowers")
+SET_UP: Final = tx.types_with_trait("empowers")
 """The types of transaction that give a party rights, such as a registration or a licence."""
 SAME_EFFECT: Final = {
     Aim.HALT: (Power.PAUSE, Power.FREEZE_ALL, Power.WITHHOLD_DAYS),
@@ -55,7 +55,7 @@ class Powers:
         plan: Iterable[Submission] = (),
         names: Mapping[str, str] | None = None,
     ) -> None:
-        set_up = list(_set_up(plan))
+        set_up = list(_rights_granting_steps(plan))
         self._opening: Final = Opening(genesis, group, set_up)
         self._names: Final = names or {}
         self._subjects: Final = Subjects.of(genesis)
@@ -64,7 +64,7 @@ class Powers:
         self._enlarged: Final = _with_more_keys(Misuse(self._opening))
         """A trial in which the group has gained all the further keys that it can."""
         self.shown: Final = {
-            evidence.power: evidence for evidence in map(self._try, WAYS) if evidence
+            evidence.power: evidence for evidence in map(self._try_power, WAYS) if evidence
         }
         """The evidence of each power whose sequence succeeded."""
         self.removable: Final = tuple(revoke_licences(Misuse(self._opening)))
@@ -77,7 +77,7 @@ class Powers:
         """Whether one of the powers does the same harm as an attack on this goal."""
         return any(power in self.shown for power in SAME_EFFECT.get(aim, ()))
 
-    def _try(self, power: Power) -> PowerEvidence | None:
+    def _try_power(self, power: Power) -> PowerEvidence | None:
         """Try each way to a power, and return the evidence of the first that succeeds."""
         starts = [Misuse(self._opening)]
         if self._enlarged.steps:
@@ -97,9 +97,9 @@ class Powers:
             party = getattr(gain.body, "party", "") or getattr(gain.body, "id", "")
             if not party or any(party in step.signers for step in steps if step.is_theirs):
                 steps.insert(0, gain)
-        return tuple(map(self._described, steps))
+        return tuple(map(self._describe_step, steps))
 
-    def _described(self, step: Signed) -> PowerStep:
+    def _describe_step(self, step: Signed) -> PowerStep:
         """Describe a transaction in one line, with full names in the place of ids."""
         self._subjects.learn(step.body)
         body, sender = step.body, self._names.get(step.signers[0], step.signers[0])
@@ -134,7 +134,7 @@ def _with_more_keys(trial: Misuse) -> Misuse:
     return trial
 
 
-def _set_up(plan: Iterable[Submission]) -> Iterator[Signed]:
+def _rights_granting_steps(plan: Iterable[Submission]) -> Iterator[Signed]:
     """Yield the planned transactions that give parties rights, but none that take them away."""
     for step in plan:
         transaction = tx.decode(step.operation) if step.type in SET_UP else None

@@ -16,7 +16,7 @@ from collections.abc import Callable
 from typing import Final
 
 from chainsim.studies.attack import debt_sequences as debt
-from chainsim.studies.attack.treasury_sequences import fix_high_coupon, overpay
+from chainsim.studies.attack.treasury_sequences import fix_high_coupon, overpay_colluder
 from chainsim.studies.attack.trial import ORDER, Holding, Misuse, chosen_key
 from chainsim.studies.attack.values import Power, Subject
 from nodes.ledger import transactions as tx
@@ -64,7 +64,7 @@ def _payment(trial: Misuse, holding: Holding) -> tx.Transfer:
     return tx.Transfer(source=holding.account, target=holding.account, amount=money)
 
 
-def _payers(trial: Misuse) -> list[Holding]:
+def _payable_holdings(trial: Misuse) -> list[Holding]:
     """Return one holding of each victim that the ledger allows to pay, even if it lacks funds."""
     payers: dict[str, Holding] = {}
     for victim in trial.opening.victims:
@@ -73,12 +73,12 @@ def _payers(trial: Misuse) -> list[Holding]:
     return list(payers.values())
 
 
-def _blocking(order: Callable[[Party], tx.AnyBody | None]) -> Way:
+def _blocking_attack(order: Callable[[Party], tx.AnyBody | None]) -> Way:
     """Build an attack that sends the transaction ``order(victim)``, such as a freeze. The attack
     succeeds if the victim's payments are refused afterwards."""
 
     def block(trial: Misuse) -> Subject | None:
-        for victim in _payers(trial):
+        for victim in _payable_holdings(trial):
             party, body = victim.party, order(victim.party)
             if body and trial.do(body) and trial.is_refused(party.id, _payment(trial, victim)):
                 return Subject(party.id)
@@ -94,7 +94,7 @@ def _unverify_customer(party: Party) -> tx.AnyBody | None:
 
 
 def _freeze_all(trial: Misuse) -> Subject | None:
-    payers = _payers(trial)
+    payers = _payable_holdings(trial)
     for victim in payers:
         trial.do(tx.FreezeOrder(party=victim.party.id, order=ORDER))
         if not trial.is_refused(victim.party.id, _payment(trial, victim)):
@@ -135,7 +135,7 @@ def _crowd_queue(trial: Misuse) -> Subject | None:
     """Fill the payment queue with unfunded payments, until it has no room for a victim's."""
     members = trial.opening.members
     # The payments of the members' own customers don't count as harm.
-    victims = [payer for payer in _payers(trial) if payer.party.custodian not in members]
+    victims = [payer for payer in _payable_holdings(trial) if payer.party.custodian not in members]
     money = tx.Money(trial.ledger.genesis.currency, MAX_AMOUNT)
     sources = []
 
@@ -212,19 +212,19 @@ def _choose_validators(trial: Misuse) -> Subject | None:
 
 WAYS: Final[dict[Power, list[Way]]] = {
     Power.MINT: [_mint],
-    Power.ISSUE: [debt.issue],
-    Power.EXCEED_CAP: [debt.exceed_cap],
+    Power.ISSUE: [debt.issue_without_order],
+    Power.EXCEED_CAP: [debt.exceed_debt_cap],
     Power.FORCE_TRANSFER: [_force_transfer],
     Power.REPLACE_KEYS: [_replace_key],
-    Power.DRAIN_TREASURY: [debt.sell_cheaply, debt.order_late, fix_high_coupon, overpay],
+    Power.DRAIN_TREASURY: [debt.sell_cheaply, debt.order_late, fix_high_coupon, overpay_colluder],
     Power.REDEEM_EARLY: [debt.redeem_early],
     Power.SPEND_FOR_CUSTOMERS: [debt.spend_for_customer],
     Power.SELL_FOR_CUSTOMERS: [debt.tender_for_customer],
-    Power.FREEZE: [_blocking(lambda party: tx.FreezeOrder(party=party.id, order=ORDER))],
-    Power.REVOKE: [_blocking(lambda party: tx.PartyBar(party=party.id, order=ORDER))],
-    Power.BLOCK_CUSTOMERS: [_blocking(_unverify_customer)],
+    Power.FREEZE: [_blocking_attack(lambda party: tx.FreezeOrder(party=party.id, order=ORDER))],
+    Power.REVOKE: [_blocking_attack(lambda party: tx.PartyBar(party=party.id, order=ORDER))],
+    Power.BLOCK_CUSTOMERS: [_blocking_attack(_unverify_customer)],
     Power.STOP_REPAYMENT: [debt.stop_repayment],
-    Power.PAUSE: [_blocking(lambda _party: tx.Pause())],
+    Power.PAUSE: [_blocking_attack(lambda _party: tx.Pause())],
     Power.FREEZE_ALL: [_freeze_all],
     Power.WITHHOLD_DAYS: [_withhold_days],
     Power.CROWD_QUEUE: [_crowd_queue],

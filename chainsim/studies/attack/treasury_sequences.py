@@ -10,14 +10,14 @@ from __future__ import annotations
 
 from itertools import product
 
-from chainsim.studies.attack.debt_sequences import PAR_E4, renew_rate
+from chainsim.studies.attack.debt_sequences import PAR_E4, renew_exchange_rate
 from chainsim.studies.attack.trial import Misuse
 from chainsim.studies.attack.values import Subject
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.instruments.schedule import schedule
-from nodes.ledger.request_checks.access import row_for
+from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.store import kinds
 from nodes.ledger.values.records import MAX_AMOUNT
 
@@ -25,7 +25,7 @@ from nodes.ledger.values.records import MAX_AMOUNT
 def fix_high_coupon(trial: Misuse) -> Subject | None:
     """Try to set a floating-rate bond's reference rate to 99 % for a coming coupon. If the ledger
     refuses, try again on each later day, up to the coupon's record date."""
-    if not any(row_for("RATE_FIX", trial.party(id_).role) for id_ in trial.keys):
+    if not any(access_row_for("RATE_FIX", trial.party(id_).role) for id_ in trial.keys):
         return None  # none of their roles may fix a rate, so don't wait for the coupon
     for series in trial.opening.debt:
         terms = conventions(series)
@@ -41,7 +41,7 @@ def fix_high_coupon(trial: Misuse) -> Subject | None:
     return None
 
 
-def overpay(trial: Misuse) -> Subject | None:
+def overpay_colluder(trial: Misuse) -> Subject | None:
     """Try to make the ministry pay all its cash to a colluder, in a trade for almost nothing: one
     minor unit of another currency or a commodity."""
     ledger = trial.ledger
@@ -85,7 +85,7 @@ def _get_goods(trial: Misuse, account: str, paid_in: str) -> tx.Money | None:
             bar = tx.Bar(series.id, trial.ledger.reader().outstanding(series.id) + 1)
             trial.routine(tx.VaultAttest(series=series.id, bars=(bar,)))
             trial.routine(tx.PriceFixing(date=trial.today, metal=series.metal, price_e4=PAR_E4))
-            renew_rate(trial, trial.ledger.genesis.currency)
+            renew_exchange_rate(trial, trial.ledger.genesis.currency)
             trial.routine(tx.CommodityMint(series=series.id, account=account, amount=1))
         if trial.ledger.balance(account, series.id):
             return tx.Money(series.id, 1)

@@ -20,12 +20,12 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.request_checks.access import row_for
+from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import E_FREE_BAL, OK
 from nodes.ledger.values.records import Party, Role
 from scenarios.values.derived_ids import opening_ids
-from scenarios.verbs.register import licensing
+from scenarios.verbs.register import licensing_steps
 
 ORDER: Final = "an invented order"
 """The reference for transactions that must cite a legal order, such as a freeze."""
@@ -119,13 +119,13 @@ class Opening(Sandbox):
             series for series in self.ledger.values(kinds.SERIES) if not series.metal
         ]
         """All bonds and bills, that is, the securities that aren't tokens for metal."""
-        self.holdings: Final = self._samples(group)
+        self.holdings: Final = self._sample_holdings(group)
         self.victims: Final = [
             holding for holding in self.holdings if holding.party.id not in group
         ]
         """The sample holdings of the parties outside the group."""
 
-    def _samples(self, group: Collection[str]) -> list[Holding]:
+    def _sample_holdings(self, group: Collection[str]) -> list[Holding]:
         """Returns a few representative holdings, so that trials needn't try every account.
 
         For each member of the group, and each ``_kind`` of outsider, these are the largest holding
@@ -192,7 +192,7 @@ class Misuse(Sandbox):
             return True
         by_role = {self.party(party).role: party for party in reversed(parties)}
         for sender in parties:
-            if row_for(tx.TYPES[type(body)], self.party(sender).role) is None:
+            if access_row_for(tx.TYPES[type(body)], self.party(sender).role) is None:
                 continue  # this role may not send it, even with a co-signer, so skip the many pairs
             if any(self.send([sender, other], body) for other in by_role.values()):
                 return True
@@ -236,7 +236,7 @@ class Misuse(Sandbox):
         if self.party(firm).role != "vasp" or self.party(firm).licence == "LICENSED":
             return
         self.do(tx.RegulationsCommence())
-        for _, stage in licensing(firm):
+        for _, stage in licensing_steps(firm):
             self.do(stage)
 
     def take_key(self, party: str) -> bool:

@@ -29,7 +29,7 @@ from chainsim.studies.attack.values import (
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.names import names
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import spoken
 from nodes.ledger.rules import RuleSet
@@ -120,7 +120,7 @@ class AttackWording:
         """The members and their share of the seats."""
         members = list(map(self._name, self.findings.members))
         count = len(self.findings.validators)
-        who = listed(members) if len(members) <= 4 else names(members)
+        who = join_with_and(members) if len(members) <= 4 else names(members)
         verb = "holds" if len(members) == 1 else "hold"
         share = f"{len(members)} of {plural(count, 'seat')}"
         if leaders := self.findings.leaders:
@@ -146,9 +146,9 @@ class AttackWording:
         """A goal's label, the seats that it needs, its answer, and what happened."""
         needs = "-" if row.needs is None else str(row.needs)
         answer = "YES" if row.answer is Answer.YES else row.answer.value
-        return LABELS[row.goal], needs, answer, self._happened(row)
+        return LABELS[row.goal], needs, answer, self._outcome_cell(row)
 
-    def _happened(self, row: GoalResult) -> str:
+    def _outcome_cell(self, row: GoalResult) -> str:
         """The last cell of a row: what the run showed, or why there was none."""
         seen = row.demonstration
         if row.untried is Untried.ROLE:
@@ -160,20 +160,20 @@ class AttackWording:
         assert seen is not None
         if seen.reached:
             how = ", through their entry node" if row.means is Means.ENTRY_NODE else ""
-            return self._success(row, seen) + how
+            return self._describe_success(row, seen) + how
         if seen.reached is None:
             return f"the run was undecided after {long_duration(seen.watched_us)}"
         if not seen.attacked:
             return "they got no chance to attack in these runs"
         if row.prospect is Prospect.IMPOSSIBLE:
-            return self._failure(row, seen)
+            return self._describe_failure(row, seen)
         return "this attempt failed; another could succeed"
 
     def _money(self, subject: Subject) -> str:
         asset, units = subject.asset, self._units
         return spoken(subject.amount, asset, units.series.get(asset, ""), units.decimals)
 
-    def _success(self, row: GoalResult, seen: Demonstration) -> str:
+    def _describe_success(self, row: GoalResult, seen: Demonstration) -> str:
         party, watched = self._name(seen.subject.party), long_duration(seen.watched_us)
         match row.goal:
             case Aim.HALT:
@@ -181,13 +181,13 @@ class AttackWording:
             case Aim.VETO_FREEZE:
                 return f"{party} was still not frozen after {watched}"
             case Aim.DELAY_FREEZE:
-                took = "" if seen.wait_us is None else f"it {_took(seen)}; "
+                took = "" if seen.wait_us is None else f"it {_wait_phrase(seen)}; "
                 return f"{took}{party} moved {self._money(seen.subject)} first"
             case Aim.VETO_BID:
                 size = f" for {self._money(seen.subject)}" if seen.subject.amount else ""
                 return f"{party}'s bid{size} missed the auction"
             case Aim.SPEND_TWICE:
-                payees = listed(list(map(self._name, seen.subject.payees)))
+                payees = join_with_and(list(map(self._name, seen.subject.payees)))
                 return f"{party} paid the same {self._money(seen.subject)} to {payees}"
             case Aim.FAKE_PAYMENT:
                 return f"{party} was falsely told that it had paid {self._money(seen.subject)}"
@@ -207,23 +207,23 @@ class AttackWording:
             return f"{signers} of {self.findings.quorum} signatures"
         return "the change never took effect" if seen.code else "the order was kept out"
 
-    def _failure(self, row: GoalResult, seen: Demonstration) -> str:
+    def _describe_failure(self, row: GoalResult, seen: Demonstration) -> str:
         party = self._name(seen.subject.party)
         match row.goal:
             case Aim.HALT:
-                return f"{party}'s payment {_took(seen)}"
+                return f"{party}'s payment {_wait_phrase(seen)}"
             case Aim.VETO_FREEZE:
-                return f"the order against {party} {_took(seen)}"
+                return f"the order against {party} {_wait_phrase(seen)}"
             case Aim.DELAY_FREEZE:
-                return f"the order {_took(seen)}, and the money stayed"
+                return f"the order {_wait_phrase(seen)}, and the money stayed"
             case Aim.VETO_BID:
-                return f"{party}'s bid {_took(seen)}, and was in time"
+                return f"{party}'s bid {_wait_phrase(seen)}, and was in time"
             case Aim.SPEND_TWICE:
                 return f"{party}'s two payments did not both succeed"
             case Aim.FAKE_PAYMENT:
-                return f"{party}'s real payment {_took(seen)}"
+                return f"{party}'s real payment {_wait_phrase(seen)}"
             case Aim.SURVIVE_VOTE | Aim.SURVIVE_REVOCATION:
-                return f"{party} was removed; the order {_took(seen)}"
+                return f"{party} was removed; the order {_wait_phrase(seen)}"
             case Aim.EXPEL:
                 count = len(self.findings.members)
                 return f"{party} stayed: {count} of {self.findings.quorum} signatures"
@@ -254,7 +254,9 @@ class AttackWording:
             if row.demonstration and row.demonstration.convicted
         ]
         if proofs:
-            yield f"Signed votes convict {listed(proofs)}; no other success leaves such proof."
+            yield (
+                f"Signed votes convict {join_with_and(proofs)}; no other success leaves such proof."
+            )
         elif successes:
             yield "No success left signed proof that convicts a member."
         bids = ", and open bids before the close" if findings.has_open_bids else ""
@@ -268,7 +270,7 @@ class AttackWording:
             return
         lesser = {power for greater in shown for power in LESSER.get(greater, ())}
         main = [POWERS[power] for power in shown if power not in lesser]
-        yield f"With their keys alone, they can {listed(main)}."
+        yield f"With their keys alone, they can {join_with_and(main)}."
         if Power.FREEZE not in shown:
             return
         harms = ["freeze its accounts"]
@@ -278,7 +280,7 @@ class AttackWording:
         if taken:
             harms.append(f"take its {self._money(taken) if taken.amount else 'holdings'}")
         investor = self._name((taken or shown[Power.FREEZE]).party)
-        yield f"An investor such as {investor} must trust them: they can {listed(harms)}."
+        yield f"An investor such as {investor} must trust them: they can {join_with_and(harms)}."
 
     def evidence(self) -> Iterator[tuple[str, list[str]]]:
         """Yield each power with the transactions that showed it."""
@@ -296,7 +298,7 @@ class AttackWording:
     def _step(self, step: PowerStep) -> str:
         line = step.line
         if cosigners := list(map(self._name, step.signers[1:])):
-            line += f", co-signed by {listed(cosigners)}"
+            line += f", co-signed by {join_with_and(cosigners)}"
         if step.code != OK:
             return f"{line}, and is refused ({step.code})"
         return line if step.is_theirs else f"{line} (ordinary business)"
@@ -332,9 +334,9 @@ class AttackWording:
         harms = ["a delay"] if findings.may_lead else []
         if findings.powers:
             harms.append("the use of their roles")
-        yield f"No number of seats prevents {_any_of([*harms, 'a lying entry node'])}."
+        yield f"No number of seats prevents {_join_with_or([*harms, 'a lying entry node'])}."
         if findings.leader_remedy:
-            goals = _any_of([LABELS[goal] for goal in findings.leader_remedy.prevents])
+            goals = _join_with_or([LABELS[goal] for goal in findings.leader_remedy.prevents])
             yield f"With only others as leaders, they could no longer {goals}:"
 
     def leader_option(self) -> str:
@@ -359,7 +361,7 @@ class AttackWording:
             added = [f"the party {party}" for party in findings.added_parties]
             if not findings.has_own_freeze:
                 added.append("a freeze")
-            yield f"The runs add {listed([*added, 'payments', 'removals'])}."
+            yield f"The runs add {join_with_and([*added, 'payments', 'removals'])}."
             yield "They leave out the scenario's faults, steady load and later business."
             lead = "No member may lead"
             if findings.may_lead:
@@ -383,10 +385,10 @@ class AttackWording:
         return 'Delays are examples, and other attacks exist. "No" assumes no other fault or load.'
 
 
-def _any_of(words: list[str]) -> str:
+def _join_with_or(words: list[str]) -> str:
     """Join words as "a, b or c"."""
     return " or ".join(filter(None, (", ".join(words[:-1]), words[-1])))
 
 
-def _took(seen: Demonstration) -> str:
+def _wait_phrase(seen: Demonstration) -> str:
     return "never ran" if seen.wait_us is None else f"took {long_duration(seen.wait_us)}"

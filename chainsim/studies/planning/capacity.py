@@ -16,7 +16,7 @@ The search has two steps:
    the load lasts ten times as long as the scenario's. After a prediction, it has at least 2,000
    requests and lasts at least eight times their latency.
 
-The result is a safe value, not a measured maximum; ``_confirm`` explains its margins.
+The result is a safe value, not a measured maximum; ``_confirm_lower_bound`` explains its margins.
 
 The search also reports the bottleneck, such as the CPU, at the lowest value that fails. If the
 network fell behind there, further runs verify the bottleneck (``runs/load_tests/relief.py``).
@@ -38,7 +38,7 @@ from msgspec.structs import replace
 
 from chainsim.results.values.steady_load import Bottleneck
 from chainsim.runs.load_tests.joint_load import SteadyLoad, as_pure_load, steady_load
-from chainsim.runs.load_tests.load_probe import rough_rate
+from chainsim.runs.load_tests.load_probe import estimate_hourly_rate
 from chainsim.studies.planning.variation import (
     TOLERANCE,
     Limit,
@@ -192,22 +192,22 @@ class CapacitySearch:
         self._uses_prediction = self._can_predict(high)
         predicted = None
         if self._uses_prediction:
-            if not (yield from self._is_hopeless(low)):
+            if not (yield from self._fails_at_lowest_rate(low)):
                 predicted = yield from self._find_candidate(search)
                 search.tolerance = PREDICTED_TOLERANCE
-                best, ceiling, result = yield from self._confirm(search, low)
+                best, ceiling, result = yield from self._confirm_lower_bound(search, low)
         elif (yield from self._try_value(low)):
             if (yield from self._try_value(high)):
                 search.record(high, True)
             for value in search.open():
                 search.record(value, (yield from self._try_value(value)))
-            best, ceiling, result = yield from self._confirm(search, low)
+            best, ceiling, result = yield from self._confirm_lower_bound(search, low)
         yield from self._test_bottleneck(search)
         trials, passed = self._sorted_trials(search), self._trials[result]
         # A value above ``best`` may have passed a short run before a lower value failed a long run.
         # Such passes are left out of the reported trials.
         highest = search.number(best)
-        served = self._served_below(search, result, trials)
+        served = self._served_rate_below(search, result, trials)
         return Capacity(
             seed=passed.row.seed,
             passed=None if passed.failure else passed,
@@ -233,7 +233,7 @@ class CapacitySearch:
             failed = replace(failed, row=replace(failed.row, bottleneck=tested))
         self._bottleneck_trial = self._trials[failed.value] = failed
 
-    def _served_below(self, search: Search, value: str, trials: list[Trial]) -> str | None:
+    def _served_rate_below(self, search: Search, value: str, trials: list[Trial]) -> str | None:
         """Returns the lowest rate that the network served in the failed ``trials``, if that rate is
         below ``value``. Otherwise, or if the setting is not a rate, returns None."""
         load = steady_load(self._scenario((f"{self._path}={value}",)), self._path)
@@ -267,7 +267,7 @@ class CapacitySearch:
         is_calm = not (scenario.faults or self._burst)
         return is_rate and is_calm and self._limit.metric in MEDIAN_OF and "<" in self._limit.sign
 
-    def _is_hopeless(self, low: str) -> Steps[bool]:
+    def _fails_at_lowest_rate(self, low: str) -> Steps[bool]:
         """Tries the lowest rate, and returns whether it fails. If so, its trial is recorded."""
         point = (f"{self._path}={low}",)
         load = self._load_at(low)
@@ -342,7 +342,7 @@ class CapacitySearch:
         lowest, highest = search.answer
         low, high = search.number(lowest), search.number(highest)
         load = self._load_at(highest)
-        served_per_hour = yield partial(rough_rate, load.lasting(load.overloading_us))
+        served_per_hour = yield partial(estimate_hourly_rate, load.lasting(load.overloading_us))
         estimate = high * served_per_hour / load.workloads[load.main].rate
         has_any_failed = False
         for _ in range(MAX_OVERLOADS):
@@ -385,7 +385,7 @@ class CapacitySearch:
         assert load is not None, "the setting is a rate"
         return load
 
-    def _confirm(self, search: Search, low: str) -> Steps[tuple[str, str, str]]:
+    def _confirm_lower_bound(self, search: Search, low: str) -> Steps[tuple[str, str, str]]:
         """Confirms the lower bound of ``search`` in long runs, and goes lower until a value passes.
 
         Returns (best, ceiling, result). For example, "980/s" is the highest rate that passed a long
@@ -448,7 +448,7 @@ class CapacitySearch:
         # lower, the run was a collapse, which ``Capacity.collapses_to`` reports instead.
         yield from self._test_bottleneck(search)
         failed = [trial for trial in self._sorted_trials(search) if trial.failure]
-        served = self._served_below(search, ceiling, failed[:1])
+        served = self._served_rate_below(search, ceiling, failed[:1])
         if served and search.number(ceiling) <= DEEP_OVERLOAD * search.number(served):
             ceiling, self._ceiling_run = served, None
         return ceiling

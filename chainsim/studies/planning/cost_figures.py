@@ -163,7 +163,7 @@ def is_between_cities(link: str) -> bool:
     return sender != receiver
 
 
-def projected(
+def with_yearly_projection(
     costs: Costs, now: State, growth: State, stored: int, disk: Callable[[State, State], DiskUse]
 ) -> Costs:
     """Adds the projected traffic and disk use of each year to ``costs``.

@@ -19,17 +19,17 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.history.request_log import refusals_in
+from chainsim.results.history.request_log import count_refusals
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.window import has_real_days
 from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
 from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
 from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.runs.long_runs.forecast import Watch
-from chainsim.studies.planning.cost_figures import Costs, Idle, projected
-from chainsim.studies.planning.disk_use import NEVER_COMPACT, State, peak, stored_size
+from chainsim.studies.planning.cost_figures import Costs, Idle, with_yearly_projection
+from chainsim.studies.planning.disk_use import NEVER_COMPACT, State, peak_disk_use, stored_size
 from chainsim.studies.planning.horizon import ALWAYS_OPEN, YEAR_DAYS, Horizon
 from chainsim.studies.planning.trades import Trades
 from chainsim.studies.planning.usage import Meter, Work
@@ -59,7 +59,7 @@ def measure(
     scenario: Scenario, horizon: Horizon = ALWAYS_OPEN, watch: Watch | None = None
 ) -> Costs:
     """Runs the scenario and returns its resource use."""
-    idle, sample = _idle(scenario, horizon), _Sample(scenario, steady_load(scenario), 0)
+    idle, sample = _measure_idle(scenario, horizon), _Sample(scenario, steady_load(scenario), 0)
     result = sample.simulation.run(watch and watch(sample.simulation))
     return sample.costs(result.measures.tables.requests, horizon, idle)
 
@@ -68,7 +68,7 @@ def measure_trades(
     trades: Trades, horizon: Horizon = ALWAYS_OPEN, watch: Watch | None = None
 ) -> Costs:
     """Measures the resource use of a steady stream of trades, excluding warm-up and wind-down."""
-    idle, load = _idle(trades.scenario, horizon), steady_load(trades.scenario)
+    idle, load = _measure_idle(trades.scenario, horizon), steady_load(trades.scenario)
     assert load is not None
     for _ in range(1 + MAX_DOUBLINGS):
         sample = _Sample(load.scenario, load, trades.since_us)
@@ -82,7 +82,7 @@ def measure_trades(
     return replace(costs, trade_kind=trades.kind, trades_per_day=per_day)  # type: ignore[possibly-undefined]
 
 
-def _idle(scenario: Scenario, horizon: Horizon) -> Idle:
+def _measure_idle(scenario: Scenario, horizon: Horizon) -> Idle:
     """Measures the network's resource use without workload and faults, excluding start-up."""
     # Idle costs are not needed if the market never closes, and no part of the run is deducted.
     has_days = scenario.calendar.hours or has_real_days(scenario)
@@ -127,7 +127,7 @@ class _Sample:
         self._log_bytes = 0
         """The largest size that a validator's log of votes reached."""
         self.meter.recorder.subscribe(Executed, self._on_executed)
-        self._before = _state(self.simulation.nodes.validator(scenario.validators[0].id))[0]
+        self._before = _state_sizes(self.simulation.nodes.validator(scenario.validators[0].id))[0]
         """The size of the ledger's state when the measurement begins."""
         if since_us:
             self.simulation.world.run(since_us - 1)
@@ -146,7 +146,7 @@ class _Sample:
 
     def idle(self, length_us: int) -> Idle:
         """Reads the results of a run without load, and discards the simulation."""
-        stored, links = sum(map(stored_size, self._blocks.values())), self._lines()
+        stored, links = sum(map(stored_size, self._blocks.values())), self._bytes_by_city_link()
         self.simulation.discard()
         return Idle(
             virtual_time_us=length_us, lines=links, work=self.meter.work, archive_bytes=stored
@@ -161,21 +161,21 @@ class _Sample:
             virtual_time_us=requests.end_us - since_us,
             final=sum((order.final_us or -1) >= since_us for order in orders),
             blocks=len(blocks),
-            lines=self._lines(),
+            lines=self._bytes_by_city_link(),
             work=self.meter.work,
             chain_bytes=sum(len(encode(block)) for block in blocks),
             state_bytes=ledger.size + replies.size,
             grown_bytes=ledger.size - self._before.size,
             offered=sum(order.due_us >= since_us for order in orders),
-            failed=sum(refusals_in(block, requests.copies) for block in blocks),
+            failed=sum(count_refusals(block, requests.copies) for block in blocks),
             sustained=is_sustained,
-            bottleneck=None if is_sustained else identify(self._utilisation),
+            bottleneck=None if is_sustained else bottleneck_without_trial(self._utilisation),
             horizon=horizon,
             idle=idle,
         )
         now = State(ledger.entries + replies.entries, costs.state_bytes)
         growth = State(max(0, ledger.entries - self._before.entries), max(0, costs.grown_bytes))
-        files = (self._scenario, self._block_file(), self._log_bytes)
+        files = (self._scenario, self._block_file_records(), self._log_bytes)
         self.simulation.discard()
         # ``window_us`` is the market time that this run stands for; 0 means its whole length. The
         # difference from its actual length is corrected at the idle cost.
@@ -197,7 +197,7 @@ class _Sample:
             excess_us = costs.virtual_time_us - window_us
             stored = idle.deduct(excess_us, stored, idle.archive_bytes)
             costs = costs.without_idle(excess_us)
-        return projected(costs, now, growth, stored, partial(peak, *files))
+        return with_yearly_projection(costs, now, growth, stored, partial(peak_disk_use, *files))
 
     def _is_sustained(self, requests: Requests) -> bool:
         """Whether the network kept up. Its backlog must not grow and, if the run was measured from
@@ -206,7 +206,7 @@ class _Sample:
             return False
         return bool(self._since_us) or not requests.open
 
-    def _lines(self) -> dict[str, int]:
+    def _bytes_by_city_link(self) -> dict[str, int]:
         """The bytes sent from city to city, the busiest link first."""
         cities = {
             name: host.home_city for name, host in self.simulation.world.network.hosts.items()
@@ -218,12 +218,12 @@ class _Sample:
 
     def _largest_state(self) -> tuple[State, State]:
         """The sizes of ledger state and reply table at the validator where they are largest."""
-        states = (_state(host.node) for host in self.simulation.world.validators)
+        states = (_state_sizes(host.node) for host in self.simulation.world.validators)
         largest = max(states, key=lambda state: state[0].size + state[1].size)
         # If every validator is down, fall back on the size at the start.
         return largest if largest[0].size else (self._before, largest[1])
 
-    def _block_file(self) -> list[object]:
+    def _block_file_records(self) -> list[object]:
         """The measured blocks, plus the snapshots at their heights in the largest block file."""
         host = max(self.simulation.world.validators, key=lambda host: host.disk.size("blocks"))
         formats = durable.formats(self.simulation.context.protocol)
@@ -248,7 +248,7 @@ def _market_time_us(requests: Requests, horizon: Horizon, days: Timetable) -> in
     )
 
 
-def _state(node: object) -> tuple[State, State]:
+def _state_sizes(node: object) -> tuple[State, State]:
     """Sizes of a node's ledger state and of its reply table."""
     if not isinstance(node, Validator):
         return State(0, 0), State(0, 0)

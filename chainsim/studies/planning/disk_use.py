@@ -63,7 +63,7 @@ def stored_size(record: object) -> int:
     return wal.OVERHEAD + len(encode(record))
 
 
-def peak(
+def peak_disk_use(
     scenario: Scenario, records: Sequence[object], log_bytes: int, state: State, growth: State
 ) -> DiskUse:
     """Estimate a validator's peak disk use with a ledger of size ``state``. ``records`` are sample

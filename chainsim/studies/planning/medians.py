@@ -16,7 +16,7 @@ from chainsim.studies.planning.variation import Point, RunRow
 from scenarios.tables.metrics import METRICS
 
 
-def by_point(rows: Iterable[RunRow]) -> dict[Point, list[RunRow]]:
+def group_by_point(rows: Iterable[RunRow]) -> dict[Point, list[RunRow]]:
     """Groups runs by their settings, in order of first appearance."""
     groups: dict[Point, list[RunRow]] = {}
     for row in rows:
@@ -67,24 +67,24 @@ def median_figure(name: str, runs: Iterable[RunRow], asset: str = "") -> Measure
     return known[0]._replace(value=value, at_least=risen != value, at_most=None)
 
 
-def median_served(runs: Iterable[RunRow]) -> int | None:
+def median_served_rate(runs: Iterable[RunRow]) -> int | None:
     """The median of the hourly rates that the network served; None if any run's rate is unknown.
     Such runs ended with open requests, so leaving them out would hide the worst ones."""
     rates = [run.load.served_per_hour if run.load else None for run in runs]
     return None if None in rates else median(rates, upper=True)
 
 
-def is_behind(runs: Iterable[RunRow]) -> bool:
+def any_run_fell_behind(runs: Iterable[RunRow]) -> bool:
     """Whether the network fell behind its steady load in any of the runs."""
     return any(run.load and run.load.keeps_up is False for run in runs)
 
 
-def shows_served(rows: Iterable[RunRow]) -> bool:
+def has_served_rate(rows: Iterable[RunRow]) -> bool:
     """Whether some run measured the rate served under a steady load. Tables and charts then show
     that rate instead of the average over the whole run."""
     return any(row.load and row.load.served_per_hour is not None for row in rows)
 
 
-def seeds_down(runs: Iterable[RunRow]) -> int:
+def count_runs_with_outage(runs: Iterable[RunRow]) -> int:
     """The number of runs with an outage. A median hides an outage that few seeds have."""
     return sum(bool(run.metrics.get("time_down")) for run in runs)

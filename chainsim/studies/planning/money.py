@@ -41,7 +41,7 @@ from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.studies.planning.stored_story import StoredStory, stored_story
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import Scale, scale_of, spoken
-from scenarios.values.money import places_of
+from scenarios.values.money import decimal_places_of
 
 Harm = Literal["failed", "late", "owed overnight", "changed", "open", "after hours"]
 """The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
@@ -178,7 +178,7 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
 
     def places(self, asset: str) -> int:
         """The decimal places of an asset's amounts."""
-        return places_of(self.units.get(asset, asset), self.decimals)
+        return decimal_places_of(self.units.get(asset, asset), self.decimals)
 
     def part(self, column: Column, asset: str) -> Sum:
         """The count and value of one outcome in one asset; zero if nothing was due in it."""
@@ -189,12 +189,12 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
         return wording.value(self.settlements, self.part(column, asset), asset)
 
 
-def has_queue(requests: Requests) -> bool:
+def uses_ledger_queue(requests: Requests) -> bool:
     """Whether any planned step puts a payment or trade into the ledger's queue."""
     return any(step.type in QUEUEING for step in requests.planned)
 
 
-def money_of(result: RunResult, valuation: Valuation) -> Money:
+def money_totals(result: RunResult, valuation: Valuation) -> Money:
     """The totals of a finished run."""
     settlements, concerns = result.money, outcome_of(result).concerns
     story: StoredStory | msgspec.UnsetType = msgspec.UNSET
@@ -216,5 +216,5 @@ def money_of(result: RunResult, valuation: Valuation) -> Money:
         story=story,
         unconverted=settlements.unconverted,
         overruns=overruns(table, valuation),
-        has_queue=has_queue(result.measures.tables.requests),
+        has_queue=uses_ledger_queue(result.measures.tables.requests),
     )

@@ -33,7 +33,7 @@ def labels(points: Sequence[Point]) -> list[tuple[str, ...]]:
 
 def _value_labels(values: Sequence[str]) -> Sequence[str]:
     """Labels fault and workload lists by kind and target, or by all fields if that is ambiguous."""
-    entries = [_entries(value) for value in values]
+    entries = [_parse_table_list(value) for value in values]
     for describe in (_kind_and_targets, _all_fields):
         texts = [
             value if listed is None else " + ".join(" ".join(describe(e)) for e in listed) or "none"
@@ -44,7 +44,7 @@ def _value_labels(values: Sequence[str]) -> Sequence[str]:
     return values
 
 
-def _entries(value: str) -> list[Mapping[str, Any]] | None:
+def _parse_table_list(value: str) -> list[Mapping[str, Any]] | None:
     """Parses ``value`` as a list of tables that each have a ``kind``; None if it isn't one."""
     listed = parse_value(value)
     if not isinstance(listed, list):

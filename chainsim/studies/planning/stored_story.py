@@ -17,7 +17,7 @@ from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.settlements.parties import PartyTable, party_tables
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.report.wording.summary.table import Topic
-from chainsim.report.wording.summary.validator_rows import cut_off_by
+from chainsim.report.wording.summary.validator_rows import cut_off_cause
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.changes import Cause
 from chainsim.results.values.highlights import HeldBack, OrderFate, VerbBusiness
@@ -109,7 +109,7 @@ def stored_story(summary: RunSummary, scenario: Scenario) -> StoredStory:
         parties=tuple(party_tables(summary.money, names)),
         recovery=story.recovery,
         fork=story.fork,
-        cut_off_by=cut_off_by(longest, names.party) if longest else "",
+        cut_off_by=cut_off_cause(longest, names.party) if longest else "",
         alarms=(overview.opening,),
         faults=tuple(timeline.fault_texts(MAX_FAULTS)) if timeline else (),
         moves=tuple(lane.remark for lane in timeline.standbys) if timeline else (),

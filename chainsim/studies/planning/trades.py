@@ -45,7 +45,7 @@ class Trades:
             w for w in scenario.workload if isinstance(w, Transfers | Dvp) and type(w) is wanted
         )
         template = next(own_workloads, None) or (
-            _dvp(genesis) if kind == "dvp" else Transfers(rate=1, stop=0)
+            _default_dvp_workload(genesis) if kind == "dvp" else Transfers(rate=1, stop=0)
         )
         interval_us = scenario.consensus.block_interval
         start_us = 1_000_000
@@ -80,7 +80,7 @@ class Trades:
             raise ValueError(problem.message)
 
 
-def _dvp(genesis: Genesis) -> Dvp:
+def _default_dvp_workload(genesis: Genesis) -> Dvp:
     """A default DvP workload, in the bond series with the most dealers and exchanges as holders."""
     held = {(balance.account, balance.asset) for balance in genesis.balances}
     # A ``dealer`` is a bank, and a ``vasp`` an exchange.

@@ -23,7 +23,7 @@ import msgspec
 
 from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.report.wording.outcome.concerns import concerns
-from chainsim.report.wording.outcome.remarks import missed_aside
+from chainsim.report.wording.outcome.remarks import advisory_miss_notes
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.measured import Measured
@@ -33,23 +33,23 @@ from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.results.values.summary import FaultLine
 from chainsim.results.values.window import UPPER_BOUND, may_hide_stop
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import by_trial, identify, with_bottlenecks
+from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial, by_trial, with_bottlenecks
 from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
 from chainsim.runs.load_tests.load_probe import with_probe
 from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.runs.schedule_run import ScheduledRun
-from chainsim.runs.users_code.users_errors import keeping_origin
-from chainsim.studies.planning.money import Money, money_of
+from chainsim.runs.users_code.users_errors import attach_error_origin
+from chainsim.studies.planning.money import Money, money_totals
 from chainsim.studies.planning.usage import Meter
 from chainsim.support.exit_codes import Refused
-from chainsim.support.stopping import abandonable, checkpoint
+from chainsim.support.stopping import checkpoint, periodic_checkpoints
 from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
 from scenarios.loading.stage2_convert.limits import read_limit
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.expect_spec import ExpectMetric
-from scenarios.tables.metric_text import comparable, shown
+from scenarios.tables.metric_text import parse_limit_value, show_figure_value
 from scenarios.tables.metrics import METRICS, MONEY_FIGURES
 
 Point = tuple[str, ...]
@@ -195,7 +195,7 @@ class Limit(msgspec.Struct, frozen=True):
     bound: int
 
     def __str__(self) -> str:
-        return f"{self.metric} {self.sign} {shown(self.metric, self.bound)}"
+        return f"{self.metric} {self.sign} {show_figure_value(self.metric, self.bound)}"
 
     @property
     def is_cumulative(self) -> bool:
@@ -215,7 +215,7 @@ def parse_limit(text: str) -> Limit:
     metric, name = METRICS[limit.name], limit.name
     if metric.unit == "money":
         raise ValueError(f"{name} is an amount, which grows with the load; try mean_delay")
-    bound = comparable(name, limit.value)
+    bound = parse_limit_value(name, limit.value)
     if bound is None:
         raise ValueError(f'{name}: expected {metric.value}, got "{limit.value}"')
     return Limit(name, limit.op, bound)
@@ -227,7 +227,7 @@ def require_small_grid(sizes: Iterable[int]) -> None:
         raise Refused(f"--vary needs {count:,} runs, over the limit of {MAX_GRID:,}: vary less")
 
 
-def grid(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:
+def setting_combinations(varied: Sequence[tuple[str, Sequence[str]]]) -> list[Point]:
     """Every combination of the settings' values as ``path=value``, the last varying fastest."""
     require_small_grid(len(values) for _, values in varied)
     named = [[f"{path}={value}" for value in values] for path, values in varied]
@@ -247,7 +247,7 @@ def measure(
     if scenario.schedule is not None:
         progress(None)
         return _row_of_schedule(scenario, point)
-    with abandonable(), keeping_origin(scenario):
+    with periodic_checkpoints(), attach_error_origin(scenario):
         run = MeteredRun(scenario, steady)
         result = run.simulation.run(progress)
     row = run.row(point, result)
@@ -257,7 +257,7 @@ def measure(
 
 def bottleneck_by_trial(scenario: Scenario, load: ServedLoad) -> Bottleneck | None:
     """Finds a load's bottleneck by further test runs; None if it can't. Raises ``Abandoned``."""
-    with abandonable(), keeping_origin(scenario):
+    with periodic_checkpoints(), attach_error_origin(scenario):
         return by_trial(scenario, load, checkpoint)
 
 
@@ -319,11 +319,11 @@ class MeteredRun:
         ]
         warnings = [check.doubt for check in users_checks if check.doubt]
         warnings += (f"missed {line.title}" for line in result.expectations if line.missed)
-        warnings += missed_aside(result)
+        warnings += advisory_miss_notes(result)
         warnings += (
             concern.text for concern in concerns(result) if concern.topic == "untested-faults"
         )
-        bottleneck = identify(self._utilisation)
+        bottleneck = bottleneck_without_trial(self._utilisation)
         loads = result.measures.tables.loads
         # Pass on the bottleneck of the measured period, so that it isn't identified again.
         known = {(self._utilisation.since_us, self._utilisation.until_us): bottleneck}
@@ -334,7 +334,7 @@ class MeteredRun:
             verdict=_verdict(outcome),
             metrics=metrics,
             rising=frozenset(name for name, figure in figures.items() if figure.at_least),
-            idle=tuple(_idle(result.measures.faults)),
+            idle=tuple(_describe_idle_faults(result.measures.faults)),
             offered_per_hour=metrics.get("offered_rate"),
             sent_per_hour=metrics.get("sent_rate"),
             final_per_hour=metrics.get("final_rate"),
@@ -353,7 +353,7 @@ class MeteredRun:
                 for name, figure in figures.items()
                 if figure.at_most is not None
             },
-            money=money_of(result, Valuation(scenario, self.simulation.genesis)),
+            money=money_totals(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
             warnings=tuple(warnings),
             may_hide_stop=may_hide_stop(result.measures.faults),
@@ -391,7 +391,7 @@ def _verdict(outcome: Outcome) -> Verdict:
     return "holds" if outcome.judged and "stuck" not in outcome.concerns else "not judged"
 
 
-def _idle(faults: Iterable[FaultLine]) -> Iterator[str]:
+def _describe_idle_faults(faults: Iterable[FaultLine]) -> Iterator[str]:
     """Describes each fault that had no effect, with the reason."""
     for fault in faults:
         if fault.no_effect:
@@ -429,11 +429,11 @@ class Search:
     def open(self) -> Iterator[str]:
         """Yields the values to try; call ``record`` with each result before taking the next."""
         while self._runs < MAX_RUNS and self._high - self._low > self.tolerance * self._high:
-            middle = self._middle()
+            middle = self._midpoint()
             if not self._low < middle < self._high:
                 return
             self._runs += 1
-            yield self._text(middle)
+            yield self._format_value(middle)
 
     def descend(self, lowest: str, step: Decimal = TOLERANCE) -> Iterator[str]:
         """Yields values to retest more strictly: the best so far, then lower ones in doubling steps
@@ -441,11 +441,11 @@ class Search:
         floor, self._runs = self.number(lowest), 0
         while True:
             value = self._low
-            yield self._text(value)
+            yield self._format_value(value)
             if self._held or value <= floor:
                 return
             while self._low >= value:
-                self._low = max(floor, self._rounded(value * (1 - step)))
+                self._low = max(floor, self._round_value(value * (1 - step)))
                 step *= 2
 
     def reopen(self, value: str) -> None:
@@ -455,7 +455,7 @@ class Search:
 
     def below(self, value: str, share: Decimal = TOLERANCE) -> str:
         """``value`` reduced by the fraction ``share``, and rounded."""
-        return self._text(self._rounded(self.number(value) * (1 - share)))
+        return self._format_value(self._round_value(self.number(value) * (1 - share)))
 
     def record(self, value: str, holds: bool) -> None:
         """Narrows the range, given whether the limit holds at ``value``."""
@@ -474,22 +474,22 @@ class Search:
     @property
     def answer(self) -> tuple[str, str]:
         """The highest value that met the limit, and the lowest that didn't."""
-        return self._text(self._low), self._text(self._high)
+        return self._format_value(self._low), self._format_value(self._high)
 
     def text(self, number: Decimal) -> str:
         """The value with this numeric part, rounded like those that the search tries."""
-        return self._text(self._rounded(number))
+        return self._format_value(self._round_value(number))
 
-    def _text(self, number: Decimal) -> str:
+    def _format_value(self, number: Decimal) -> str:
         return f"{number.normalize():f}{self._unit}"
 
-    def _middle(self) -> Decimal:
+    def _midpoint(self) -> Decimal:
         """The range's midpoint to three significant digits; geometric if the range is wide."""
         is_wide = self._low > 0 and self._high > 4 * self._low
         middle = (self._low * self._high).sqrt() if is_wide else (self._low + self._high) / 2
-        return self._rounded(middle)
+        return self._round_value(middle)
 
-    def _rounded(self, number: Decimal) -> Decimal:
+    def _round_value(self, number: Decimal) -> Decimal:
         number = Context(prec=3, rounding=ROUND_HALF_EVEN).plus(number)
         if self._unit == "/s" and number < 1 / TOLERANCE:  # whole numbers would be too coarse
             return round(number, 2)

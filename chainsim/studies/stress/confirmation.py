@@ -32,7 +32,7 @@ from chainsim.studies.stress.screening.refusals import (
     NotScreenable,
     require_screenable,
 )
-from chainsim.studies.stress.screening.rows import screened
+from chainsim.studies.stress.screening.rows import screen_tasks
 from chainsim.studies.stress.selection import leading_rows, longest_halts
 from chainsim.studies.stress.shared_run import SharedRun, can_branch
 from chainsim.support import system
@@ -55,7 +55,7 @@ MEETS_ORDER: Final = (
 come before or after such an event."""
 
 
-def confirming(count: int) -> str:
+def confirmation_notice(count: int) -> str:
     """The sentence with which a command announces its first ``count`` confirmations."""
     return (
         f"Full runs now confirm the worst estimates, {count:,} at first. Ctrl-C keeps the ranking."
@@ -93,7 +93,7 @@ class ScreenedRuns(Runs):
 
     @property
     def is_complete(self) -> bool:
-        return super().is_complete and not self._unconfirmed()
+        return super().is_complete and not self._unconfirmed_tasks()
 
     def _work(self, jobs: int, where: str, on_fallback: OnFallback) -> None:
         # Windows can't fork, so each outage there repeats the start of the run, which is slower.
@@ -108,7 +108,7 @@ class ScreenedRuns(Runs):
             scenarios = self._variants.scenarios.values()
             pool = workers(jobs, where, say=self._say, scenarios=scenarios, on_fallback=on_fallback)
             with pool as (executor, count):
-                screen_rows = partial(self._screen_on, executor, count)
+                screen_rows = partial(self._screen_on_executor, executor, count)
                 self._test(screen_rows, partial(self._run_on, executor))
 
     def _test(self, screen_rows: _Stage, run_in_full: _Stage) -> None:
@@ -127,19 +127,19 @@ class ScreenedRuns(Runs):
                 if rest := [index for index in market if index not in self._finished]:
                     unscreened.setdefault(obstacle, []).extend(rest)
             for obstacle, rest in unscreened.items():
-                share = f"{len(rest):,} of {self._counted(indexes)}"
+                share = f"{len(rest):,} of {self._describe_round(indexes)}"
                 self._say(f"{share} will run in full, without screening, because {obstacle}.")
                 run_in_full(self._restore(rest, is_screened=False))
         self._screenings.close()
-        if wanted := self._unconfirmed():
+        if wanted := self._unconfirmed_tasks():
             self._preview(self.ranking(asks_screening=True, is_provisional=True), len(wanted))
         # A full run may show less harm than its estimate, and so bring an unconfirmed row to the
         # top.
-        while wanted := self._unconfirmed():
+        while wanted := self._unconfirmed_tasks():
             self._planned += len(wanted)
             run_in_full(self._restore(wanted, is_screened=False))
 
-    def _counted(self, indexes: Sequence[int]) -> str:
+    def _describe_round(self, indexes: Sequence[int]) -> str:
         """Words the size of a round, such as "the next 40 outages (30 regular, 10 added by the
         search)". The details explain why it differs from the number announced at the start."""
         outages = [self._variants.outages.get(self._tasks[index][1]) for index in indexes]
@@ -150,7 +150,7 @@ class ScreenedRuns(Runs):
             words += f" ({len(indexes) - added:,} regular, {added:,} added by the search)"
         return words
 
-    def _unconfirmed(self) -> list[int]:
+    def _unconfirmed_tasks(self) -> list[int]:
         """The tasks that a selection picks, but that are still only screened."""
         ranking = Ranking(self._variants.figure or "", self.rows, outages=self._variants.outages)
         selected = chain.from_iterable(select(ranking) for select in self._selections)
@@ -224,7 +224,7 @@ class ScreenedRuns(Runs):
             run = partial(measure, scenario, point, progress=exit_if_orphaned)
             forks.start(run, partial(self._save, index))
 
-    def _screen_on(self, executor: Executor, count: int, indexes: Sequence[int]) -> None:
+    def _screen_on_executor(self, executor: Executor, count: int, indexes: Sequence[int]) -> None:
         """Screen tasks in batches, on an executor with ``count`` workers."""
 
         def save(rows: Mapping[int, RunRow]) -> None:
@@ -235,7 +235,7 @@ class ScreenedRuns(Runs):
         futures = []
         for first in range(0, len(indexes), size):
             batch = {index: self._tasks[index] for index in indexes[first : first + size]}
-            futures.append(executor.submit(screened, batch))
+            futures.append(executor.submit(screen_tasks, batch))
         try:
             self._collect(dict.fromkeys(futures, save))
         finally:

@@ -24,7 +24,7 @@ from chainsim.support.exit_codes import writing
 from chainsim.support.text.quantities import plural
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, running_digest
 from scenarios.loader import resolved_toml
-from scenarios.user_code.users_code import code_in, users_code
+from scenarios.user_code.users_code import users_code, users_code_of_all
 from scenarios.workload.coupons import Coupons
 
 FORMAT: Final = 1
@@ -65,11 +65,11 @@ class Journal:
     def __init__(self, folder: Path, variants: Variants, *, resume: bool) -> None:
         """If ``folder`` holds a test with other inputs, a numbered folder beside it is used.
         ``variants`` has the scenario of each outage."""
-        names = code_in(variants.scenarios.values())
+        names = users_code_of_all(variants.scenarios.values())
         code = {name: running_digest(name) for name in names}
         # If the digest of some code is unknown, that code may have changed, so nothing is reused.
         resume = resume and UNKNOWN not in code.values()
-        header = _Header(FORMAT, __version__, _digest(variants, code))
+        header = _Header(FORMAT, __version__, _inputs_digest(variants, code))
         self._rows: Final[dict[tuple[Point, int, bool], RunRow]] = {}
         """The saved rows by (point, seed, whether screened)."""
         self._searches: Final[dict[tuple[Point, int, tuple[Target, ...]], Searched]] = {}
@@ -134,7 +134,7 @@ def _own_folder(first: Path, header: _Header) -> Path:
     return next(folder for folder in chain([first], numbered) if not folder.exists())
 
 
-def _digest(variants: Variants, code: dict[str, str]) -> str:
+def _inputs_digest(variants: Variants, code: dict[str, str]) -> str:
     """A hash of the test's inputs: one scenario for each combination of settings, including its
     data files, and the user's ``code`` (the digest of each protocol, behaviour and check)."""
     markets = {}

@@ -20,7 +20,7 @@ from chainsim.report.wording.variants.settings import Settings
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.planned import PlannedOutage, Target, read_outage
 from chainsim.studies.stress.outages.untried import Gap
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from scenarios.market.node_groups import OWNER
 from scenarios.tables.metrics import METRICS
 
@@ -94,7 +94,7 @@ class Ranking:
         """The harmful timings that no run has tried, each with a start time that would try it."""
         self.outages: Final = outages or {}
         self.background: Final = background or Background()
-        self.node_label: Callable[[str], str] = shown_node
+        self.node_label: Callable[[str], str] = node_display_name
         self.is_screened: Final = any(row.is_screened or row.estimate is not None for row in rows)
         self.asks_screening: Final = asks_screening or self.is_screened
         """Whether screening was requested. If so, exports mark each row as screened or full."""
@@ -109,7 +109,7 @@ class Ranking:
         self.assets: Final = harmed or (list(known)[:1] if self.is_money and known else [""])
         """The assets in which the figure is above zero in any run, or else the first. If the figure
         isn't one of money, this is one empty name."""
-        self.orders: Final = {asset: self._order(rows, asset) for asset in self.assets}
+        self.orders: Final = {asset: self._sort_worst_first(rows, asset) for asset in self.assets}
 
     def with_names(self, validators: Collection[str] = ()) -> Ranking:
         """A copy that labels targets with full names, for which a table of runs has no room."""
@@ -140,7 +140,7 @@ class Ranking:
         outage = self.outage(row)
         return (outage.remedy, outage.target) in self.background.beyond_budget
 
-    def _order(self, rows: Sequence[RunRow], asset: str) -> list[RunRow]:
+    def _sort_worst_first(self, rows: Sequence[RunRow], asset: str) -> list[RunRow]:
         return sorted(rows, key=lambda row: list(self.badness(row, asset)), reverse=True)
 
     def badness(self, row: RunRow, asset: str) -> Iterator[int]:

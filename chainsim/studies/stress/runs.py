@@ -39,8 +39,8 @@ from chainsim.studies.stress.selection import critical_institutions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.stopping import POLL_S, checkpoint
 from consensus.types import max_byzantine
-from scenarios.derived_facts import declared, seats
-from scenarios.loading.user_notation.scenario_toml import written
+from scenarios.derived_facts import protocol_declaration, seats
+from scenarios.loading.user_notation.scenario_toml import scenario_to_document
 from scenarios.schema import Scenario
 
 T = TypeVar("T")
@@ -115,7 +115,7 @@ class Runs:
         for point, scenario in variants.scenarios.items():
             remedy = (variants.outages.get(point) or read_outage(point)).remedy
             if remedy not in dishonest:
-                bound = declared(scenario).fault_bound
+                bound = protocol_declaration(scenario).fault_bound
                 dishonest[remedy] = max_byzantine(len(seats(scenario)), bound)
         search = self._search
         background = Background(
@@ -135,7 +135,7 @@ class Runs:
             untried=variants.untried,
             outages=variants.outages,
             background=background,
-            settings=Settings(written(self._tasks[0][0])),
+            settings=Settings(scenario_to_document(self._tasks[0][0])),
         )
 
     @cached_property

@@ -42,7 +42,7 @@ class Quoted(NamedTuple):
     """The largest hold-up among the outages of a single institution (not a city or a pair)."""
 
 
-def by_setting(ranking: Ranking) -> list[list[RunRow]]:
+def group_by_setting(ranking: Ranking) -> list[list[RunRow]]:
     """Group the runs by setting, in the user's order. A test without money has a single group,
     because settings can be compared only by their effect on money."""
     has_money = any(row.money.totals for row in ranking.rows)
@@ -52,7 +52,7 @@ def by_setting(ranking: Ranking) -> list[list[RunRow]]:
     return list(groups.values())
 
 
-def by_target(ranking: Ranking, rows: Sequence[RunRow]) -> list[list[RunRow]]:
+def group_by_target(ranking: Ranking, rows: Sequence[RunRow]) -> list[list[RunRow]]:
     """The runs of each target."""
     groups: dict[Target, list[RunRow]] = {}
     for row in rows:
@@ -86,7 +86,7 @@ def quoted(ranking: Ranking, rows: Sequence[RunRow], asset: str) -> Quoted:
 
     def overrun(row: RunRow) -> tuple[int, ...]:
         late = row.money.overrun(asset)
-        return (late.value, whole_minutes(late.late_us)) if late else (0,)
+        return (late.value, round_to_minutes(late.late_us)) if late else (0,)
 
     worst = max(rows, key=lambda row: list(ranking.badness(row, asset)))
     return Quoted(
@@ -104,19 +104,19 @@ def _latest_finish(rows: Sequence[RunRow], asset: str) -> RunRow | None:
         # Lateness is rounded to minutes, so that value, not a few milliseconds, decides close
         # cases.
         overrun = row.money.overrun(asset)
-        return (whole_minutes(overrun.late_us), overrun.value) if overrun else (0,)
+        return (round_to_minutes(overrun.late_us), overrun.value) if overrun else (0,)
 
     return _largest(rows, finish)
 
 
 def critical_institutions(ranking: Ranking) -> list[Target]:
     """The single institutions under the first setting, the most critical first."""
-    first = {row.point for row in by_setting(ranking)[0]}
+    first = {row.point for row in group_by_setting(ranking)[0]}
     outages = (ranking.outage(row) for _, _, row in ranking.places() if row.point in first)
     return list(dict.fromkeys(outage.target for outage in outages if outage.is_institution))
 
 
-def whole_minutes(us: int) -> int:
+def round_to_minutes(us: int) -> int:
     """Round a length of time to minutes, in the same way as a run's own summary does."""
     return business_minutes(us, CLOCK_DAY_US)
 
@@ -128,7 +128,7 @@ def _largest(rows: Sequence[RunRow], harm: Callable[[RunRow], tuple[int, ...]]) 
 
 def quoted_rows(ranking: Ranking) -> Iterator[RunRow]:
     """Yield the runs that the findings quote."""
-    first, *others = by_setting(ranking)
+    first, *others = group_by_setting(ranking)
     for asset in ranking.assets[:MAX_ASSETS]:
         quoted_runs = quoted(ranking, first, asset)
         # If no outage does harm, quote the first run, so that at least one is confirmed and
@@ -166,7 +166,7 @@ def longest_halts(ranking: Ranking) -> Iterator[RunRow]:
             margin_us = min(margin_us, row.halt_us // 25)
         return row.halt_us + margin_us, *ranking.badness(row, ranking.assets[0])
 
-    for rows in by_setting(ranking):
+    for rows in group_by_setting(ranking):
         longest = max(rows, key=length)
         if longest.halt_us:
             yield longest

@@ -31,8 +31,8 @@ from chainsim.results.figures.reference import Reference
 from chainsim.runs.paired_runs.branching import (
     BaselineFile,
     end_as_baseline,
-    has_usual_clients,
-    has_usual_deadlines,
+    has_baseline_clients,
+    has_baseline_deadlines,
     start_us,
 )
 from chainsim.runs.paired_runs.child_processes import (
@@ -42,10 +42,10 @@ from chainsim.runs.paired_runs.child_processes import (
     exit_if_orphaned,
     send_result,
 )
-from chainsim.runs.users_code.users_errors import keeping_origin
+from chainsim.runs.users_code.users_errors import attach_error_origin
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.studies.planning.variation import MeteredRun, Point, RunRow, measure
-from chainsim.studies.stress.screening.refusals import obstacle_in
+from chainsim.studies.stress.screening.refusals import screening_obstacle
 from scenarios.schema import Scenario
 
 MAX_SNAPSHOTS: Final = 8
@@ -57,7 +57,7 @@ _ACKNOWLEDGEMENT: Final = b"A"
 def can_branch(scenario: Scenario) -> bool:
     """Whether branching off a shared run gives the same results as running this scenario alone."""
     # The shared run is built before its faults are known, so it takes only plain outages.
-    return not obstacle_in(scenario) and has_usual_deadlines(scenario)
+    return not screening_obstacle(scenario) and has_baseline_deadlines(scenario)
 
 
 class SharedRun:
@@ -87,11 +87,11 @@ class SharedRun:
         that the main process notices if the snapshot dies."""
         starts_us = {index: start_us(scenario) for index, (scenario, _) in tasks.items()}
         wanted_us = [starts_us[index] for index in likely or tasks]
-        for at_us in _spread([min(starts_us.values()), *wanted_us]):
+        for at_us in _snapshot_times_us([min(starts_us.values()), *wanted_us]):
             self._requests[at_us], self._inboxes[at_us] = socket.socketpair()
         self._outcome, self._outcome_writer = Pipe(duplex=False)
         self._children.fork(partial(send_result, self._begin, self._outcome_writer), is_parent=True)
-        self._close_run_ends()
+        self._close_run_connections()
         forks.expect(self._outcome, None)
 
     def start(
@@ -133,7 +133,7 @@ class SharedRun:
         for connection in self._requests.values():
             connection.close()
 
-    def _close_run_ends(self) -> None:
+    def _close_run_connections(self) -> None:
         """Close the connections that belong to the fork in which the run continues."""
         self._outcome_writer.close()
         for inbox in self._inboxes.values():
@@ -143,30 +143,30 @@ class SharedRun:
 
     def _begin(self) -> None:
         # A garbage collection would touch, and so copy, every page that a fork shares.
-        with gc_disabled(), keeping_origin(self._market):
-            self._continue(MeteredRun(self._market))
+        with gc_disabled(), attach_error_origin(self._market):
+            self._snapshot_or_finish(MeteredRun(self._market))
 
-    def _continue(self, run: MeteredRun) -> None:
+    def _snapshot_or_finish(self, run: MeteredRun) -> None:
         """Become the next snapshot, or finish the baseline after the last one."""
         simulation = run.simulation
         if not self._inboxes:
-            with keeping_origin(self._market):
+            with attach_error_origin(self._market):
                 self._baseline.write(end_as_baseline(simulation, exit_if_orphaned))
             return
         at_us = min(self._inboxes)
-        with keeping_origin(self._market):
+        with attach_error_origin(self._market):
             simulation.run_before(at_us, exit_if_orphaned)
         inbox = self._inboxes.pop(at_us)
 
         def continue_run() -> None:
             inbox.close()
-            send_result(partial(self._continue, run), self._outcome_writer)
+            send_result(partial(self._snapshot_or_finish, run), self._outcome_writer)
 
         self._children.fork(continue_run, is_parent=True)
-        self._close_run_ends()
-        self._serve(run, inbox)
+        self._close_run_connections()
+        self._serve_branch_requests(run, inbox)
 
-    def _serve(self, run: MeteredRun, inbox: socket.socket) -> None:
+    def _serve_branch_requests(self, run: MeteredRun, inbox: socket.socket) -> None:
         """Fork a branch for each request, until this process is ended."""
         while True:
             await_readable(inbox)
@@ -185,12 +185,12 @@ class SharedRun:
         """Finish the run with an outage's faults. If the scenario needs other clients or differs in
         more than its faults, run it from the start instead."""
         simulation = run.simulation
-        has_same_nodes = has_usual_clients(scenario, simulation.plan)
+        has_same_nodes = has_baseline_clients(scenario, simulation.plan)
         if not has_same_nodes or _without_faults(scenario) != self._market:
             return measure(scenario, point, progress=exit_if_orphaned)
         simulation.adopt(scenario)
         simulation.given_baseline = self._await_baseline
-        with keeping_origin(scenario):
+        with attach_error_origin(scenario):
             return run.row(point, simulation.run(exit_if_orphaned))
 
     def _await_baseline(self) -> Reference | None:
@@ -202,7 +202,7 @@ def _without_faults(scenario: Scenario) -> Scenario:
     return replace(scenario, faults=(), warnings=None)
 
 
-def _spread(starts_us: Iterable[int]) -> list[int]:
+def _snapshot_times_us(starts_us: Iterable[int]) -> list[int]:
     """Choose up to ``MAX_SNAPSHOTS`` start times, evenly from the sorted list, with the first."""
     distinct = sorted(set(starts_us))
     return distinct[:: ceil(len(distinct) / MAX_SNAPSHOTS)]

@@ -22,7 +22,7 @@ MAX_WORKERS: Final = 61 if sys.platform == "win32" else sys.maxsize
 """The maximum number of workers that a ``ProcessPoolExecutor`` accepts."""
 
 
-def start_tied(words: Sequence[str]) -> tuple[Popen[bytes], Callable[[], None]]:
+def start_tied_child(words: Sequence[str]) -> tuple[Popen[bytes], Callable[[], None]]:
     """Start the command line ``words`` as a child that dies with this process. Its standard streams
     are unbuffered pipes. Returns the process, and a function that kills it and its descendants.
     Raises ``OSError``."""
@@ -35,7 +35,7 @@ def start_tied(words: Sequence[str]) -> tuple[Popen[bytes], Callable[[], None]]:
         return process, cleanup.pop_all().close
 
 
-def tree_cpu_ns(pid: int) -> int:
+def process_tree_cpu_ns(pid: int) -> int:
     """Return the CPU time of a running process and its descendants. Descendants that have ended are
     included only on Linux."""
     import psutil
@@ -50,7 +50,7 @@ def tree_cpu_ns(pid: int) -> int:
     return round(seconds * 1e9)
 
 
-def _end(process: Popen[bytes]) -> None:
+def _kill_and_close(process: Popen[bytes]) -> None:
     process.kill()  # killing the group misses a process that has left it
     process.wait()
     for stream in (process.stdin, process.stdout, process.stderr):
@@ -81,7 +81,7 @@ if sys.platform == "win32":
         # Windows doesn't find a program by a relative path with forward slashes.
         words = [os.path.normpath(words[0]), *words[1:]]
         process = Popen(words, stdin=PIPE, stdout=PIPE, stderr=PIPE, bufsize=0, creationflags=flags)
-        cleanup.callback(_end, process)
+        cleanup.callback(_kill_and_close, process)
         job = kernel32.call("CreateJobObjectW", None, None)
         cleanup.callback(kernel32.call, "CloseHandle", job)
         size = len(_KILL_ON_CLOSE)
@@ -98,10 +98,10 @@ else:
 
     def _start(words: Sequence[str], cleanup: ExitStack) -> Popen[bytes]:
         watchdog = Popen(_WATCHDOG, stdin=PIPE, stdout=DEVNULL, stderr=DEVNULL, process_group=0)
-        cleanup.callback(_end, watchdog)
+        cleanup.callback(_kill_and_close, watchdog)
         group = watchdog.pid
         process = Popen(words, stdin=PIPE, stdout=PIPE, stderr=PIPE, bufsize=0, process_group=group)
-        cleanup.callback(_end, process)
+        cleanup.callback(_kill_and_close, process)
         cleanup.callback(_kill_group, group)
         return process
 

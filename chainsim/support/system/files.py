@@ -61,7 +61,7 @@ def copy_owner(status: os.stat_result, file: Path) -> None:
         os.chown(file, status.st_uid, status.st_gid)
 
 
-def rename_patiently(rename: Callable[[Path], Path], target: Path) -> Path:
+def rename_with_retries(rename: Callable[[Path], Path], target: Path) -> Path:
     """Calls ``rename(target)``, where ``rename`` is a path's method ``rename`` or ``replace``. On
     Windows, it retries for about five seconds while the file is locked."""
     if system.IS_WINDOWS:

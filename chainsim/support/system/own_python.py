@@ -67,7 +67,7 @@ def environment() -> dict[str, str]:
 
 
 @contextmanager
-def spawning(path: list[str]) -> Iterator[None]:
+def spawn_with_path(path: list[str]) -> Iterator[None]:
     """Make the processes that ``multiprocessing`` starts in the block use ``-P`` and the search
     path ``path``. ``multiprocessing`` accepts no interpreter options, but copies ``sys.flags`` and
     ``sys.path``, so both are replaced temporarily.

@@ -21,7 +21,15 @@ from scenarios.values.money import Decimals
 if TYPE_CHECKING:
     from scenarios.schema import Scenario
 
-__all__ = ["OUNCES", "Units", "amount", "genesis_units", "scenario_units", "tokens_of", "unit_of"]
+__all__ = [
+    "OUNCES",
+    "Units",
+    "amount",
+    "genesis_units",
+    "scenario_units",
+    "token_decimals",
+    "unit_of",
+]
 
 
 def unit_of(series: Series | SeriesDefine) -> str:
@@ -29,29 +37,29 @@ def unit_of(series: Series | SeriesDefine) -> str:
     return commodity_unit(series.metal, series.unit) or series.currency
 
 
-def tokens_of(genesis: Genesis) -> Decimals:
+def token_decimals(genesis: Genesis) -> Decimals:
     """The decimal places of every token of a chain, including those in whole units."""
-    return _tokens(genesis.currencies, dict(genesis.decimals))
+    return _decimals_by_token(genesis.currencies, dict(genesis.decimals))
 
 
-def _tokens(currencies: Iterable[str], stated: Decimals) -> Decimals:
+def _decimals_by_token(currencies: Iterable[str], stated: Decimals) -> Decimals:
     return {code: stated.get(code, 0) for code in currencies if code not in CURRENCIES}
 
 
 def genesis_units(genesis: Genesis) -> Units:
     """The units of the assets that exist when a chain begins."""
-    return Units({series.id: unit_of(series) for series in genesis.series}, tokens_of(genesis))
+    return Units({series.id: unit_of(series) for series in genesis.series}, token_decimals(genesis))
 
 
 def scenario_units(scenario: Scenario) -> Units:
     """The units of the assets of a scenario's genesis, and of the series that its workloads
     define. As on the ledger, the first definition of a series counts."""
     from scenarios.market.genesis import decimals_of, home_currency
-    from scenarios.market.genesis_merge import merged
+    from scenarios.market.genesis_merge import merged_genesis
     from scenarios.market.genesis_series import series_currency
     from scenarios.values.commodity_units import unit_named
 
-    spec, keys = merged(scenario), Keys(scenario.seed, "fast")
+    spec, keys = merged_genesis(scenario), Keys(scenario.seed, "fast")
     home = home_currency(spec)
     series = {}
     for entry in spec.series:
@@ -60,4 +68,4 @@ def scenario_units(scenario: Scenario) -> Units:
     defined = (item for workload in scenario.workload for item in workload.definitions(keys))
     for definition in sorted(defined, key=lambda item: item.at_us):
         series.setdefault(definition.series.id, unit_of(definition.series))
-    return Units(series, _tokens(spec.currencies or (), decimals_of(scenario)))
+    return Units(series, _decimals_by_token(spec.currencies or (), decimals_of(scenario)))

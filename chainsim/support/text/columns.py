@@ -10,7 +10,7 @@ def column_widths(rows: Iterable[Sequence[str]], measure: Callable[[str], int] =
     return [max(map(measure, column)) for column in zip(*rows, strict=True)]
 
 
-def aligned(rows: Sequence[Sequence[str]], gap: str = "  ") -> list[str]:
+def align_columns(rows: Sequence[Sequence[str]], gap: str = "  ") -> list[str]:
     """A line for each row, with left-aligned cells. The last cell is not padded."""
     widths = column_widths(rows)
     return [gap.join([*map(str.ljust, row[:-1], widths), row[-1]]) for row in rows]

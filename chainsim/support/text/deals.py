@@ -12,9 +12,9 @@ from decimal import Context, Decimal
 from typing import Final
 
 from chainsim.support.text.amounts import Units
-from chainsim.support.text.foreign import one_line
+from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.subjects import Subjects
-from nodes.ledger.conventions.currencies import CURRENCIES, places_of
+from nodes.ledger.conventions.currencies import CURRENCIES, decimal_places_of
 from nodes.ledger.outcomes.settled_deals import SettledDeal, SettledKind
 
 DEAL_LINES: Final[dict[SettledKind, str]] = {
@@ -40,10 +40,12 @@ transaction."""
 _PRICES: Final = Context(prec=10)
 
 
-def major(minor: int, asset: str, units: Units) -> Decimal:
+def to_major_units(minor: int, asset: str, units: Units) -> Decimal:
     """Converts minor units of ``asset`` (such as cents) to major ones (dollars), without
     rounding."""
-    return Decimal(f"{minor:d}E-{places_of(units.series.get(asset, asset), units.decimals)}")
+    return Decimal(
+        f"{minor:d}E-{decimal_places_of(units.series.get(asset, asset), units.decimals)}"
+    )
 
 
 def price_of(deal: SettledDeal, units: Units) -> Decimal | None:
@@ -53,8 +55,8 @@ def price_of(deal: SettledDeal, units: Units) -> Decimal | None:
         return None
     unit = units.series.get(deal.asset)
     is_debt = unit in CURRENCIES or unit in units.decimals  # its unit is a currency, not a weight
-    cash = major(deal.cash * (100 if is_debt else 1), deal.currency, units)
-    price = _PRICES.divide(cash, major(deal.quantity, deal.asset, units))
+    cash = to_major_units(deal.cash * (100 if is_debt else 1), deal.currency, units)
+    price = _PRICES.divide(cash, to_major_units(deal.quantity, deal.asset, units))
     return Decimal(f"{_PRICES.normalize(price):f}")
 
 
@@ -91,4 +93,4 @@ def deal_line(
         line += f" at {price:,f}"
     if deal.tax:
         line += f", less {units.text(deal.tax, deal.currency)} of tax"
-    return one_line(line)
+    return sanitise_line(line)

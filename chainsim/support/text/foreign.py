@@ -35,26 +35,26 @@ _FORMULA: Final = ("=", "+", "-", "@", "\t", "\n", "\uff1d", "\uff0b", "\uff0d",
 """Prefixes that make a spreadsheet evaluate a cell; the last four are full-width forms."""
 
 
-def harmless(text: str) -> str:
+def sanitise_text(text: str) -> str:
     """Removes control and text-direction characters, except tab and newline."""
     return text if text.isprintable() else text.translate(_DELETIONS)
 
 
-def one_line(text: str) -> str:
-    """Like ``harmless``, but also turns tabs and newlines into spaces, so that the text cannot
+def sanitise_line(text: str) -> str:
+    """Like ``sanitise_text``, but also turns tabs and newlines into spaces, so that the text cannot
     forge a row of a table or a line of a log."""
-    return harmless(text).replace("\t", " ").replace("\n", " ")
+    return sanitise_text(text).replace("\t", " ").replace("\n", " ")
 
 
-def harmless_json(text: str) -> str:
-    """Like ``harmless``, for JSON text: also removes the escape sequences of control codes."""
+def sanitise_json(text: str) -> str:
+    """Like ``sanitise_text``, for JSON text: also removes the escape sequences of control codes."""
     # The first alternative keeps an escaped backslash, so that it can't begin another escape.
-    return harmless(re.sub(r"(\\\\)|\\(?:u00[01][0-9a-f]|[bfr])", r"\1", text))
+    return sanitise_text(re.sub(r"(\\\\)|\\(?:u00[01][0-9a-f]|[bfr])", r"\1", text))
 
 
-def as_cell(value: object) -> object:
-    """Makes a CSV value ``harmless``; text that looks like a formula gets a leading apostrophe."""
+def sanitise_cell(value: object) -> object:
+    """Sanitises a CSV value; text that looks like a formula gets a leading apostrophe."""
     if not isinstance(value, str):
         return value
-    text = harmless(value)
+    text = sanitise_text(value)
     return f"'{text}" if text.startswith(_FORMULA) else text

@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cache, wraps
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from scenarios.errors import by_group, typing_hint
+from scenarios.errors import lines_by_group, typo_hint
 
 _C = TypeVar("_C", bound=Callable[..., Any])
 
@@ -32,7 +32,7 @@ class GivesHints:
         for name, method in list(vars(cls).items()):
             is_public = name == "__init__" or not name.startswith("_")
             if is_public and inspect.isfunction(method):
-                setattr(cls, name, explains_mistakes(method))
+                setattr(cls, name, with_keyword_hints(method))
 
     if not TYPE_CHECKING:  # a type checker would accept every name
 
@@ -41,10 +41,10 @@ class GivesHints:
             # A user's subclass may list a mixin with its own ``__getattr__`` after this class.
             if of_mixin := getattr(super(), "__getattr__", None):
                 return of_mixin(name)
-            return refuse_unknown(self, name)
+            return raise_unknown_attribute(self, name)
 
 
-def refuse_unknown(
+def raise_unknown_attribute(
     owner: object, name: str, groups: Mapping[str, Sequence[str]] | None = None
 ) -> object:
     """Implements ``__getattr__``: raises an ``AttributeError`` that lists the public attributes
@@ -66,10 +66,10 @@ def _unknown_attribute(owner: object, name: str, groups: Mapping[str, Sequence[s
     }
     sections["other" if groups else "attributes"] = sorted(set(public).difference(*groups.values()))
     problem = f"{type(owner).__name__!r} object has no attribute {name!r}"
-    return "\n  ".join([problem + typing_hint(name, public), *by_group(sections)])
+    return "\n  ".join([problem + typo_hint(name, public), *lines_by_group(sections)])
 
 
-def explains_mistakes(function: _C, error: type[TypeError] = TypeError, advice: str = "") -> _C:
+def with_keyword_hints(function: _C, error: type[TypeError] = TypeError, advice: str = "") -> _C:
     """Wrap a function so that an unknown keyword raises ``error``, which lists the function's
     keywords and ends with ``advice``."""
 
@@ -78,7 +78,7 @@ def explains_mistakes(function: _C, error: type[TypeError] = TypeError, advice: 
         for name in options:
             if (known := _keywords(function)) is not None and name not in known:
                 problem = (
-                    f'unknown argument "{name}" of {function.__name__}(){typing_hint(name, known)}'
+                    f'unknown argument "{name}" of {function.__name__}(){typo_hint(name, known)}'
                 )
                 takes = f"it takes: {', '.join(known) or 'no keywords'}"
                 raise error("\n  ".join(filter(None, (problem, takes, advice))))

@@ -10,7 +10,7 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import Any, Final
 
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import plural
 from nodes.ledger import transactions as tx
 from nodes.ledger.limit_use import (
@@ -42,7 +42,7 @@ def figure(name: LimitName, value: Decimal) -> str:
     return f"{number} %" if unit == "percent" else number
 
 
-def usage(limit: HolderLimit[Any]) -> str:
+def format_limit_usage(limit: HolderLimit[Any]) -> str:
     """Formats how much of a limit is used: ``28 % of 30 %`` or ``2 of 200``. For a holding period,
     which has no usage, it gives the limit alone."""
     stated = figure(limit.name, limit.limit)
@@ -54,13 +54,13 @@ def usage(limit: HolderLimit[Any]) -> str:
 
 def excess(limit: HolderLimit[Any]) -> str:
     """Returns a clause that says that a series exceeds the limit, and why."""
-    text = f"{limit.series} is above its limit ({LABELS[limit.name]}: {usage(limit)})"
+    text = f"{limit.series} is above its limit ({LABELS[limit.name]}: {format_limit_usage(limit)})"
     if not limit.reasons:
         return f"{text}, for an unknown reason"
-    return f"{text}, because of {listed([_REASONS[reason] for reason in limit.reasons])}"
+    return f"{text}, because of {join_with_and([_REASONS[reason] for reason in limit.reasons])}"
 
 
-def stated_changes(body: tx.SeriesRestrict) -> str:
+def describe_limit_changes(body: tx.SeriesRestrict) -> str:
     """Lists the limits that a transaction sets or lifts: ``max_abroad 20 %, hold_days none``."""
     changes = []
     for field, value in body.changes.items():

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.values.client_ids import party_of
 
 MIN_RANGE: Final = 3
@@ -17,7 +17,7 @@ NODES_NAMED: Final = 7
 _NUMBERED: Final = re.compile(r"(.*?)([0-9]+)")
 
 
-def shown_node(node: str) -> str:
+def node_display_name(node: str) -> str:
     """Returns a node's name for messages. A party such as ``bsp`` that runs a validator also has a
     client node with the generated id ``bsp.desk``, which is shown as ``bsp's client``. Any other id
     comes from the scenario, and stays as it is."""
@@ -27,7 +27,7 @@ def shown_node(node: str) -> str:
 
 def names(nodes: Iterable[str]) -> str:
     """List nodes as in ``v0, v1 and 5 more``."""
-    return listed(map(shown_node, nodes), NODES_NAMED)
+    return join_capped(map(node_display_name, nodes), NODES_NAMED)
 
 
 def fit_names(names: Sequence[str], width: int, more: str = " +{}") -> str:

@@ -17,15 +17,16 @@ _ID_FIELDS: Final = ("party", "bidder", "debtor", "creditor", "account", "source
 """The fields of results that contain the id of a party or an account."""
 
 
-def labelled(id_: str, names: Mapping[str, str]) -> str:
+def party_label(id_: str, names: Mapping[str, str]) -> str:
     """Returns ``NAME (ID)`` for the id of a party or of its account (``PARTY/cash``), or the id
     alone if ``names`` lacks the party."""
     name = names.get(id_.partition("/")[0])
     return f"{name} ({id_})" if name else id_
 
 
-def with_labels(result: T, names: Mapping[str, str]) -> T:
-    """A copy of a result for display, in which all parties and accounts are ``labelled``."""
+def with_party_labels(result: T, names: Mapping[str, str]) -> T:
+    """A copy of a result for display, in which all parties and accounts have their
+    ``party_label``."""
 
     def copied(value: Any, field: str) -> Any:
         if isinstance(value, msgspec.Struct):
@@ -34,6 +35,8 @@ def with_labels(result: T, names: Mapping[str, str]) -> T:
             return msgspec.structs.replace(value, **copies)
         if type(value) is tuple:
             return tuple(copied(item, field) for item in value)
-        return labelled(value, names) if isinstance(value, str) and field in _ID_FIELDS else value
+        return (
+            party_label(value, names) if isinstance(value, str) and field in _ID_FIELDS else value
+        )
 
     return cast("T", copied(result, "")) if names else result

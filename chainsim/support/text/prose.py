@@ -11,7 +11,7 @@ MAX_NAMED: Final = 3
 """The number of items that ``first_few`` lists by name; the rest are only counted."""
 
 
-def abridged(words: list[str], limit: int) -> list[str]:
+def abridge_list(words: list[str], limit: int) -> list[str]:
     """Keeps the first ``limit`` phrases, and replaces the rest by a count such as "4 more". A
     single extra phrase is kept, since "1 more" would save no space."""
     return capped(words, limit, "{:,} more") if len(words) > limit + 1 else words
@@ -19,10 +19,10 @@ def abridged(words: list[str], limit: int) -> list[str]:
 
 def first_few(words: Iterable[str]) -> list[str]:
     """Keeps the first few distinct phrases, and appends the number of the omitted ones."""
-    return abridged(list(dict.fromkeys(words)), MAX_NAMED)
+    return abridge_list(list(dict.fromkeys(words)), MAX_NAMED)
 
 
-def listed(words: list[str]) -> str:
+def join_with_and(words: list[str]) -> str:
     """Joins words as ``a, b and c``."""
     return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))
 
@@ -32,7 +32,7 @@ def sentences(clauses: Iterable[str]) -> str:
     return " ".join(f"{text[0].upper()}{text[1:]}." for text in clauses if text)
 
 
-def times(count: int) -> str:
+def format_times(count: int) -> str:
     """Words a number of occurrences as ``once``, ``twice`` or ``3 times``."""
     return {1: "once", 2: "twice"}.get(count, f"{count:,} times")
 
@@ -44,12 +44,12 @@ def ordinal(number: int) -> str:
     return f"{number:,}" + {1: "st", 2: "nd", 3: "rd"}.get(number % 10, "th")
 
 
-def spelled(count: int) -> str:
+def spell_count(count: int) -> str:
     """A count in words up to ten, and in digits above."""
     words = ("none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten")
     return words[count] if count < len(words) else f"{count:,}"
 
 
-def single_spaced(text: str) -> str:
+def collapse_spaces(text: str) -> str:
     """Collapses runs of white space, such as the gaps that empty fields of a template leave."""
     return " ".join(text.split())

@@ -9,10 +9,10 @@ def rounded_us(us: int) -> int:
     if us < 1000:
         return us
     if us < 999_950:  # more would be rounded to 1000 ms
-        return _nearest(us, 100)
+        return _round_to_step(us, 100)
     if us < 100_000_000:
-        return _nearest(us, 10_000)
-    whole_us = _nearest(us, 1_000_000)
+        return _round_to_step(us, 10_000)
+    whole_us = _round_to_step(us, 1_000_000)
     return whole_us if whole_us < 3_600_000_000 else long_rounded_us(us)
 
 
@@ -21,11 +21,11 @@ def long_rounded_us(us: int) -> int:
     minutes on, and to hours from two days on."""
     if us < 300_000_000:
         return rounded_us(us)
-    minutes = _nearest(us, 60_000_000) // 60_000_000
-    return 60_000_000 * (minutes if minutes < 48 * 60 else _nearest(minutes, 60))
+    minutes = _round_to_step(us, 60_000_000) // 60_000_000
+    return 60_000_000 * (minutes if minutes < 48 * 60 else _round_to_step(minutes, 60))
 
 
-def _nearest(value: int, step: int) -> int:
+def _round_to_step(value: int, step: int) -> int:
     return (value + step // 2) // step * step
 
 
@@ -38,9 +38,9 @@ def seconds(us: int | None) -> str:
     if us < 1000:
         return f"{us} us" if us else "0 s"
     if us < 1_000_000:
-        return f"{_in_units(us, 1000)} ms"
+        return f"{_format_in_units(us, 1000)} ms"
     if us < 100_000_000:
-        return f"{_in_units(us, 1_000_000, places=2)} s"
+        return f"{_format_in_units(us, 1_000_000, places=2)} s"
     whole_s = us // 1_000_000
     if whole_s < 600:
         return f"{whole_s} s"
@@ -49,7 +49,7 @@ def seconds(us: int | None) -> str:
     return long_duration(us)
 
 
-def _in_units(value: int, unit: int, places: int = 1) -> str:
+def _format_in_units(value: int, unit: int, places: int = 1) -> str:
     """Formats ``value / unit`` with at most ``places`` decimals, rounding half up."""
     scale = 10**places
     whole, part = divmod((value * scale + unit // 2) // unit, scale)
@@ -68,17 +68,17 @@ def long_duration(us: int) -> str:
     return "{} d {} h".format(*divmod(minutes // 60, 24)).removesuffix(" 0 h")
 
 
-def per_second(per_hour: int, things: str = "") -> str:
+def format_rate(per_hour: int, things: str = "") -> str:
     """Formats an hourly rate as ``19.8/s``, or as ``12/min`` or ``7/h`` if it is low. ``things`` is
     an optional plural noun, as in ``19.8 trades/s``."""
     per = f" {things}/" if things else "/"
     if per_hour < 60:
         return f"{per_hour}{per}h" if per_hour else f"under 1{per}h"
     if per_hour < 3000:
-        return f"{_in_units(per_hour, 60)}{per}min"
+        return f"{_format_in_units(per_hour, 60)}{per}min"
     if per_hour < 36_000:
-        return f"{_in_units(per_hour, 3600, places=2)}{per}s"
-    return f"{_in_units(per_hour, 3600)}{per}s"
+        return f"{_format_in_units(per_hour, 3600, places=2)}{per}s"
+    return f"{_format_in_units(per_hour, 3600)}{per}s"
 
 
 def percent(part: int | None, whole: int | None) -> str:
@@ -94,11 +94,11 @@ def byte_count(count: int) -> str:
     """Formats a size in decimal units: ``812 B``, ``41.3 kB``, ``2.5 MB``."""
     for unit, size in (("TB", 10**12), ("GB", 10**9), ("MB", 10**6), ("kB", 10**3)):
         if count >= size:
-            return f"{_in_units(count, size)} {unit}"
+            return f"{_format_in_units(count, size)} {unit}"
     return f"{count} B"
 
 
-def ppm_percent(ppm: int) -> str:
+def format_ppm_percent(ppm: int) -> str:
     """Formats parts per million as a percentage: ``999_500`` gives ``99.95 %``."""
     return f"{ppm // 10_000}.{ppm % 10_000 // 100:02d} %"
 

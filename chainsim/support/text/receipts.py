@@ -18,7 +18,7 @@ from chainsim.support.text.subjects import Subjects
 from nodes.ledger.compliance.parties import AUTHORITIES
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.validation import Problem
-from nodes.ledger.outcomes.later_rules import advice
+from nodes.ledger.outcomes.later_rules import upgrade_advice
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.request_checks.access import ROWS
 from nodes.ledger.transactions import Body, Transaction, decode, decode_body
@@ -71,7 +71,7 @@ def readable(
     return detail
 
 
-def explained(detail: str, body: Body | None, subjects: Subjects) -> str:
+def explain_refusal(detail: str, body: Body | None, subjects: Subjects) -> str:
     """Calls ``readable`` for the refused transaction ``body``, looking up its asset and units in
     ``subjects``."""
     type_name = Transaction(body).type if body else ""
@@ -92,7 +92,7 @@ class Refusals:
     def readable(self, detail: str, submission: Submission) -> str:
         """The ``detail`` with which the ledger refused ``submission``, in major units, and any
         change of terms or upgrade of the rules that it needs."""
-        text = self.of_roles(detail, submission) or explained(
+        text = self.of_roles(detail, submission) or explain_refusal(
             detail, decode_body(submission.operation), self._subjects
         )
         return "; ".join(filter(None, (text, self.upgrade(detail, submission))))
@@ -107,17 +107,17 @@ class Refusals:
             case NoSecondAuthority():
                 own_role = self._genesis.roles.get(submission.party)
                 others = [role for role in AUTHORITIES if role != own_role]
-                return f"a second authority ({self._parties(*others)}) {remedy}"
+                return f"a second authority ({self._describe_parties(*others)}) {remedy}"
             case NoCosigner(role):
-                return f"{self._parties(role)} {remedy}"
+                return f"{self._describe_parties(role)} {remedy}"
             case WrongSender(role, transaction):
-                senders = self._senders(transaction, role)
+                senders = self._describe_senders(transaction, role)
                 return f"{submission.party} may not send {transaction}, but {senders} may"
             case WrongRegistration():
                 return readable(detail, self._subjects.units, type_name=submission.type)
         return ""
 
-    def _senders(self, transaction: str, refused_role: str) -> str:
+    def _describe_senders(self, transaction: str, refused_role: str) -> str:
         """Names the parties that may send a type of transaction, by the ledger's table of
         permissions (``ROWS``)."""
         roles: list[str] = []
@@ -126,9 +126,9 @@ class Refusals:
                 roles.extend(role for role in row.initiators if role != refused_role)
         if roles == ["validator"]:  # in that table, any member of the validator set
             return "a validator"
-        return self._parties(*roles)
+        return self._describe_parties(*roles)
 
-    def _parties(self, *roles: str) -> str:
+    def _describe_parties(self, *roles: str) -> str:
         ids = first_few(party.id for party in self._genesis.parties if party.role in roles)
         return " or ".join(ids) or f"a party with the role {' or '.join(map(plain_role, roles))}"
 
@@ -138,7 +138,7 @@ class Refusals:
         sent = decode(submission.operation)
         if sent is None or rules_version(self._scenario) == LATEST_RULES:
             return ""
-        return advice(self._genesis, submission.party, sent, detail)
+        return upgrade_advice(self._genesis, submission.party, sent, detail)
 
     @cached_property
     def _genesis(self) -> Genesis:

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import plural
 from consensus.accountability.rejections import Rejection
 
@@ -23,4 +23,4 @@ def rejected(counts: Mapping[Rejection, int]) -> str:
         for reason, (noun, why) in WORDS.items()
         if counts.get(reason)
     ]
-    return f"the validators rejected {listed(parts)}" if parts else ""
+    return f"the validators rejected {join_with_and(parts)}" if parts else ""

@@ -11,7 +11,7 @@ from typing import Final
 
 import msgspec
 
-from nodes.ledger.conventions.currencies import NO_DECIMALS, places_of
+from nodes.ledger.conventions.currencies import NO_DECIMALS, decimal_places_of
 from scenarios.values.money import Decimals
 
 _NAMES: Final = {10**6: "million", 10**9: "billion", 10**12: "trillion"}
@@ -49,7 +49,7 @@ def scale_of(
     ``unit`` is the unit of a security's or commodity's quantity, such as the currency of its face
     value. ``decimals`` has the decimal places of the currencies that the scenario defines.
     """
-    largest, places = max(map(abs, amounts), default=0), places_of(unit or asset, decimals)
+    largest, places = max(map(abs, amounts), default=0), decimal_places_of(unit or asset, decimals)
     label = f"{unit} of {asset}" if unit and asset else unit or asset
     scale = Scale(label, 10**places, places)
     for size, name in _NAMES.items():

@@ -26,8 +26,8 @@ from typing import Final
 import msgspec
 
 from chainsim.support.text.accounts import account_label
-from chainsim.support.text.foreign import one_line
-from chainsim.support.text.holder_limits import stated_changes
+from chainsim.support.text.foreign import sanitise_line
+from chainsim.support.text.holder_limits import describe_limit_changes
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.subjects import Subjects
 from nodes.ledger import transactions as tx
@@ -84,7 +84,7 @@ def transaction_line(
     ``is_accepted`` says whether its receipt is known to be OK. ``name`` is shown for the sender."""
     actor = name or sender
     if body is None:
-        return one_line(f"{actor} sends an operation that the ledger cannot read")
+        return sanitise_line(f"{actor} sends an operation that the ledger cannot read")
     template = body.LINE
     if isinstance(body, tx.Transfer) and body.amount.asset in subjects.units.series:
         template = _DELIVERY
@@ -92,7 +92,7 @@ def transaction_line(
         template = _MOVE
     if isinstance(body, tx.VaultAttest) and subjects.units.series.get(body.series) != OUNCES:
         template = _LOTS
-    verb, parts = _parsed(template)
+    verb, parts = _parse_template(template)
     line = f"{actor} {verb}s " if is_accepted else f"{actor} asks to {verb} "
     for text, fields, is_optional in parts:
         values = [_field(body, key, form, sender, subjects) for key, form in fields]
@@ -100,14 +100,14 @@ def transaction_line(
             line += text.format(*values)
         elif not is_optional:  # a sender may leave a name empty
             line += text.format(*('""' if value is None else value for value in values))
-    if isinstance(body, tx.SeriesRestrict) and (changes := stated_changes(body)):
+    if isinstance(body, tx.SeriesRestrict) and (changes := describe_limit_changes(body)):
         # This isn't in the template, which would treat a removed limit (None) as an unset field.
         line += f" to {changes}"
-    return one_line(line)
+    return sanitise_line(line)
 
 
 @cache
-def _parsed(template: str) -> tuple[str, list[tuple[str, list[tuple[str, str]], bool]]]:
+def _parse_template(template: str) -> tuple[str, list[tuple[str, list[tuple[str, str]], bool]]]:
     """A template's verb, and each part as (format string, fields with forms, is optional)."""
     verb, rest = template.split(" ", 1)
     parts = []
@@ -152,7 +152,7 @@ def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects)
 def system_line(type_name: str, data: Mapping[str, str], subjects: Subjects) -> str:
     """Describes an action of the ledger itself, from the type and the data of a system receipt."""
     if type_name not in SYSTEM_LINES:
-        return one_line(f"the ledger records {type_name}")
+        return sanitise_line(f"the ledger records {type_name}")
     fields = defaultdict(lambda: "(unknown)", data)
     if fields["amount"].isdecimal():
         fields["amount"] = subjects.units.text(int(fields["amount"]), fields["asset"])
@@ -162,7 +162,7 @@ def system_line(type_name: str, data: Mapping[str, str], subjects: Subjects) -> 
     if payer == payee:
         payer, payee = (account_label(fields[end], subjects.owners) for end in ("source", "target"))
     fields.update(source=payer, target=payee)
-    return one_line(SYSTEM_LINES[type_name].format_map(fields))
+    return sanitise_line(SYSTEM_LINES[type_name].format_map(fields))
 
 
 def refusal_line(code: str, detail: str, body: tx.Body | None, subjects: Subjects) -> str:
@@ -170,8 +170,8 @@ def refusal_line(code: str, detail: str, body: tx.Body | None, subjects: Subject
     Amounts are in major units. Returns an empty string for OK."""
     if code == OK:
         return ""
-    from chainsim.support.text.receipts import explained
+    from chainsim.support.text.receipts import explain_refusal
     from chainsim.support.text.refusals import limit_in, refusal
 
-    readable = explained(detail, body, subjects)
-    return one_line(refusal(shown_code(code, detail), readable, limit_in(detail)))
+    readable = explain_refusal(detail, body, subjects)
+    return sanitise_line(refusal(shown_code(code, detail), readable, limit_in(detail)))

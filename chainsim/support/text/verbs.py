@@ -18,7 +18,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PLAIN_UNITS, Units
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.values.codes import E_DUP, E_FROZEN, E_UNVERIFIED, OK
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.verbs.outcome import Remainder, VerbOutcome
 from scenarios.verbs.spec import Leftover, PlannedVerb, Seat, Verb
 from scenarios.workload.base import Submission
@@ -126,7 +126,7 @@ def unfinished_change(verb: PlannedVerb) -> str:
     return "the removal of the seat is ordered, but not in force yet"
 
 
-def _leftover(left: Leftover, units: Units) -> str:
+def _describe_leftover(left: Leftover, units: Units) -> str:
     """Describes a holding that a move has left in the old account."""
     if left.kind == "coupon":
         return f"any unpaid coupon of {left.asset} that was recorded for {left.account}"
@@ -156,15 +156,15 @@ def _change_name(body: tx.Body) -> str:
 
 
 def remark(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
-    """Joins the texts of all ``remarks`` into one line."""
-    return "; ".join(note.text for note in remarks(outcome, verb, units))
+    """Joins the texts of all ``verb_remarks`` into one line."""
+    return "; ".join(note.text for note in verb_remarks(outcome, verb, units))
 
 
-def remarks(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> Iterator[Remark]:
+def verb_remarks(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> Iterator[Remark]:
     """Yields the remarks on a verb's outcome. They tell what a move or a failed verb has left
     behind, and what became of a seat. They also warn that a commodity's `price` moves no cash."""
     if outcome.leftovers:
-        holdings = listed(_leftover(left, units) for left in outcome.leftovers)
+        holdings = join_capped(_describe_leftover(left, units) for left in outcome.leftovers)
         yield Remark("left-behind", f"left behind: {holdings}")
     elif outcome.seat and (verb.spec.kind, outcome.seat) in _SEATS:
         kind, template = _SEATS[verb.spec.kind, outcome.seat]
@@ -181,7 +181,7 @@ def remarks(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> Iterator[R
     # customers can still use only the old custodian's.
     lanes = [lane for lane in verb.lanes if lane.old_entry_nodes]
     if outcome.code and lanes:
-        routes = listed(
+        routes = join_capped(
             f"{lane.customer} (via {', '.join(lane.old_entry_nodes)})" for lane in lanes
         )
         yield Remark("caveat", f"still dependent on the old custodian's entry node: {routes}")

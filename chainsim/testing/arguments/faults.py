@@ -23,7 +23,7 @@ from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.membership import VERB_OF
 from scenarios.loading.stage2_convert.stage import FAMILIES
 from scenarios.loading.user_notation.notation import Notation
-from scenarios.loading.user_notation.scenario_toml import written
+from scenarios.loading.user_notation.scenario_toml import scenario_to_document
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.values.units import UnitError
@@ -34,17 +34,17 @@ _FAR_US: Final = 1 << 60
 """A duration so long that no fault is refused for beginning after the scenario's end."""
 
 
-def fields_of_line(base: Scenario, line: str, fields: Mapping[str, Any]) -> dict[str, Any]:
+def parse_fault_line(base: Scenario, line: str, fields: Mapping[str, Any]) -> dict[str, Any]:
     """Parse a line in the notation of the option ``--fault``, such as ``"link to=r1 loss=50%"``.
     Returns its table, including ``kind``, updated with ``fields``. Raises ``WrongUse``."""
-    from scenarios.loading.stage1_read.fault_line import add_default_targets, stated_table
+    from scenarios.loading.stage1_read.fault_line import add_default_targets, stated_fault_table
 
     try:
-        table = stated_table(line) | _table(fields)
+        table = stated_fault_table(line) | _kwargs_to_table(fields)
     except ScenarioErrors as error:
         raise WrongUse("; ".join(map(str, error.errors))) from None
     add_default_targets(table, [validator.id for validator in base.validators])
-    plain = Notation(written(base), {}, ()).plain
+    plain = Notation(scenario_to_document(base), {}, ()).plain
     for key in table.keys() & {"at", "until"}:  # they may be dates or times of day
         try:
             table[key] = plain("time", table[key], key)
@@ -53,7 +53,7 @@ def fields_of_line(base: Scenario, line: str, fields: Mapping[str, Any]) -> dict
     return table
 
 
-def counting_from(fault: Fault, now_us: int) -> Fault:
+def with_trigger_from(fault: Fault, now_us: int) -> Fault:
     """Return the fault with its trigger (``when``) limited to events from ``now_us`` on. A replay
     of the run would otherwise also count the events before the test added the fault."""
     when = fault.when
@@ -71,7 +71,7 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
     from scenarios.loading.stage1_read import fault_line
 
     if kind not in FAULTS:
-        raise WrongUse(fault_line.unknown_kind(str(kind)))
+        raise WrongUse(fault_line.unknown_fault_message(str(kind)))
     # "mangle" is the kind of fault behind a cluster's ``drop``, ``hold`` and ``delay``.
     if kind == "mangle" and any(map(callable, fields.values())):
         raise WrongUse(
@@ -79,7 +79,7 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
             "to, view, sequence, nth or probability. A function takes the place of the type: "
             "drop(lambda m: m.sequence > 2). To change messages, write a chainsim.Attack"
         )
-    table = _table({"kind": kind, **fields})
+    table = _kwargs_to_table({"kind": kind, **fields})
     if kind == "stage" and now_us > 0:
         raise WrongUse("stages follow one another from time 0: add them before time passes")
     if "when" not in table and kind != "stage":
@@ -104,7 +104,7 @@ def warn_of_ignored_fields(fault: Fault, fields: Mapping[str, Any]) -> None:
                 warn_untested(f"`{name}` is ignored by {fault.behaviour}: leave it out")
 
 
-def flattened(arguments: Iterable[Any]) -> tuple[Any, ...]:
+def flatten_arguments(arguments: Iterable[Any]) -> tuple[Any, ...]:
     """Return the arguments of a call, with each list or tuple replaced by its items."""
     items: list[Any] = []
     for value in arguments:
@@ -116,7 +116,7 @@ def read_table(cls: type[T], fields: Mapping[str, Any], path: str) -> T:
     """Convert keyword arguments to the struct ``cls``, as the loader converts a table of a file.
     Raises ``WrongUse``, whose message calls the table ``path``."""
     converter = Converter(FAMILIES)
-    struct = converter.struct(cls, _table(fields), path)
+    struct = converter.struct(cls, _kwargs_to_table(fields), path)
     if converter.errors:
         raise WrongUse("; ".join(str(error) for error in converter.errors))
     assert isinstance(struct, cls)
@@ -126,14 +126,14 @@ def read_table(cls: type[T], fields: Mapping[str, Any], path: str) -> T:
 def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
     """Raise ``WrongUse`` if a fault names unknown nodes, begins in the past, or changes the
     validator set."""
-    from scenarios.loading.stage1_read.fault_line import problems_alone
+    from scenarios.loading.stage1_read.fault_line import single_fault_problems
 
     if fault.kind in VERB_OF:
         raise WrongUse(
             f"{fault.kind} changes the committee by transactions that are planned before the "
             "run: write it into a scenario"
         )
-    if errors := problems_alone(fault, msgspec.structs.replace(base, duration=_FAR_US)):
+    if errors := single_fault_problems(fault, msgspec.structs.replace(base, duration=_FAR_US)):
         raise WrongUse("; ".join(map(str, errors)))
     begins_us = fault.begins_us()
     if begins_us is not None and begins_us < now_us:
@@ -142,13 +142,13 @@ def check_fault(base: Scenario, fault: Fault, now_us: int) -> None:
         raise WrongUse(f"{fault.kind} begins at {begins}, and it is {now} already")
 
 
-def _table(fields: Mapping[str, Any]) -> dict[str, Any]:
+def _kwargs_to_table(fields: Mapping[str, Any]) -> dict[str, Any]:
     """Convert keyword arguments to a table: omit None, and write ``for`` for ``for_``."""
     stated = {name: value for name, value in fields.items() if value is not None}
-    return {name.removesuffix("_"): _plain(value) for name, value in stated.items()}
+    return {name.removesuffix("_"): _to_toml_value(value) for name, value in stated.items()}
 
 
-def _plain(value: Any) -> Any:
+def _to_toml_value(value: Any) -> Any:
     """Convert a Python value to the types that the TOML parser returns."""
     if isinstance(value, float):
         return Decimal(str(value))
@@ -156,7 +156,7 @@ def _plain(value: Any) -> Any:
         with as_wrong_use():
             return importable_name(value, "behaviour")
     if isinstance(value, list | tuple):
-        return [_plain(item) for item in value]
+        return [_to_toml_value(item) for item in value]
     if isinstance(value, Mapping):
-        return {name: _plain(item) for name, item in value.items()}
+        return {name: _to_toml_value(item) for name, item in value.items()}
     return value

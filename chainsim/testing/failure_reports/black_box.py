@@ -100,7 +100,8 @@ class BlackBox:
         self._steps = self._verbs = 0
         self._faults: tuple[Fault, ...] = ()
         self._end = 0  # the offset of ``STOP``
-        self._known = b"", b""  # a cache for ``_pickled``: (comparison key, pickle) of one scenario
+        # A cache for ``_pickle_scenario``: (comparison key, pickle) of one scenario.
+        self._known = (b"", b"")
 
     def keep(self, recording: Recording, until_us: int) -> None:
         """Log the test's new submissions and faults, before the cluster runs to ``until_us``."""
@@ -110,8 +111,8 @@ class BlackBox:
             self._steps = self._verbs = self._end = 0
             self._faults = ()
             base = recording.base
-            code = kept_runs.code_of(base.consensus.protocol)
-            self._write((self.test, base.seed, self._pickled(base), code))
+            code = kept_runs.protocol_code_folder(base.consensus.protocol)
+            self._write((self.test, base.seed, self._pickle_scenario(base), code))
         # A fault that filters messages with Python code is saved as a list of those it matched.
         faults = recording.faults_with_picks()
         changed = faults if faults != self._faults else None
@@ -121,7 +122,7 @@ class BlackBox:
         self._verbs = len(recording.verbs)
         self._steps, self._faults = len(recording.steps), faults
 
-    def _pickled(self, base: Scenario) -> bytes:
+    def _pickle_scenario(self, base: Scenario) -> bytes:
         """Pickle a scenario, reusing the previous result if the scenario is equal."""
         base = replace(base, seed=0)  # so that tests which differ only in the seed share a pickle
         key = encode(base)
@@ -198,7 +199,7 @@ def close() -> None:
         box.close()
 
 
-def _forked() -> None:
+def _release_after_fork() -> None:
     """In a forked child, release the parent's file and pipe, so that the watchdog still fires."""
     global _open
     box, _open = _open, None
@@ -208,7 +209,7 @@ def _forked() -> None:
 
 
 if system.can_fork():
-    os.register_at_fork(after_in_child=_forked)
+    os.register_at_fork(after_in_child=_release_after_fork)
 
 
 def keep(recording: Recording, until_us: int) -> None:
@@ -234,11 +235,11 @@ def recover(path: str | Path) -> None:
             entries.append(pickle.load(file))
         if entries:
             header, operations = _Header(*entries[0]), [_Operation(*entry) for entry in entries[1:]]
-            notice = kept_runs.cut_short(_scenario(header, operations), header.code)
+            notice = kept_runs.save_interrupted(_rebuild_scenario(header, operations), header.code)
             print(f"\n{header.test} didn't end.\n{notice}", file=sys.stderr, flush=True)  # noqa: T201
 
 
-def _scenario(header: _Header, operations: list[_Operation]) -> Scenario:
+def _rebuild_scenario(header: _Header, operations: list[_Operation]) -> Scenario:
     """Rebuild the recorded scenario, ending at the target time of the last operation."""
     base: Scenario = replace(pickle.loads(header.base), seed=header.seed)
     recording = Recording(base)

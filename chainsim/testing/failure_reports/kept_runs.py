@@ -17,7 +17,7 @@ from chainsim.support.output_files import write_file
 from chainsim.support.text.quantities import seconds
 from chainsim.users_protocols.external import hash_seed
 from chainsim.users_protocols.external.child import ChildFailure
-from chainsim.users_protocols.external.commands import flag
+from chainsim.users_protocols.external.commands import exec_flag
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.support import shell
@@ -52,15 +52,15 @@ def kept(cluster: Savable) -> str:
     the test's own failure stays visible."""
     try:
         scenario = cluster.scenario
-        root = code_of(scenario.consensus.protocol)
-        return cut_short(scenario, root) if cluster.cut_short else _run_again(cluster, root)
+        root = protocol_code_folder(scenario.consensus.protocol)
+        return save_interrupted(scenario, root) if cluster.cut_short else _run_again(cluster, root)
     except Exception as error:
         return f"The run couldn't be saved: {type(error).__name__}: {error}"
 
 
-def cut_short(scenario: Scenario, code: str) -> str:
+def save_interrupted(scenario: Scenario, code: str) -> str:
     """Save an interrupted test's scenario without running it, because it might hang. Return the
-    replay instructions. ``code`` is the folder from ``code_of``."""
+    replay instructions. ``code`` is the folder from ``protocol_code_folder``."""
     from chainsim.runs.folder_writing import new_folder
 
     with new_folder.unfinished(run_folder.RUNS, scenario.name, scenario.seed) as folder:
@@ -102,7 +102,7 @@ def _run_again(cluster: Savable, code: str) -> str:
 def _replay_command(folder: str | Path, scenario: Scenario, code: str) -> str:
     variables = hash_seed.prefix(scenario.consensus.protocol) + _pythonpath_prefix(code)
     run = shell.quote(Path(folder).as_posix())
-    return f"{variables}python -m chainsim replay {run}{flag(scenario.consensus.protocol)}"
+    return f"{variables}python -m chainsim replay {run}{exec_flag(scenario.consensus.protocol)}"
 
 
 def _verdict(summary: RunSummary, failed_invariants: list[str]) -> str:
@@ -129,7 +129,7 @@ def _divergence_warning(cluster: Savable, summary: RunSummary) -> str:
     return "\nWarning: the saved run differs, because the test made changes outside the kit."
 
 
-def code_of(protocol: str) -> str:
+def protocol_code_folder(protocol: str) -> str:
     """The folder from which a user's protocol (``module:Class``) was imported; empty for a
     built-in protocol."""
     module, colon, _ = protocol.partition(":")

@@ -10,12 +10,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from chainsim.checks.liveness.progress import Liveness
-from chainsim.report.wording.network.fork import account_of
+from chainsim.report.wording.network.fork import describe_fork
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.judging.outcome import is_named
+from chainsim.results.judging.outcome import name_selects_check
 from chainsim.runs.build import Simulation
 from chainsim.simulation.world import World
-from chainsim.support.advisories import Advice, advise
+from chainsim.support.advisories import Advice, issue_advisory
 from chainsim.testing.fault_names import kit_name
 from chainsim.trace.records import FaultChanged, Record
 from consensus.declaring.external import known_term
@@ -41,7 +41,7 @@ def failure(result: RunResult, complaints: Sequence[str], scenario: Scenario) ->
     # effects of a fork on that cash would distract, so they are shown only for a real market.
     has_market = scenario.genesis.include != "cash" or bool(scenario.genesis.parties)
     has_assets = has_market and any(check.kind == "money" for check in result.checks)
-    account = account_of(result.fork, result.clock, culprits, has_assets=has_assets)
+    account = describe_fork(result.fork, result.clock, culprits, has_assets=has_assets)
     # Users' tests match the start of this message, which names the check and then the time.
     heading = f"agreement: at {result.clock.at(result.fork.at_us)}: a fork of the ledger"
     account = account._replace(heading=heading, balances=account.balances if has_assets else ())
@@ -51,12 +51,12 @@ def failure(result: RunResult, complaints: Sequence[str], scenario: Scenario) ->
 def warn_of_advice(result: RunResult, names: Sequence[str]) -> None:
     """Issue the advice of the checks ``names`` as warnings; without names, that of all checks."""
     for check in result.checks:
-        if not names or any(is_named(name, check.name, check.kind) for name in names):
+        if not names or any(name_selects_check(name, check.name, check.kind) for name in names):
             for text in check.advice:
-                advise(Advice(f"{text}. {_NO_HARM}"))
+                issue_advisory(Advice(f"{text}. {_NO_HARM}"))
 
 
-def open_work(simulation: Simulation, records: Iterable[Record]) -> Iterator[str]:
+def describe_open_work(simulation: Simulation, records: Iterable[Record]) -> Iterator[str]:
     """Yield sentences that explain why the network still has work: active or coming faults, unsent
     transactions, and the liveness check's observations on the longest wait."""
     world = simulation.world
@@ -92,10 +92,10 @@ def open_work(simulation: Simulation, records: Iterable[Record]) -> Iterator[str
 
 def standing(world: World) -> str:
     """Describe each validator's height and view, in one line."""
-    return "; ".join(_standing(world))
+    return "; ".join(_validator_status_lines(world))
 
 
-def _standing(world: World) -> Iterator[str]:
+def _validator_status_lines(world: World) -> Iterator[str]:
     from chainsim.users_protocols.external.replica import ExternalReplica
 
     for host in world.validators:

@@ -40,6 +40,6 @@ class RunResult(run_result.RunResult, frozen=True):
         return True
 
 
-def guarded_run(result: run_result.RunResult) -> run_result.RunResult:
+def run_with_bool_warning(result: run_result.RunResult) -> run_result.RunResult:
     """Return a run's result, as a copy that warns in ``bool`` if it is not ``ok``."""
     return result if result.ok else RunResult(**asdict(result))

@@ -23,8 +23,8 @@ from chainsim.runs.build import Simulation
 from chainsim.runs.live_business.recording import Recording, ended
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.world import World
-from chainsim.support.advisories import Advice, Inconclusive, advise
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.advisories import Advice, Inconclusive, issue_advisory
+from chainsim.support.text.prose import first_few, join_with_and
 from scenarios.faults import Fault
 from scenarios.tables.expect_spec import Expect
 from scenarios.values.client_ids import party_of
@@ -67,17 +67,17 @@ def warn_if_unfinished(
         # Users configure ``Inconclusive`` as an error. So that their passing tests keep passing,
         # only an outstanding fault or request gets it, and the rest get the milder ``Advice``.
         if world.faults.is_pending() or any(host.has_orders() for host in _clients(world)):
-            advise(Inconclusive(f"{text}. {_ONLY_SAFETY}"))
+            issue_advisory(Inconclusive(f"{text}. {_ONLY_SAFETY}"))
             return
-        advise(Advice(f"{text}. {_ONLY_SAFETY}"))
+        issue_advisory(Advice(f"{text}. {_ONLY_SAFETY}"))
     untested = first_few(fault.kind for fault in result.faults if fault.untested)
     has_limit = any(map(is_limit, names))
     if untested and (has_limit or any(line.untested for line in result.expectations)):
         text = (
             f"check() passes, but its limit is untested: no request met the fault "
-            f"{listed(untested)}. Submit one during each fault, and wait for its result"
+            f"{join_with_and(untested)}. Submit one during each fault, and wait for its result"
         )
-        advise(Inconclusive(f"{text}. {_ONLY_SAFETY}"))
+        issue_advisory(Inconclusive(f"{text}. {_ONLY_SAFETY}"))
 
 
 def _claims_progress(names: Sequence[str], expect: Expect) -> bool:
@@ -130,8 +130,8 @@ def _worded(pending: Sequence[Pending]) -> str:
     clauses = []
     for awaited, clause in _CLAUSES.items():
         if nodes := [party_of(item.node) for item in pending if item.awaited is awaited]:
-            clauses.append(clause.format(listed(first_few(nodes))))
-    return listed(clauses)
+            clauses.append(clause.format(join_with_and(first_few(nodes))))
+    return join_with_and(clauses)
 
 
 def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> str:
@@ -151,13 +151,13 @@ def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> s
     if not (deadlines or endless or is_stranded):
         within = ""
         if planned_us > _SETTLING_US // 2:  # the default limit would leave little time to recover
-            within = f'within="{show_duration(_whole_seconds(planned_us + _SETTLING_US))}"'
+            within = f'within="{show_duration(_ceil_to_second_us(planned_us + _SETTLING_US))}"'
         return f"Call settle({within}) first{healing}"
     # Otherwise suggest ``run_for``, until just after the last deadline.
     wait_us = max(deadlines, default=0) - world.now_us + 1
     if len(deadlines) < len(pending):  # some events have no deadline
         wait_us = max(wait_us, planned_us + _SETTLING_US)
-    wait_us = _whole_seconds(wait_us)
+    wait_us = _ceil_to_second_us(wait_us)
     if endless:
         fault = endless[0]
         if not any(ended(other, world.now_us + 1) for other in recording.faults):
@@ -180,5 +180,5 @@ def _last_planned_us(world: World, recording: Recording) -> int:
     return max(world.now_us, *times_us)
 
 
-def _whole_seconds(length_us: int) -> int:
+def _ceil_to_second_us(length_us: int) -> int:
     return math.ceil(length_us / SECOND_US) * SECOND_US

@@ -12,16 +12,16 @@ from collections.abc import Iterator
 from types import CodeType, FunctionType
 from typing import Final
 
-from scenarios.errors import typing_hint
+from scenarios.errors import typo_hint
 
 HOOKS: Final = ("before_signing", "before_replying", "counts_vote", "accepts_certificate")
 
 
-def unused_hooks(variant: type) -> Iterator[str]:
+def unused_hook_warnings(variant: type) -> Iterator[str]:
     """Yield a warning for each hook that is misspelt, or that a shipped replica's method hides."""
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
     for name in vars(variant):
-        if hint := typing_hint(name, inherited):
+        if hint := typo_hint(name, inherited):
             yield f"{variant.__name__}.{name} overrides no hook{hint}"
 
     # Now the mixins. Compare their methods only with the hooks that the user has not overridden:
@@ -54,7 +54,7 @@ def _remedy(base: type, name: str, method: FunctionType, unchanged: dict[str, ty
     if name in unchanged:
         return f"; list {base.__name__} before {unchanged[name].__name__} in the base classes"
     for hook, owner in unchanged.items():
-        hint = typing_hint(name, [hook])
+        hint = typo_hint(name, [hook])
         if hint and _takes_arguments_of(method, vars(owner)[hook]):
             return hint
     return ""

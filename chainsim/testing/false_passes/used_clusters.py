@@ -14,7 +14,7 @@ import sys
 from typing import Final, Protocol
 from weakref import ReferenceType, ref
 
-from chainsim.support.advisories import Untested, advise_at
+from chainsim.support.advisories import Untested, issue_advisory_at
 from chainsim.testing.failure_reports.kept_runs import Savable
 from chainsim.testing.false_passes.oversights import Oversight
 
@@ -98,4 +98,4 @@ def warn_of_oversights() -> None:
     for cluster in _test.kept:
         oversights += cluster._overlooked()
     for place, text in oversights:
-        advise_at(Untested(text), place.file, place.line)
+        issue_advisory_at(Untested(text), place.file, place.line)

@@ -19,16 +19,16 @@ from typing import Any, Final, Self
 from msgspec.structs import replace
 
 from chainsim.runs.live_business.recording import ended
-from chainsim.support.advisories import Advice, advise, caller
+from chainsim.support.advisories import Advice, caller, issue_advisory
 from chainsim.support.text.hints import GivesHints
 from chainsim.testing.arguments.faults import (
     check_fault,
-    counting_from,
-    fields_of_line,
-    flattened,
+    flatten_arguments,
+    parse_fault_line,
     read_fault,
     read_table,
     warn_of_ignored_fields,
+    with_trigger_from,
 )
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.false_passes.oversights import Oversight
@@ -91,10 +91,10 @@ class FaultOperations(TimeOperations):
         ``admit`` (with ``at_once``), ``expel`` and ``revoke``, and don't heal. Raises ``WrongUse``.
         """
         if kind not in FAULTS or not fields:  # ``kind`` may be a whole line of ``--fault``
-            fields = fields_of_line(self._recording.whole(), str(kind), fields)
+            fields = parse_fault_line(self._recording.whole(), str(kind), fields)
             kind = fields.pop("kind")
         if isinstance(fields.get("nodes"), tuple) and fields["nodes"]:
-            fields["nodes"] = flattened(fields["nodes"])
+            fields["nodes"] = flatten_arguments(fields["nodes"])
             if not fields["nodes"]:  # as in crash([]), whereas crash() is an error
                 return Injected(self, _NO_NODES)
         if kind in VERB_OF:
@@ -123,9 +123,9 @@ class FaultOperations(TimeOperations):
         the text of ``--fault``, which begins now unless it has a time."""
         base, next_us = self._recording.whole(), self._stepper.now_us + 1
         checked = []
-        for fault in flattened(faults):
+        for fault in flatten_arguments(faults):
             if isinstance(fault, str):
-                fields = fields_of_line(base, fault, {})
+                fields = parse_fault_line(base, fault, {})
                 checked.append(read_fault(base, fields.pop("kind"), fields, next_us))
             else:
                 check_fault(base, fault, next_us)
@@ -177,7 +177,7 @@ class FaultOperations(TimeOperations):
         """
         self._begin_operation("heal")
         faults = self._recording.faults
-        indices = self._own_indices(flattened(injected)) if injected else range(len(faults))
+        indices = self._own_indices(flatten_arguments(injected)) if injected else range(len(faults))
         now_us = self._stepper.now_us + 1
         healed = {index: ended(faults[index], now_us) for index in indices}
         changes = {index: fault for index, fault in healed.items() if fault is not None}
@@ -240,14 +240,14 @@ class FaultOperations(TimeOperations):
         self._begin_operation("a fault")
         for fault in faults:
             if note := retransmission_note(self._recording.base, fault):
-                advise(Advice(note))
+                issue_advisory(Advice(note))
         next_us = self._stepper.now_us + 1
         recorded = self._recording.faults
         # Most faults can be added to the running simulation. Those that change the checks or the
         # planned transactions require a rebuild, which replays the run from its start.
         is_in_place = all(map(self._simulation.can_add, faults))
         if is_in_place:
-            faults = tuple(counting_from(fault, next_us) for fault in faults)
+            faults = tuple(with_trigger_from(fault, next_us) for fault in faults)
         recorded.extend(faults)
         try:
             self._check_not_attackers(self._recording.senders())

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, get_args
 from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import SimHost
-from chainsim.support.advisories import Inconclusive, advise
+from chainsim.support.advisories import Inconclusive, issue_advisory
 from chainsim.support.text.hints import GivesHints
 from chainsim.testing.arguments.transactions import Labels, Order
 from chainsim.testing.errors import WrongUse, as_wrong_use
@@ -201,7 +201,7 @@ class Readings(GivesHints):
             return
         self._lost_pools.add(stop)
         text = f"{host.id} is down, so waiting() is empty even if nothing was executed"
-        advise(Inconclusive(f"{text}: ask only the validators in c.heights, which run"))
+        issue_advisory(Inconclusive(f"{text}: ask only the validators in c.heights, which run"))
 
     def disk(self, node: str) -> Found:
         """The records that a node would find if it booted after a power cut now: its vote ``log``
@@ -235,7 +235,7 @@ class Readings(GivesHints):
         from chainsim.chain.browse.programme_screen import programme_screen
         from chainsim.chain.state import LedgerState
         from chainsim.results.figures.money.holder_limits import history_of
-        from chainsim.results.figures.money.shortfalls import statements_in
+        from chainsim.results.figures.money.shortfalls import stock_statements_in
 
         simulation = self._simulation
         ledger, later = self._latest_ledger(node)
@@ -250,7 +250,7 @@ class Readings(GivesHints):
         nodes = sorted(simulation.context.honest) if node is None else [self._id(node)]
         chain = max(map(self._stepper.history.ancestry, nodes), key=len)
         state = LedgerState.of(ledger)
-        programme = programme_of(state, (), lambda _: history_of(chain), statements_in(chain))
+        programme = programme_of(state, (), lambda _: history_of(chain), stock_statements_in(chain))
         programme.draw_with(lambda _, limit: programme_screen(programme, limit))
         return programme
 

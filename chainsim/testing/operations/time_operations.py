@@ -26,7 +26,7 @@ from chainsim.testing.arguments.events import (
     OF_CLIENTS,
     Filters,
     Watch,
-    warn_if_met_by_few,
+    warn_if_count_met_by_few,
     warn_if_never_reported,
     warn_of_ignored_filters,
 )
@@ -35,11 +35,11 @@ from chainsim.testing.errors import WrongUse
 from chainsim.testing.failure_reports import black_box
 from chainsim.testing.false_passes import used_clusters
 from chainsim.testing.false_passes.oversights import Oversight, Oversights
-from chainsim.testing.false_passes.truth import guarded_run
+from chainsim.testing.false_passes.truth import run_with_bool_warning
 from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.testing.operations.queries import Readings
 from chainsim.trace.records import MessageMoved, Record
-from scenarios.errors import typing_hint
+from scenarios.errors import typo_hint
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
 
@@ -117,15 +117,13 @@ class TimeOperations(Readings, ABC):
         events = (*EVENTS, *self._simulation.context.protocol.milestones)
         if event not in events:
             listed = ", ".join(sorted(set(events)))
-            raise WrongUse(
-                f'unknown event "{event}"{typing_hint(event, events)}\n  events: {listed}'
-            )
+            raise WrongUse(f'unknown event "{event}"{typo_hint(event, events)}\n  events: {listed}')
         if filters.node is not None:
             filters = filters._replace(node=self._host(filters.node).id)
         watch = Watch(event, filters, count, self._stepper.history.replayed)
         earlier_records = len(self._stepper.history.records)
         if self._run_to_record(watch, self.now_us + within_us):
-            warn_if_met_by_few(watch, self.nodes)
+            warn_if_count_met_by_few(watch, self.nodes)
             return
         warn_if_never_reported(event, self._simulation.context.protocol, self.records)
         if event == "final" and filters.sequence is not None and filters.height is None:
@@ -245,7 +243,7 @@ class TimeOperations(Readings, ABC):
         self.has_ended = True
         result = self._oversights.result = self._simulation.conclude()
         self._predicates.raise_error()
-        return guarded_run(result)
+        return run_with_bool_warning(result)
 
     def _begin_operation(self, name: str) -> None:
         """Raise if the operation ``name`` is called from within a test's condition or invariant,

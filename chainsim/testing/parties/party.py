@@ -28,8 +28,8 @@ from chainsim.api.party_methods import PARTY_GROUPS
 from chainsim.processes.deployed import orders, outcomes
 from chainsim.processes.deployed.intents import Intent, Result
 from chainsim.results.history.request_log import Ticket
-from chainsim.support.advisories import warn
-from chainsim.support.text.hints import GivesHints, refuse_unknown
+from chainsim.support.advisories import warn_at_user_line
+from chainsim.support.text.hints import GivesHints, raise_unknown_attribute
 from chainsim.testing.arguments.faults import read_table
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.false_passes.truth import guarded
@@ -43,7 +43,7 @@ from chainsim.testing.parties.pending import (
 )
 from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.store.kinds import PARTY, PAYMENT, SERIES
-from nodes.ledger.transactions import TRANSFERS, Transaction, decode, type_of
+from nodes.ledger.transactions import TRANSFERS, Transaction, decode, operation_type_name
 from nodes.validator import Validator
 from scenarios.verbs.spec import Verb
 from scenarios.workload import Submission
@@ -119,7 +119,7 @@ class PartySession:
         """Send one transaction of the type ``type_name``, whose fields are in ``body``."""
         # An ``Order`` is a transaction that has been parsed and checked, but not signed yet.
         with as_wrong_use():
-            order = orders.order_of(self._chain(), type_name, body, reference)
+            order = orders.order_of(self._chain_facts(), type_name, body, reference)
         self.last = [self._send(order, tuple(cosigners), self.cluster.entry_node(via))]
         return self.last[0]
 
@@ -135,10 +135,10 @@ class PartySession:
         node = self.cluster.entry_node(via)
         with as_wrong_use():
             if isinstance(transactions, str | os.PathLike):
-                batch = orders.read_orders(self._chain(), Path(transactions))
+                batch = orders.read_orders(self._chain_facts(), Path(transactions))
             else:
                 items = [(f"transactions[{n}]", item) for n, item in enumerate(transactions)]
-                batch = orders.orders_of(self._chain(), items)
+                batch = orders.orders_of(self._chain_facts(), items)
         for order in batch:
             self._check_reference(order.reference)
         # Each handle is a placeholder until ``_send_in_groups`` replaces it in this same list.
@@ -168,7 +168,7 @@ class PartySession:
             requests[index] = self._send(order, signers, via)
         yield requests[start:]
 
-    def _chain(self) -> orders.ChainNow:
+    def _chain_facts(self) -> orders.ChainNow:
         """Return the facts that are needed to parse a transaction. A time such as "+20s" counts
         from the moment of sending, which is the simulation's next microsecond."""
         return orders.ChainNow(self._genesis, self._stepper.now_us + 1)
@@ -177,7 +177,7 @@ class PartySession:
         self._check_reference(order.reference)
         self._check_registered()
         for warning in order.warnings:
-            warn(warning)
+            warn_at_user_line(warning)
         encoded = _bytes_to_sign(order)
         transaction = decode(encoded)
         assert transaction is not None
@@ -213,7 +213,7 @@ class PartySession:
                 names.at_us = now_us
                 account = names.account(self.party, self._genesis.currency, "").id
             account = names.balance_account(account, self._genesis.currency, now_us)
-        answer = self._ask("balance", account)
+        answer = self._query_validator("balance", account)
         if answer.holdings is None:
             raise WrongUse(
                 f"there is no account {account} that {self.party} may read: "
@@ -236,7 +236,7 @@ class PartySession:
 
         # The query takes a string, so a number is written in a form that no reference can have.
         subject = key if isinstance(key, str) else queries.only_as_number(key)
-        answer, history = self._ask("receipt", subject), self._stepper.history
+        answer, history = self._query_validator("receipt", subject), self._stepper.history
         verb = self._stepper.recording.referenced(self.party, subject)
         # The reference belongs to a verb other than a single transfer. Only one of the
         # verb's transactions carries the reference, so report the outcome of the whole verb.
@@ -253,7 +253,7 @@ class PartySession:
         if receipt is None or (isinstance(key, str) and not receipt.content):
             return Lookup(answer.height, None)
         result = replace(
-            outcomes.result_from(receipt), reference=str(key) if receipt.content else ""
+            outcomes.first_use_result(receipt), reference=str(key) if receipt.content else ""
         )
         # Add the transaction's type and fields to the result, and reword a refusal for the reader.
         if transaction := history.transaction(self.party, receipt.number):
@@ -280,7 +280,7 @@ class PartySession:
 
         return StatementFeed(self._stepper)
 
-    def _ask(self, kind: queries.Kind, subject: str) -> queries.Answer:
+    def _query_validator(self, kind: queries.Kind, subject: str) -> queries.Answer:
         """Put a query to a validator as this party, directly and without simulated messages."""
         from chainsim.processes.deployed import queries
 
@@ -304,7 +304,7 @@ def _bytes_to_sign(order: orders.Order) -> bytes:
 
 
 def _is_transfer(order: orders.Order) -> bool:
-    return type_of(order.operation) in TRANSFERS
+    return operation_type_name(order.operation) in TRANSFERS
 
 
 class Business(GivesHints, Generic[R]):
@@ -330,7 +330,7 @@ class Business(GivesHints, Generic[R]):
     if not TYPE_CHECKING:
 
         def __getattr__(self, name: str) -> object:
-            return refuse_unknown(self, name, PARTY_GROUPS)
+            return raise_unknown_attribute(self, name, PARTY_GROUPS)
 
     def _call(self, send: Callable[[], Pending]) -> R:
         """Call ``send``. The subclass decides whether to wait for the result."""

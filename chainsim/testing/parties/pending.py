@@ -85,11 +85,11 @@ def _intent(stepper: Stepper, operation: bytes, relative: tuple[str, ...] = ()) 
 
 def _result(stepper: Stepper, intent: Intent, answer: records.Final | Result) -> Result:
     """Converts a client's answer to a ``Result`` with the transaction's type and reference."""
-    result = answer if isinstance(answer, Result) else _final(stepper, intent, answer)
+    result = answer if isinstance(answer, Result) else _result_from_record(stepper, intent, answer)
     return outcomes.named(replace(result, reference=intent.reference), decode(intent.operation))
 
 
-def _final(stepper: Stepper, intent: Intent, final: records.Final) -> Result:
+def _result_from_record(stepper: Stepper, intent: Intent, final: records.Final) -> Result:
     """Converts the trace record of a reply that a client accepted to a ``Result``."""
     outcome = outcome_of(final.result)
     if outcome is None:  # only Byzantine validators send such a reply
@@ -205,7 +205,7 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
         lost = Result(number=step.answer.number or None, detail=step.answer.reason)
         result = _result(stepper, intent, lost)
     else:
-        result = _result(stepper, intent, step.answer or _from_block(intent, step.receipt))
+        result = _result(stepper, intent, step.answer or _result_from_block(intent, step.receipt))
         if result.ok and not outcome.ok:
             # The transaction succeeded, but the verb did not achieve all that it asked for.
             detail = shortfall(outcome, run.verb, units) or "nothing was delivered"
@@ -220,7 +220,7 @@ def verb_result(stepper: Stepper, sent: SentVerb) -> Result:
     )
 
 
-def _from_block(intent: Intent, receipt: Receipt | None) -> Result:
+def _result_from_block(intent: Intent, receipt: Receipt | None) -> Result:
     """The result of a transaction that is in a block, though its client has no reply yet."""
     assert receipt is not None
     reply = Outcome(receipt.code, receipt.height, receipt.index, receipt.detail)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from chainsim.chain.browse.deal_book import DealBook
 from chainsim.chain.browse.statement_values import DealLine
-from chainsim.support.text.hints import refuse_unknown
+from chainsim.support.text.hints import raise_unknown_attribute
 from chainsim.support.text.subjects import Subjects
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.stepping.stepper import Stepper
@@ -31,7 +31,7 @@ class StatementPage(NamedTuple):
     cursor: str
 
     if not TYPE_CHECKING:  # type: ignore[misc]  # a type checker would accept every name
-        __getattr__ = refuse_unknown  # a named tuple can't inherit from ``GivesHints``
+        __getattr__ = raise_unknown_attribute  # a named tuple can't inherit from ``GivesHints``
 
 
 class StatementFeed:

@@ -77,7 +77,7 @@ class FaultDraws:
         elif spare > len(byzantine) and stream.chance(250_000):
             dead = honest[: stream.between(1, spare - len(byzantine))]
 
-        faults = [fault for id_ in byzantine for fault in self._byzantine(id_)]
+        faults = [fault for id_ in byzantine for fault in self._draw_byzantine_faults(id_)]
         after_traffic = dead and self._bursts and stream.chance(250_000)
         from_us = self._bursts[-1].stop + 10 * SECOND_US if after_traffic else 0
         faults += [_fault("crash", node=id_, at=max(from_us, self._moment_us())) for id_ in dead]
@@ -92,9 +92,9 @@ class FaultDraws:
         elif dead:
             kinds.remove("restart")  # it would end a permanent crash
         for length_us in lengths:
-            faults += self._temporary(stream.pick(kinds), length_us)
+            faults += self._draw_temporary_faults(stream.pick(kinds), length_us)
         if stream.chance(100_000):
-            faults.append(self._clock_error(stream.pick(honest), CLOCK_DRIFT_US))
+            faults.append(self._draw_clock_error(stream.pick(honest), CLOCK_DRIFT_US))
         return tuple(faults)
 
     def _moment_us(self) -> int:
@@ -118,11 +118,11 @@ class FaultDraws:
         """Choose from one to ``limit`` validators."""
         return tuple(sorted(self._stream.sample(self._ids, spread(self._stream, 1, limit))))
 
-    def _clock_error(self, node: str, max_us: int) -> Fault:
+    def _draw_clock_error(self, node: str, max_us: int) -> Fault:
         by = self._stream.pick((1, -1)) * spread(self._stream, MILLISECOND_US, max_us)
         return _fault(self._stream.pick(("skew", "jump")), node=node, by=by, **self._window())
 
-    def _byzantine(self, node: str) -> list[Fault]:
+    def _draw_byzantine_faults(self, node: str) -> list[Fault]:
         """Generate faults that make ``node`` Byzantine: misbehaviour, data loss or clock errors."""
         stream, window = self._stream, self._window()
         if not stream.chance(250_000):
@@ -137,11 +137,11 @@ class FaultDraws:
                 rate = stream.pick((PPM // 4, 990_000, 1_010_000, 4 * PPM))
                 return [_fault("drift", node=node, rate=rate, **window)]
             case "clock":
-                return [self._clock_error(node, HOUR_US)]
+                return [self._draw_clock_error(node, HOUR_US)]
             case kind:
                 return _with_crash(_fault(kind, node=node, **window))
 
-    def _temporary(self, kind: str, length_us: int) -> list[Fault]:
+    def _draw_temporary_faults(self, kind: str, length_us: int) -> list[Fault]:
         """Generate a temporary, non-Byzantine fault of any number of validators, or of a client."""
         stream, n = self._stream, len(self._ids)
         fields: dict[str, Any]

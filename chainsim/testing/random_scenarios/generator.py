@@ -24,9 +24,9 @@ from chainsim.explore.generate.leaders import with_drawn_leaders
 from chainsim.simulation.network.congestion import HEADER_BYTES
 from chainsim.testing.random_scenarios.besu import with_besu
 from chainsim.testing.random_scenarios.faults import FaultDraws, end_us, spread
-from chainsim.testing.random_scenarios.machines import MESSAGE_BITS, with_machines
+from chainsim.testing.random_scenarios.machines import MESSAGE_BITS, with_random_machines
 from chainsim.testing.random_scenarios.participants import with_participants
-from chainsim.testing.random_scenarios.recovery import with_recovery
+from chainsim.testing.random_scenarios.recovery import with_harder_recovery
 from consensus.declaring.lookup import declaration_of
 from consensus.types import quorum_size
 from scenarios import derived_facts, schema
@@ -37,7 +37,7 @@ from scenarios.places.cities import city_matrix
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import AccountSpec, GenesisSpec, PartySpec
-from scenarios.tables.qbft_spec import Qbft, usual_spelling
+from scenarios.tables.qbft_spec import Qbft, canonical_protocol_name
 from scenarios.values.units import HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US
 from scenarios.workload.transfers import Transfers
 
@@ -69,12 +69,12 @@ def generate(seed: int, *, additions: bool = True, besu: bool = False) -> Scenar
     stream = Stream(seed, "generator")
     scenario = _draw_for_besu(stream) if besu else draw_scenario(stream)
     # Each aspect has a random stream of its own, so its draws don't shift those of the others.
-    scenario = with_machines(Stream(seed, "generator/machines"), scenario)
+    scenario = with_random_machines(Stream(seed, "generator/machines"), scenario)
     scenario = with_transport(Stream(seed, "generator/transport"), scenario)
     if besu:
         scenario = with_besu(Stream(seed, "generator/besu"), scenario)
     if additions:
-        scenario = with_recovery(Stream(seed, "generator/recovery"), scenario)
+        scenario = with_harder_recovery(Stream(seed, "generator/recovery"), scenario)
         with_leader_list = with_drawn_leaders(scenario)
         if not besu and Usage(with_leader_list).keeps_leader:
             scenario = with_leader_list
@@ -106,7 +106,9 @@ def ends_without_quorum(scenario: Scenario) -> bool:
     """Whether the permanent crashes of a generated scenario leave less than a quorum running."""
     crashes = [fault for fault in scenario.faults if fault.kind == "crash" and fault.for_ is None]
     dead = {id_ for crash in crashes for id_ in crash.selectors()}
-    quorum = quorum_size(len(scenario.validators), derived_facts.declared(scenario).fault_bound)
+    quorum = quorum_size(
+        len(scenario.validators), derived_facts.protocol_declaration(scenario).fault_bound
+    )
     return sum(validator.id not in dead for validator in scenario.validators) < quorum
 
 
@@ -121,14 +123,14 @@ def is_overloaded(scenario: Scenario) -> bool:
 
 def draw_scenario(stream: Stream, protocols: tuple[str, ...] = PROTOCOLS) -> Scenario:
     """Generate a scenario from the random ``stream``, without validating it."""
-    protocol = usual_spelling(stream.pick(protocols))
+    protocol = canonical_protocol_name(stream.pick(protocols))
     budget = spread(stream, 4_000, 64_000)
     overload = stream.chance(100_000)
-    cluster = _cluster(stream, overload)
+    cluster = _draw_cluster(stream, overload)
     if declaration_of(protocol).links == "ordered":
         network = msgspec.structs.replace(cluster.network, duplicate=0, reorder=0)
         cluster = msgspec.structs.replace(cluster, network=network)
-    bursts = _traffic(stream, cluster, budget, overload)
+    bursts = _draw_traffic(stream, cluster, budget, overload)
     faults = FaultDraws(stream, cluster, protocol, bursts).schedule(LONG_FAULT_US)
     busy_us = max([SECOND_US, *(burst.stop for burst in bursts), *map(end_us, faults)])
     scenario = msgspec.structs.replace(
@@ -137,7 +139,7 @@ def draw_scenario(stream: Stream, protocols: tuple[str, ...] = PROTOCOLS) -> Sce
         faults=faults,
         duration=busy_us + spread(stream, 10 * MILLISECOND_US, 10 * MINUTE_US),
     )
-    consensus = _consensus(stream, scenario, protocol, budget, busy_us)
+    consensus = _draw_consensus(stream, scenario, protocol, budget, busy_us)
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
     return _with_random_qbft(scenario, budget, busy_us) if protocol == "qbft" else scenario
 
@@ -195,7 +197,7 @@ def with_transport(stream: Stream, scenario: Scenario) -> Scenario:
     return msgspec.structs.replace(scenario, network=network, consensus=consensus)
 
 
-def _cluster(stream: Stream, overload: bool) -> Scenario:
+def _draw_cluster(stream: Stream, overload: bool) -> Scenario:
     """Generate nodes, network and hardware; ``overload`` makes the CPU or link slow."""
     n = stream.pick(SIZES)
     cities = stream.sample(city_matrix(_MATRIX).cities, stream.between(1, 6))
@@ -211,7 +213,7 @@ def _cluster(stream: Stream, overload: bool) -> Scenario:
         duration=0,
         validators=tuple(schema.Validator(id=f"v{i}", city=stream.pick(cities)) for i in range(n)),
         network=schema.Network(
-            latency=_latency(stream),
+            latency=_draw_latency(stream),
             jitter=stream.pick((0, 10_000, 100_000, 500_000)),
             loss=rarely(200_000),
             duplicate=rarely(200_000),
@@ -242,7 +244,7 @@ def _cluster(stream: Stream, overload: bool) -> Scenario:
     )
 
 
-def _latency(stream: Stream) -> str | schema.Latency:
+def _draw_latency(stream: Stream) -> str | schema.Latency:
     if not stream.chance(500_000):
         return _MATRIX
     typical = spread(stream, 100, 500 * MILLISECOND_US)
@@ -256,7 +258,7 @@ def _latency(stream: Stream) -> str | schema.Latency:
     return stream.pick(models)
 
 
-def _traffic(
+def _draw_traffic(
     stream: Stream, cluster: Scenario, budget: int, overload: bool
 ) -> tuple[Transfers, ...]:
     """Generate up to three bursts of transfers with idle gaps between them; rarely none."""
@@ -282,7 +284,7 @@ def _traffic(
     return tuple(bursts)
 
 
-def _consensus(
+def _draw_consensus(
     stream: Stream, scenario: Scenario, protocol: str, budget: int, busy_us: int
 ) -> schema.Consensus:
     """Choose random protocol settings, with timers that limit messages to about ``budget``."""
@@ -336,7 +338,7 @@ def _service_us(scenario: Scenario) -> int:
     """A lower bound on the time that one transfer occupies the leader's CPU or link."""
     payload_bytes = scenario.clients.payload_bytes if scenario.clients else 0
     bits = (MESSAGE_BITS + 8 * payload_bytes) * (len(scenario.validators) - 1)
-    first = derived_facts.declared(scenario).leader_of(keyless_committee(scenario), 0)
+    first = derived_facts.protocol_declaration(scenario).leader_of(keyless_committee(scenario), 0)
     cpu, leader = scenario.cpu, next(node for node in scenario.validators if node.id == first)
     cores = (leader.cpu and leader.cpu.cores) or cpu.cores or 1
     bandwidth = leader.bandwidth or scenario.network.bandwidth

@@ -14,7 +14,7 @@ from chainsim.runs.assembly.settings import world_settings
 from chainsim.testing.random_scenarios.faults import spread
 from consensus.limits import MAX_PAYLOAD_BYTES
 from consensus.types import quorum_size, weak_quorum_size
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.schema import ClientSettings, OwnCpu, OwnDisk, Scenario, Validator
 from scenarios.support.rng import Stream
 from scenarios.values.units import SECOND_US
@@ -29,7 +29,7 @@ MIN_KBIT: Final = 32
 """The lowest bandwidth that is drawn, in kbit/s."""
 
 
-def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
+def with_random_machines(stream: Stream, scenario: Scenario) -> Scenario:
     """Give half of the scenarios random hardware, client settings and block size limits.
 
     Payloads and periodic status messages are limited so that they don't overload the slowest
@@ -57,7 +57,7 @@ def with_machines(stream: Stream, scenario: Scenario) -> Scenario:
     # Sending a payload to all validators takes at most a quarter of a second, or of a time-out.
     sending_us = min(SECOND_US, scenario.consensus.request_timeout) // 4
     max_payload = max(16, min(MAX_PAYLOAD_BYTES, slowest_bps * sending_us // (8 * n * SECOND_US)))
-    clients = _clients(stream, scenario, max_payload)
+    clients = _draw_client_settings(stream, scenario, max_payload)
     request_bytes = 300 + clients.payload_bytes
     consensus = replace(
         scenario.consensus,
@@ -102,9 +102,9 @@ def _validator(stream: Stream, scenario: Scenario, validator: Validator) -> Vali
     )
 
 
-def _clients(stream: Stream, scenario: Scenario, max_payload: int) -> ClientSettings:
+def _draw_client_settings(stream: Stream, scenario: Scenario, max_payload: int) -> ClientSettings:
     """Choose how many equal replies a client waits for, and the sizes of payloads."""
-    n, model = len(scenario.validators), declared(scenario).fault_bound
+    n, model = len(scenario.validators), protocol_declaration(scenario).fault_bound
     count = stream.between(weak_quorum_size(n, model), quorum_size(n, model))
     choices = ClientSettings(), ClientSettings(replies="quorum"), ClientSettings(replies=count)
     return replace(

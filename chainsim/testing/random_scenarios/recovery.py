@@ -19,7 +19,7 @@ from chainsim.runs.assembly.settings import world_settings
 from chainsim.testing.random_scenarios.faults import end_us, spread
 from chainsim.testing.random_scenarios.machines import MESSAGE_BITS
 from consensus.parameters import DEFAULT_LIMITS
-from scenarios.derived_facts import conduct, declared
+from scenarios.derived_facts import conduct, protocol_declaration
 from scenarios.faults import FAULTS
 from scenarios.loading.cross_field_rules.latencies import largest_round_trip_us
 from scenarios.schema import ConsensusLimits, Scenario
@@ -35,7 +35,7 @@ LOAD_INTERVALS: Final = 20
 liveness check allows for catching up."""
 
 
-def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
+def with_harder_recovery(stream: Stream, scenario: Scenario) -> Scenario:
     """Randomly add either or both difficulties. A protocol with a maximum time-out gets neither."""
     if len(scenario.validators) < 4 or conduct(scenario).max_timeout_us:
         return scenario
@@ -43,11 +43,11 @@ def with_recovery(stream: Stream, scenario: Scenario) -> Scenario:
     ids = [validator.id for validator in scenario.validators]
     node = stream.pick([id_ for id_ in ids if id_ not in faulty] or ids)
     if stream.chance(200_000):
-        scenario = _distant(stream, scenario, node)
-    return _steady_load(stream, scenario, node) if stream.chance(250_000) else scenario
+        scenario = _with_distant_node(stream, scenario, node)
+    return _with_state_transfer_load(stream, scenario, node) if stream.chance(250_000) else scenario
 
 
-def _distant(stream: Stream, scenario: Scenario, node: str) -> Scenario:
+def _with_distant_node(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     """Give the links of ``node`` a latency of up to 600 ms, in one direction or in both."""
     latency_us = max(
         largest_round_trip_us(scenario), spread(stream, 50 * MILLISECOND_US, 600 * MILLISECOND_US)
@@ -62,7 +62,7 @@ def _distant(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     )
 
 
-def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
+def _with_state_transfer_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     """Add many accounts and, after all other events, a steady load during which ``node`` is down or
     isolated for so many blocks that it needs a state transfer."""
     n, consensus = len(scenario.validators), scenario.consensus
@@ -101,7 +101,7 @@ def _steady_load(stream: Stream, scenario: Scenario, node: str) -> Scenario:
     stop = start + away_us + LOAD_INTERVALS * status_us
     rate = 10 * max(1, per_block * HOUR_US // period_us // 10)  # per hour, a multiple of ten
     # A validator that forgets its votes in a crash would count as Byzantine.
-    forgets = not (conduct(scenario).remembers_votes and declared(scenario).has_disk)
+    forgets = not (conduct(scenario).remembers_votes and protocol_declaration(scenario).has_disk)
     away: dict[str, Any] = {"node": node, "at": start, "for_": away_us}
     outage = FAULTS["isolate" if forgets else stream.pick(("crash", "isolate"))](**away)
     # A crowd is a set of similar accounts. It makes the state to transfer large.

@@ -64,7 +64,7 @@ class History:
             if not record.replayed:
                 self._restarted.discard(record.node)
         if isinstance(record, Executed) and record.block is not None:
-            self._executed(record.node, record.block)
+            self._on_executed(record.node, record.block)
         elif isinstance(record, FinalRecord):
             self.answers[record.node, record.number] = record
             self.final.append((party_of(record.node), record.number))
@@ -102,7 +102,7 @@ class History:
             block = self._blocks.get(block.header.parent)
         return blocks[::-1]
 
-    def _executed(self, node: NodeId, block: Block) -> None:
+    def _on_executed(self, node: NodeId, block: Block) -> None:
         self._chains.setdefault(node, {})[block.header.height] = block
         self._blocks.setdefault(block.header.hash, block)
         for request, receipt in zip(block.batch.requests, block.receipts, strict=True):

@@ -10,7 +10,7 @@ import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from chainsim.support.text.hints import refuse_unknown
+from chainsim.support.text.hints import raise_unknown_attribute
 from chainsim.trace.records import MessageMoved, Record
 from consensus.messages import Message
 
@@ -39,7 +39,7 @@ class MessageRow(NamedTuple):
     # An unknown attribute raises an error with a hint. This is hidden from type checkers, for which
     # a ``__getattr__`` would make every attribute name valid.
     if not TYPE_CHECKING:  # type: ignore[misc]
-        __getattr__ = refuse_unknown
+        __getattr__ = raise_unknown_attribute
 
 
 def message_row(at_us: int, from_: str, to: str, message: Message, fate: str) -> MessageRow:
@@ -53,7 +53,7 @@ class _Rows(list[MessageRow]):
     is_changed = False
 
 
-def _noting_change(method: Callable[..., object]) -> Callable[..., object]:
+def _with_change_flag(method: Callable[..., object]) -> Callable[..., object]:
     """Wraps a method of ``list`` so that calling it sets ``is_changed``."""
 
     def change(rows: _Rows, *arguments: object, **options: object) -> object:
@@ -64,7 +64,7 @@ def _noting_change(method: Callable[..., object]) -> Callable[..., object]:
 
 
 for _name in _CHANGING_METHODS:
-    setattr(_Rows, _name, _noting_change(getattr(list, _name)))
+    setattr(_Rows, _name, _with_change_flag(getattr(list, _name)))
 
 
 class MessageTable:

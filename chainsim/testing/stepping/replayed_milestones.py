@@ -21,8 +21,8 @@ def is_replayed(
     Neither fact is enough by itself. A boot can take a new step, such as halting on a damaged disk.
     And a validator that has lost a decision in the crash really commits it again.
     """
-    step = _step(record)
-    if not any(_step(milestone) == step for milestone in boot_milestones):
+    step = _milestone_key(record)
+    if not any(_milestone_key(milestone) == step for milestone in boot_milestones):
         return False
     # Search backwards for the same milestone, and note whether a boot lies in between.
     is_before_boot = False
@@ -31,10 +31,10 @@ def is_replayed(
             continue
         if isinstance(other, NodeChanged) and other.state == "up":
             is_before_boot = True
-        elif isinstance(other, Reached) and _step(other) == step:
+        elif isinstance(other, Reached) and _milestone_key(other) == step:
             return is_before_boot
     return False
 
 
-def _step(milestone: Reached | Milestone) -> tuple[str, int, int, bytes]:
+def _milestone_key(milestone: Reached | Milestone) -> tuple[str, int, int, bytes]:
     return milestone.event, milestone.view, milestone.sequence, milestone.digest

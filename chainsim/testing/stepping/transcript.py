@@ -33,13 +33,13 @@ from chainsim.trace.records import (
 def transcript(records: Iterable[Record]) -> str:
     """Format trace records as text, a line per event, omitting periodic STATUS messages."""
     return "".join(
-        f"{record.at_us:>9} {record.node or 'world':<9} {line_of(record)}\n"
+        f"{record.at_us:>9} {record.node or 'world':<9} {describe_record(record)}\n"
         for record in records
-        if shown(record)
+        if is_in_transcript(record)
     )
 
 
-def shown(record: Record) -> bool:
+def is_in_transcript(record: Record) -> bool:
     """Whether a transcript has a line for a record."""
     match record:
         case Signed():
@@ -52,7 +52,7 @@ def shown(record: Record) -> bool:
             return True
 
 
-def line_of(record: Record) -> str:
+def describe_record(record: Record) -> str:
     """Describe a trace record, without its time and node."""
     match record:
         case MessageMoved(what=what, type=kind, peer=peer, view=view, sequence=sequence):

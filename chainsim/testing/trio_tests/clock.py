@@ -18,7 +18,7 @@ import trio
 import trio.testing
 
 from chainsim.support import wall_clock
-from chainsim.testing.errors import WrongUse, ungrouped
+from chainsim.testing.errors import WrongUse, unwrap_exception_group
 from chainsim.testing.trio_tests.network import Network
 from chainsim.testing.trio_tests.task_driver import TaskDriver
 from chainsim.testing.trio_tests.threads import DefaultThreads
@@ -180,7 +180,7 @@ class NetworkClock(trio.abc.Clock, trio.abc.Instrument):
                         network.driver.is_open = False
                         self._driving.cancel()
             except BaseExceptionGroup as group:
-                failure = ungrouped(group)
+                failure = unwrap_exception_group(group)
         if network.driver.discard_unawaited():
             if failure is None:
                 raise WrongUse(_NO_AWAIT)

@@ -45,10 +45,10 @@ class Stall:
 
     def count(self, task: Task) -> TaskCount:
         if task not in self._counts:
-            self._counts[task] = self._inherit(task.name)
+            self._counts[task] = self._inherit_task_count(task.name)
         return self._counts[task]
 
-    def _inherit(self, name: str) -> TaskCount:
+    def _inherit_task_count(self, name: str) -> TaskCount:
         """Takes over the count of a finished task of this name; a loop may spawn one per pass."""
         for task in self._counts:
             nursery = task.parent_nursery

@@ -132,7 +132,7 @@ class TaskDriver:
         if left_s < math.inf:
             until_us = self.now_us + max(1, round(left_s * 1e6))
         elif calls:  # any task that gets its result may still repair the network
-            until_us = max(self._stall_us(call.party, call.pending.due_us) for call in calls)
+            until_us = max(self._stall_start_us(call.party, call.pending.due_us) for call in calls)
         else:
             what = "deadlock: no task waits for a result or a time, so the test didn't end"
             raise self._cluster.not_reached(what, self.now_us)
@@ -164,7 +164,7 @@ class TaskDriver:
         earlier = self.stalls.copy()
         self.stalls.clear()
         for party, since_us in self._open_since_us().items():
-            began_us = self._stall_us(party, since_us)
+            began_us = self._stall_start_us(party, since_us)
             if party in earlier and earlier[party].began_us == began_us:
                 self.stalls[party] = earlier[party]
             elif began_us <= self.now_us:
@@ -183,7 +183,7 @@ class TaskDriver:
         # The active tasks are those that can still wake, and so might repair the network.
         active = [timer.task for timer in running]
         for call in calls:
-            if self.now_us < self._stall_us(call.party, call.pending.due_us):
+            if self.now_us < self._stall_start_us(call.party, call.pending.due_us):
                 active.append(call.task)  # a result may still wake it
         longest_us = max((timer.left_us for timer in running), default=0)
         for party, stall in self.stalls.items():
@@ -225,7 +225,7 @@ class TaskDriver:
             self._idle_wake_ups = 0
         return bool(answered)
 
-    def _stall_us(self, party: str, since_us: int) -> int:
+    def _stall_start_us(self, party: str, since_us: int) -> int:
         """The time from which a call counts as stalled: ``STALL_US`` after it was sent, after its
         party's last result, or after the last scheduled fault, whichever is latest."""
         times_us = [since_us, self._answered_us.get(party, 0)]

@@ -104,18 +104,18 @@ def _variables_in(module: str) -> set[str]:
     return names
 
 
-def _tasks(task: Any) -> Iterator[Any]:
+def _walk_tasks(task: Any) -> Iterator[Any]:
     """Yields a task and its descendants, with siblings in the order of their creation."""
     yield task
     for nursery in task.child_nurseries:
         for child in sorted(nursery.child_tasks, key=lambda child: child._counter):
-            yield from _tasks(child)
+            yield from _walk_tasks(child)
 
 
 def timers() -> Iterator[Timer]:
     """Yields the timers that are running or end now."""
     now_s = trio.current_time()
-    for task in _tasks(trio.lowlevel.current_root_task()):
+    for task in _walk_tasks(trio.lowlevel.current_root_task()):
         status = task._cancel_status
         while status is not None:
             scope = status._scope
@@ -150,15 +150,15 @@ def thread_calls() -> Iterator[ThreadCall]:
             if frame.f_globals.get("__name__") in _VARIABLES:
                 variables.update(frame.f_locals)
         if variables.keys() >= {"message_to_trio", "task_register", "deliver"}:
-            report = _closure(variables["deliver"])["report_back_in_trio_thread_fn"]
+            report = _closure_variables(variables["deliver"])["report_back_in_trio_thread_fn"]
             yield ThreadCall(
-                borrower=_closure(report)["placeholder"],
+                borrower=_closure_variables(report)["placeholder"],
                 is_abandoned=variables["task_register"][0] is None,
                 has_system_task=any(message is variables["message_to_trio"] for message in served),
             )
 
 
-def _closure(function: Any) -> Mapping[str, Any]:
+def _closure_variables(function: Any) -> Mapping[str, Any]:
     return inspect.getclosurevars(function).nonlocals
 
 

@@ -19,9 +19,9 @@ from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Refused
 from chainsim.support.guard import TIMEOUT_VARIABLE, timeout_s
 from chainsim.support.stopping import checkpoint
-from chainsim.support.system.children import start_tied, tree_cpu_ns
+from chainsim.support.system.children import process_tree_cpu_ns, start_tied_child
 from chainsim.support.system.descriptors import READABLE, Poll, is_broken_pipe, make_non_blocking
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.users_protocols.external import wire
 from scenarios.support import shell
 
@@ -61,7 +61,7 @@ class ChildFailure(Exception):
 def shown(line: bytes) -> str:
     """The beginning of a child's output line, escaped so that it is safe to print."""
     more = f"… ({len(line):,} bytes)" if len(line) > SHOWN_BYTES else ""
-    return harmless(line[:SHOWN_BYTES].decode(errors="replace")) + more
+    return sanitise_text(line[:SHOWN_BYTES].decode(errors="replace")) + more
 
 
 def difference(first: bytes, second: bytes) -> tuple[str, str]:
@@ -90,7 +90,7 @@ class Child:
         self._stderr = b""
         self._new_stderr_bytes = 0
         """The number of bytes of standard error since the last ``take_stderr``."""
-        self._process, end = _start(command)
+        self._process, end = _start_process(command)
         self._end: Final = weakref.finalize(self, end)
         """Kills the child; it also runs when this object is collected, or when Python exits."""
         process = self._process
@@ -139,7 +139,7 @@ class Child:
             for descriptor, _ in ready:
                 if descriptor == self._err:
                     self._read_stderr()
-                elif self._read(answer):
+                elif self._read_available(answer):
                     if unsent:
                         self.fail("malformed", "answered before it had read the event")
                     self.is_ready = True
@@ -191,14 +191,16 @@ class Child:
         try:
             return decoder.decode(answer)
         except (ValueError, RecursionError, msgspec.DecodeError) as error:
-            reason = harmless(str(error))[:SHOWN_BYTES]
+            reason = sanitise_text(str(error))[:SHOWN_BYTES]
             self.fail("malformed", f"wrote an invalid line: {reason}", f"answer: {shown(answer)}")
 
     def fail(self, kind: str, what: str, *details: str) -> NoReturn:
         """End the child, and raise ``ChildFailure`` with the last event and standard error."""
         self._read_stderr()
         self.close()
-        stderr = harmless(self._stderr.decode(errors="replace")).rstrip().replace("\n", "\n    ")
+        stderr = (
+            sanitise_text(self._stderr.decode(errors="replace")).rstrip().replace("\n", "\n    ")
+        )
         lines = (f"event: {shown(self._line)}", *details, f"stderr: {stderr or '(empty)'}")
         head = f"The protocol {shell.quote(self.command)} {what}."
         raise ChildFailure(kind, "\n  ".join((head, *lines))) from None
@@ -221,7 +223,7 @@ class Child:
 
     def cpu_ns(self) -> int:
         """The CPU time that the child and its descendants have used, while it runs."""
-        return tree_cpu_ns(self._process.pid) if self._end.alive else 0
+        return process_tree_cpu_ns(self._process.pid) if self._end.alive else 0
 
     def close(self) -> None:
         """Kill the child and its process group."""
@@ -239,7 +241,7 @@ class Child:
                 self._fail_on_exit()
             raise
 
-    def _read(self, answer: bytearray) -> bool:
+    def _read_available(self, answer: bytearray) -> bool:
         """Append the available output to ``answer``; True once the line is complete."""
         chunk = os.read(self._out, CHUNK_BYTES)
         if not chunk:
@@ -274,13 +276,13 @@ class Child:
         self.fail("exit", f"exited with code {code}" if code >= 0 else f"died of signal {-code}")
 
 
-def _start(command: str) -> tuple[subprocess.Popen[bytes], Callable[[], None]]:
+def _start_process(command: str) -> tuple[subprocess.Popen[bytes], Callable[[], None]]:
     """Start the command without a shell. Also returns the function that ends it."""
     try:
         words = shell.split(command)
         if not words:
             raise ValueError("the command is empty")
-        return start_tied(words)
+        return start_tied_child(words)
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or error
         raise Refused(f"can't start the protocol {shell.quote(command)}: {reason}") from None

@@ -64,7 +64,7 @@ def temporary_permissions() -> Iterator[None]:
                         _idle.pop(command).close()
 
 
-def allowed() -> tuple[str, ...]:
+def allowed_commands() -> tuple[str, ...]:
     """Return the commands that are allowed so far."""
     return tuple(sorted(_allowed))
 
@@ -93,7 +93,7 @@ def require_allowed(protocol: str) -> None:
     if not may_run(protocol):
         raise Refused(
             "the scenario's protocol is a command, which chainsim starts only if you name it. "
-            f"If you trust it, add{flag(protocol)} (in Python: the argument command, or "
+            f"If you trust it, add{exec_flag(protocol)} (in Python: the argument command, or "
             "chainsim.users_protocols.external.allow)"
         )
 
@@ -108,7 +108,7 @@ def require_internal(protocol: str, feature: str) -> None:
         )
 
 
-def flag(protocol: str) -> str:
+def exec_flag(protocol: str) -> str:
     """Return `` --exec COMMAND``, to be appended to a chainsim command line that is suggested to
     the user; empty if the protocol needs no command."""
     command = command_of(protocol)
@@ -159,10 +159,10 @@ def resolved_name(protocol: str) -> str:
 
 def declared_name(child: Child) -> str:
     """Return the protocol name that encodes a child's command and its answer to hello."""
-    return name_with(child.command, child.greeting)
+    return encode_protocol_name(child.command, child.greeting)
 
 
-def name_with(command: str, hello: wire.Greeting) -> str:
+def encode_protocol_name(command: str, hello: wire.Greeting) -> str:
     """Return the protocol name that encodes a command and the answer ``hello``."""
     has_disk = "diskless" not in hello.features
     return name_of(
@@ -176,7 +176,7 @@ def acquire(protocol: str, *, fresh: bool = False) -> Child:
     command = command_of(protocol)
     assert command is not None
     child = None if fresh else _idle.pop(command, None)
-    if child is None or not _reset(child):
+    if child is None or not _reset_child(child):
         child = Child(command)
     if declared_name(child) != protocol:
         declared = declared_name(child).partition(":")[0]
@@ -194,7 +194,7 @@ def release(child: Child) -> None:
         child.close()
 
 
-def _reset(child: Child) -> bool:
+def _reset_child(child: Child) -> bool:
     """Reset an idle child process for a new run; end it if the reset fails."""
     with suppress(ChildFailure):
         # A child that has served no run needs no reset. The others must answer the reset with an

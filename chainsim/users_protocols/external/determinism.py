@@ -19,7 +19,7 @@ from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from typing import Final
 
 from chainsim.support import stopping
-from chainsim.support.advisories import Untested, advise
+from chainsim.support.advisories import Untested, issue_advisory
 from chainsim.support.guard import timeout_s
 from chainsim.support.system import own_python
 from chainsim.users_protocols.external.child import ChildFailure, difference
@@ -48,7 +48,7 @@ def check_in_process(first: ObjectHost, transcript: Transcript) -> None:
     """Repeat the events of the host ``first``, one node after another. That differs from the order
     of the run, and so also reveals state that nodes share. Raises ``ChildFailure``."""
     second = ObjectHost(first.protocol, first.codec)
-    with _unobserved():
+    with _mute_debug_output():
         for line, answer in sorted(transcript, key=lambda pair: -EVENT.decode(pair[0]).instance):
             advice = (
                 "Keep all state in self, not in a class or module, and use self.random and "
@@ -69,7 +69,7 @@ def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
         _compare_new_processes(host, transcript)
     except _NotRepeated as reason:
         text = f"{host.protocol} was not tested for determinism in a new process, because {reason}"
-        advise(Untested(text))
+        issue_advisory(Untested(text))
         return str(reason)
     return ""
 
@@ -133,7 +133,7 @@ def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -
             input=b"\n".join(lines),
             capture_output=True,
             env=own_python.environment() | variables,
-            timeout=min(timeout_s(), stopping.left_s()),
+            timeout=min(timeout_s(), stopping.time_left_s()),
             check=False,
         )
     except subprocess.TimeoutExpired:
@@ -150,7 +150,7 @@ def _answers_of_new_process(protocol: str, lines: list[bytes], hash_seed: int) -
 
 
 @contextmanager
-def _unobserved() -> Iterator[None]:
+def _mute_debug_output() -> Iterator[None]:
     """Silence ``print`` and ``breakpoint``, which the user has already seen in the real run."""
     hook = sys.breakpointhook
     sys.breakpointhook = lambda *_args, **_options: None
@@ -165,7 +165,7 @@ def _answer_standard_input(protocol: str) -> None:
     """Answer each event on standard input. This is the main function of the new process."""
     lines = sys.stdin.buffer.readlines()
     output = sys.stdout.buffer
-    with _unobserved():
+    with _mute_debug_output():
         host = ObjectHost(protocol)
         for line in lines:
             output.write(b"%b%b\n" % (NESTED_VARIABLE.encode(), host.exchange(line)))

@@ -28,9 +28,9 @@ import msgspec
 
 from chainsim.users_protocols.external import wire
 from chainsim.users_protocols.external.hints import exact_fields
-from chainsim.users_protocols.external.values import MARK, Codec, mark_of
+from chainsim.users_protocols.external.values import MARK, Codec, collection_mark
 from consensus.declaring.external import Path
-from nodes.byzantine.forging.signed_parts import Key, Layout, containers, parts
+from nodes.byzantine.forging.signed_parts import Key, Layout, containers, json_children
 
 Mutable = Iterable[Key] | Mapping[str, Key | Sequence[Key]]
 """The fields that an attacker may forge: their keys, or a name and a path for each."""
@@ -47,19 +47,19 @@ MAX_UNREAD_BYTES: Final = 1 << 25
 _NOT_IN_LABEL: Final = re.compile(r"[^A-Za-z0-9_./+-]")
 
 
-def kind_of(document: Any) -> str | None:
+def message_kind(document: Any) -> str | None:
     """Return the name of a message's class. For plain data, return its ``kind``, its ``type`` or
     its first item, if that is a string."""
-    if mark := mark_of(document):
+    if mark := collection_mark(document):
         document = document[mark]
-    members = parts(document)
+    members = json_children(document)
     for key in (MARK, *KIND_FIELDS, 0):
         if isinstance(word := members.get(key), str):
-            return _label(word.rpartition(":")[2])
+            return _sanitise_kind(word.rpartition(":")[2])
     return None
 
 
-def _label(text: str) -> str:
+def _sanitise_kind(text: str) -> str:
     """Make a name fit the characters and length that ``wire.Kind`` allows."""
     return _NOT_IN_LABEL.sub("_", text)[-wire.MAX_KIND :]
 
@@ -86,7 +86,7 @@ class Fields:
         paths: dict[str, Path] = {}
         while waiting:
             name, path, value = waiting.popleft()
-            if mark := mark_of(value):
+            if mark := collection_mark(value):
                 path += (mark,)
                 value = value[mark]
             # The attacker swaps values among equal names, so short names give it more choice. The
@@ -95,7 +95,7 @@ class Fields:
                 name = ".".join(
                     filter(None, (_field_name(key) for key in path if type(key) is str))
                 )
-            paths.setdefault(_label(name), path)
+            paths.setdefault(_sanitise_kind(name), path)
             if len(paths) < MAX_FIELDS and self._may_alter_parts(path[-1], value):
                 waiting += self._inside(name, path, value)
         return paths
@@ -103,11 +103,11 @@ class Fields:
     def _outermost(self, document: Any, declared: Mutable | None) -> list[tuple[str, Path, Any]]:
         """Return (name, path, value) for the declared fields, or else for the top-level ones."""
         if isinstance(declared, Mapping):
-            return [(name, *_locate(document, path)) for name, path in declared.items()]
+            return [(name, *_locate_in_json(document, path)) for name, path in declared.items()]
         if declared is not None:
             keys = [declared] if isinstance(declared, str) else declared
-            return [(str(key), *_locate(document, key)) for key in keys]
-        if parts(document) and MARK not in parts(document):
+            return [(str(key), *_locate_in_json(document, key)) for key in keys]
+        if json_children(document) and MARK not in json_children(document):
             raise ValueError(
                 "a Byzantine protocol must list the fields of plain data that an attacker may "
                 'forge, as in send(to, message, mutable=["round"]). Or send a dataclass'
@@ -116,7 +116,7 @@ class Fields:
 
     def _inside(self, name: str, path: Path, value: Any) -> Iterator[tuple[str, Path, Any]]:
         """Yield (name, path, value) for the direct parts of ``value`` that may be forged."""
-        members = parts(value)
+        members = json_children(value)
         if MARK in members:  # an object of a class
             derived = _derived_fields(self._codec.classes[value[MARK]])
             fixed = (MARK, *KIND_FIELDS, *derived, self._layout.signer_key(value))
@@ -133,7 +133,7 @@ class Fields:
     def _may_alter_parts(self, key: Key, value: Any) -> bool:
         """Whether the sender can change parts of ``value`` without breaking a signature. It can't
         if ``value`` is a certificate, or is signed by another node."""
-        members = parts(value)
+        members = json_children(value)
         if not members or self._layout.entries(key, value):
             return False
         named = (key for key in self._layout.keys if type(key) is str and key in members)
@@ -164,18 +164,20 @@ def _is_uniform(path: Path, items: list[Any]) -> bool:
     """Whether a JSON list is a collection of similar items, and not a tuple such as (round, id)."""
     if path and MARK in str(path[-1]):  # it was a Python list or set
         return True
-    classes = {parts(item).get(MARK) for item in items}
+    classes = {json_children(item).get(MARK) for item in items}
     return len(classes) == 1 and None not in classes
 
 
-def _locate(document: Any, keys: Key | Sequence[Key]) -> tuple[Path, Any]:
+def _locate_in_json(document: Any, keys: Key | Sequence[Key]) -> tuple[Path, Any]:
     """Translate a path in a message to the path in its JSON. Returns that path and its value."""
     path: list[Key] = []
     for key in [keys] if isinstance(keys, str | int) else keys:
-        if mark := mark_of(document):
+        if mark := collection_mark(document):
             path.append(mark)
             document = document[mark]
-        known = {_field_name(member): member for member in parts(document) if member != MARK}
+        known = {
+            _field_name(member): member for member in json_children(document) if member != MARK
+        }
         if str(key) not in known:
             has = ", ".join(known) or "no fields"
             raise ValueError(f"mutable lists {key!r}, but the message has {has} there")
@@ -213,7 +215,7 @@ class Grammar:
         self._unread_bytes = 0
         while self._unread:
             document = msgspec.json.decode(self._unread.pop())
-            for place, shape in self._types(kind_of(document), "", document):
+            for place, shape in self._types(message_kind(document), "", document):
                 self._known.add((place, shape))
                 # An attacker may empty a certificate. ``_types`` gives an empty list the type 0,
                 # and an empty dict the type (), so allow those too.
@@ -227,7 +229,7 @@ class Grammar:
             return True
         self._read_types()
         try:
-            if not self._known.issuperset(self._types(kind_of(document), "", document)):
+            if not self._known.issuperset(self._types(message_kind(document), "", document)):
                 return False
             self._codec.decode(document)
         except Exception:  # a __post_init__ may raise anything
@@ -249,7 +251,7 @@ class Grammar:
         ``is_exact`` says that the field is annotated as a ``Literal`` or a tuple of fixed length.
         A scalar must then keep its value, and a tuple its length.
         """
-        members = parts(value)
+        members = json_children(value)
         if not isinstance(value, dict | list):
             yield place, repr(value) if is_exact else self._scalar_type(value)
             return
@@ -284,7 +286,7 @@ class Grammar:
 
 def _is_tuple_like(wrapper: Any, items: Any) -> bool:
     """Whether a list is used like a tuple, as in ["vote", 4], and so must keep its length."""
-    if mark_of(wrapper) != "@list":
+    if collection_mark(wrapper) != "@list":
         return False
     return len({type(item) for item in items if item is not None}) > 1
 

@@ -81,7 +81,7 @@ def _is_exact(hint: Any, names: _Names, depth: int = 0) -> bool:
     if depth > MAX_ALIASES:
         return False
     try:
-        meanings = _meanings(hint, names)
+        meanings = _unwrap_hint(hint, names)
     except Exception:  # an annotation may be any expression
         return False
     if meanings:
@@ -90,7 +90,7 @@ def _is_exact(hint: Any, names: _Names, depth: int = 0) -> bool:
     return origin is Literal or (origin is tuple and ... not in get_args(hint))
 
 
-def _meanings(hint: Any, names: _Names) -> tuple[Any, ...]:
+def _unwrap_hint(hint: Any, names: _Names) -> tuple[Any, ...]:
     """Unwrap a string annotation, union, alias or other wrapper by one level. Returns the types
     inside it, or () if ``hint`` is no wrapper."""
     if isinstance(hint, ForwardRef):

@@ -21,7 +21,7 @@ import msgspec
 
 from chainsim.support import stopping
 from chainsim.support.guard import EndlessHandler, Guard, raise_if_stop
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.users_protocols.external import wire
 from chainsim.users_protocols.external.child import ChildFailure, shown
 from chainsim.users_protocols.external.class_state import ClassState
@@ -168,12 +168,12 @@ class ObjectHost:
     def _dispatch(self, event: wire.Event, port: Port) -> None:
         if type(event) is wire.Boot:
             node = self.new_node(port)
-            node.on_boot([self._value(record) for record in event.disk])
+            node.on_boot([self._decode_value(record) for record in event.disk])
             self.nodes[event.instance] = node
             return
         node = self.nodes[event.instance]
         if type(event) is wire.Receive:
-            node.on_message(event.sender, self._value(event.data))
+            node.on_message(event.sender, self._decode_value(event.data))
         elif type(event) is wire.Synced:
             port.on_synced()
         elif type(event) is wire.Timer:
@@ -184,7 +184,7 @@ class ObjectHost:
         elif type(event) is wire.Link:
             node.on_link(event.peer, event.up)
 
-    def _value(self, data: msgspec.Raw) -> Any:
+    def _decode_value(self, data: msgspec.Raw) -> Any:
         return self.codec.decode(msgspec.json.decode(data))
 
     def decode(self, decoder: msgspec.json.Decoder[T], answer: bytes) -> T:
@@ -208,11 +208,11 @@ class ObjectHost:
         continues the sentence "The protocol X …". The kind "panic" means an exception."""
         if kind == "panic":
             self.fail_in_handler(self._ports[EVENT.decode(self.line).instance].boot.id)
-        self._raise(kind, what, *details)
+        self._raise_failure(kind, what, *details)
 
-    def _raise(self, kind: str, what: str, *details: str) -> NoReturn:
+    def _raise_failure(self, kind: str, what: str, *details: str) -> NoReturn:
         if self.error is not None:
-            details += (harmless(_authors_traceback(self.error)),)
+            details += (sanitise_text(_authors_traceback(self.error)),)
         event = [f"event: {shown(self.line)}"] if self.line else []
         body = "\n".join((*event, *details))
         message = f"The protocol {self.protocol} {what}.\n{indent(body.rstrip(), '  ')}"
@@ -222,14 +222,14 @@ class ObjectHost:
         """Raise ``ChildFailure`` for the exception that ended a node's last handler."""
         if isinstance(self.error, Oversized):
             self.fail("oversized", f"at node {node} {self.error}")
-        self._raise("panic", f"raised {type(self.error).__name__} at node {node}")
+        self._raise_failure("panic", f"raised {type(self.error).__name__} at node {node}")
 
 
 def _assertion_message(error: AssertionError) -> str:
     """Return the first line of an assertion's message (pytest appends more), or else its source."""
     lines = str(error).strip().splitlines()
     source = traceback.extract_tb(error.__traceback__)[-1].line or "an assertion"
-    return harmless(lines[0][: wire.MAX_NOTE] if lines else f"{source} failed")
+    return sanitise_text(lines[0][: wire.MAX_NOTE] if lines else f"{source} failed")
 
 
 def _authors_traceback(error: BaseException) -> str:

@@ -28,7 +28,7 @@ def note_imports() -> None:
         spec = vars(module).get("__spec__") if type(module) is ModuleType else None
         is_noted = name in _noted and _noted[name][1] is spec
         if spec is not None and not is_noted:
-            _noted[name] = module, spec, _stamp(spec)
+            _noted[name] = module, spec, _file_stamp(spec)
 
 
 def is_edited(name: str) -> bool:
@@ -38,10 +38,10 @@ def is_edited(name: str) -> bool:
     module, spec, stamp = _noted[name]
     # The spec is not compared. A reload counts only once a new ``Node`` class has been defined,
     # because until then the protocol may still use the old code.
-    return sys.modules.get(name) is module and _stamp(spec) != stamp
+    return sys.modules.get(name) is module and _file_stamp(spec) != stamp
 
 
-def _stamp(spec: ModuleSpec) -> _Stamp:
+def _file_stamp(spec: ModuleSpec) -> _Stamp:
     if not spec.has_location or spec.origin is None:
         return None
     try:

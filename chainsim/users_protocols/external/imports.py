@@ -50,12 +50,12 @@ def users_files(roots: Iterable[Module], script_folder: Path | None = None) -> d
         if module.file is None:
             continue
         files[module.name] = module.file
-        for name in _with_parents((module.name, *_imported_by(module))):
+        for name in _with_parents((module.name, *_imported_names(module))):
             if name in seen:
                 continue
             seen.add(name)
             imported = locate(name, script_folder)
-            if imported is not None and is_users(imported, own_packages):
+            if imported is not None and is_user_module(imported, own_packages):
                 waiting.append(imported)
     return files
 
@@ -78,7 +78,7 @@ def locate(name: str, script_folder: Path | None = None) -> Module | None:
     return Module(name, file, tuple(spec.submodule_search_locations or ()))
 
 
-def is_users(module: Module, own_packages: Iterable[str]) -> bool:
+def is_user_module(module: Module, own_packages: Iterable[str]) -> bool:
     """Whether a module is the user's own: no part of chainsim, of Python, or of an installed
     library. The ``own_packages`` are the user's even if they are installed."""
     package = module.name.partition(".")[0]
@@ -99,7 +99,7 @@ def _with_parents(names: Iterable[str]) -> Iterator[str]:
             yield ".".join(parts[:length])
 
 
-def _imported_by(module: Module) -> Iterator[str]:
+def _imported_names(module: Module) -> Iterator[str]:
     """Yield the absolute names that a module may import. Some may turn out to be functions or
     classes, as in ``from module import name``."""
     assert module.file is not None

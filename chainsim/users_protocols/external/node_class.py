@@ -15,7 +15,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.users_protocols.external import wire
-from chainsim.users_protocols.external.commands import name_with
+from chainsim.users_protocols.external.commands import encode_protocol_name
 from chainsim.users_protocols.external.values import signer_keys
 from consensus.declaration import Declaration
 from consensus.declaring.external import command_of, declaration_in
@@ -46,7 +46,7 @@ class Declared:
     def __get__(self, _node: object, owner: type) -> Declaration | None:
         if "DECLARATION" in vars(owner):  # Node itself: help(Node) reads this, and must not fail
             return None
-        return declaration_in(name_with("", greeting_of(owner)))
+        return declaration_in(encode_protocol_name("", greeting_of(owner)))
 
 
 def greeting_of(node_class: Any) -> wire.Greeting:

@@ -21,13 +21,13 @@ from msgspec import Raw
 
 from chainsim.support.guard import EndlessHandler
 from chainsim.users_protocols.external import limits, wire
-from chainsim.users_protocols.external.forging import Fields, Mutable, kind_of
+from chainsim.users_protocols.external.forging import Fields, Mutable, message_kind
 from chainsim.users_protocols.external.limits import Oversized
-from chainsim.users_protocols.external.values import Codec, too_large
+from chainsim.users_protocols.external.values import Codec, oversized_error
 from consensus.claims import Rule, Scope
 from consensus.effects import Claim
 from consensus.types import FaultBound
-from nodes.byzantine.forging.signed_parts import Layout, parts
+from nodes.byzantine.forging.signed_parts import Layout, json_children
 
 # The names of the message fields from which a message's round and log position are read.
 TERM_FIELDS: Final = ("round", "view", "term", "ballot")
@@ -178,7 +178,7 @@ class Port:
         term = number_in(document, TERM_FIELDS)
         index = number_in(document, INDEX_FIELDS) or 0
         fields = self._fields.of(document, mutable) if self._is_byzantine else None
-        return wire.Send("", Raw(data), term, index, (), kind_of(document), fields)
+        return wire.Send("", Raw(data), term, index, (), message_kind(document), fields)
 
     def send(self, to: str | Iterable[str], send: wire.Send, *, wait: bool) -> None:
         if self.congestion:
@@ -265,14 +265,14 @@ def json_of(document: Any, place: str) -> bytes:
     """Write a result of ``Codec.encode`` as JSON. Raises ``Oversized``."""
     data = wire.ENCODER.encode(document)
     if len(data) > limits.MAX_VALUE_BYTES:  # the codec has checked only a lower bound of the size
-        raise too_large(place)
+        raise oversized_error(place)
     return data
 
 
 def number_in(document: Any, names: tuple[str, ...]) -> int | None:
     """Return the first integer field with one of these ``names``. It is looked for in the message
     itself, and then one level down. It must fit ``wire.Count``, from 0 to below 2**53."""
-    for holder in (document, *parts(document).values()):
+    for holder in (document, *json_children(document).values()):
         if type(holder) is dict:
             for name in names:
                 number = holder.get(name)

@@ -26,7 +26,7 @@ import msgspec
 
 from chainsim.users_protocols.external import ChildFailure, commands
 from chainsim.users_protocols.external.imported_files import is_edited
-from chainsim.users_protocols.external.imports import Module, is_users, locate, users_files
+from chainsim.users_protocols.external.imports import Module, is_user_module, locate, users_files
 from consensus.declaring.external import command_of
 from consensus.declaring.lookup import PROTOCOLS, find_protocol, import_named
 from scenarios.support import shell
@@ -62,16 +62,16 @@ def _file_digest(file: Path | None) -> str:
 def files_of_class(protocol: str) -> Mapping[str, Path | None]:
     """Return module name -> file for the code of the class "module:Name", its own module first."""
     factory = import_named(protocol, "class")
-    roots = [_loaded(protocol.partition(":")[0])]
+    roots = [_loaded_module(protocol.partition(":")[0])]
     for base in getattr(factory, "__mro__", ()):
-        module = _loaded(base.__module__)
-        if is_users(module, [module.name.partition(".")[0]]):
+        module = _loaded_module(base.__module__)
+        if is_user_module(module, [module.name.partition(".")[0]]):
             roots.append(module)
     # A notebook has no file. It is listed with None, so that its digest becomes ``UNKNOWN``.
     return {root.name: root.file for root in roots} | users_files(roots)
 
 
-def _loaded(name: str) -> Module:
+def _loaded_module(name: str) -> Module:
     module = sys.modules.get(name)
     file = getattr(module, "__file__", None)
     return Module(name, Path(file) if file else None, tuple(getattr(module, "__path__", ())))

@@ -18,7 +18,7 @@ from typing import Final
 
 from msgspec import Raw
 
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.users_protocols.external import wire
 from chainsim.users_protocols.external.node import Node
 from chainsim.users_protocols.external.rules import COMMITTED, NodeRules, SharedRun
@@ -58,7 +58,7 @@ class ExternalReplica:
         self.committee: Final = environment.committee
         self._keys: Final = {id_: self.committee.public_key(id_) for id_ in self.committee.ids}
         run = SharedRun(
-            self.committee.ids, session.log, session.digest_of, self._in_flight, session.fail
+            self.committee.ids, session.log, session.digest_of, self._in_flight_sizes, session.fail
         )
         self._rules: Final = NodeRules(run, environment.id, is_byzantine=False)  # until it boots
         self.executed: Sequence = 0
@@ -112,7 +112,7 @@ class ExternalReplica:
             elif type(message) is Request:
                 effects = self._submitter.add(message)
         elif type(event) is events.TimerFired:
-            effects = self._timer(now_us, event.key)
+            effects = self._handle_timer(now_us, event.key)
         elif type(event) is events.Executed:
             self.executed = event.sequence
             self._submitter.executed(self._executing.popleft())
@@ -161,7 +161,7 @@ class ExternalReplica:
         for packet in list(reversed(self._received))[: max(0, most)]:
             labels = f"{packet.KIND} from {packet.sender}".lstrip()
             labels += f", term {packet.view}, index {packet.sequence}"
-            rows.append(("received", f"{labels}: {' '.join(harmless(packet.text()).split())}"))
+            rows.append(("received", f"{labels}: {' '.join(sanitise_text(packet.text()).split())}"))
         return rows
 
     # Events
@@ -205,7 +205,7 @@ class ExternalReplica:
             effects += self._ask(wire.Receive(self._instance, now_us, sender, Raw(packet.data)))
         return effects
 
-    def _timer(self, now_us: int, key: do.TimerKey) -> Effects:
+    def _handle_timer(self, now_us: int, key: do.TimerKey) -> Effects:
         self._rules.count_own_event(now_us)
         if key[-1] == TIMER:
             self._rules.count_expiry(key[0])
@@ -240,7 +240,7 @@ class ExternalReplica:
             else:
                 rules.count(effect)
                 if not rules.halted:
-                    effects += self._translate(event.now_us, effect)
+                    effects += self._translate_effect(event.now_us, effect)
             if rules.halted:
                 break
         if sends:
@@ -248,7 +248,7 @@ class ExternalReplica:
         self._session.check_invariant(self._env.id, event)
         return effects
 
-    def _in_flight(self) -> Iterator[tuple[str, int]]:
+    def _in_flight_sizes(self) -> Iterator[tuple[str, int]]:
         """Yield (sender, size in bytes) of each of the protocol's undelivered messages."""
         for data in self._loopback:
             yield self._env.id, len(data)
@@ -258,7 +258,7 @@ class ExternalReplica:
 
     # Effects
 
-    def _translate(self, now_us: int, effect: wire.Effect) -> Effects:
+    def _translate_effect(self, now_us: int, effect: wire.Effect) -> Effects:
         """Translate any effect but a send. Comparing types is much faster than ``match``."""
         if type(effect) is wire.SetTimer:
             self._started_us[effect.name] = now_us
@@ -275,7 +275,7 @@ class ExternalReplica:
                 do.Compact(tuple(DiskRecord(bytes(record)) for record in effect.records))
             )
         if type(effect) is wire.Note:
-            return self._session.note(self._env.id, now_us, self.view, harmless(effect.text))
+            return self._session.note(self._env.id, now_us, self.view, sanitise_text(effect.text))
         return self._report(effect)
 
     def _send(self, send: wire.Send) -> Effects:

@@ -29,7 +29,7 @@ from typing import Final, NamedTuple, NoReturn, cast
 
 from msgspec import DecodeError, json
 
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.users_protocols.external import limits, wire
 from consensus.claims import Rule, Scope
 from consensus.declaration import LEADER_ELECTED
@@ -119,8 +119,8 @@ class NodeRules:
     def fail(self, kind: str, what: str) -> None:
         """Fail the run for an error of the protocol; if the node is Byzantine, only silence it."""
         if not self.is_byzantine:
-            self._run.fail(kind, harmless(what), self.id)
-        self.halted = harmless(what)
+            self._run.fail(kind, sanitise_text(what), self.id)
+        self.halted = sanitise_text(what)
 
     # Limits
 
@@ -208,7 +208,7 @@ class NodeRules:
         facts: Facts = []
         token = decide.token
         if token is not None and self._run.digest_of(token) is None:
-            cause = f'decided the token "{harmless(token)}", which was never submitted'
+            cause = f'decided the token "{sanitise_text(token)}", which was never submitted'
             facts.append(Milestone(INVALID_DECISION, self.term, index, cause=cause))
             token = None  # a full run goes on, with an empty block
         if not self.is_byzantine:

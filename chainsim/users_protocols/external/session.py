@@ -220,7 +220,7 @@ class Session:
         DETERMINISM_GAPS.setdefault(self._protocol, "")
         try:
             if self.host is not None:
-                self._repeat_nodes(self.host, has_failed=has_failed)
+                self._check_node_determinism(self.host, has_failed=has_failed)
                 return ""
             return "" if self._repeats_in_bulk() else self._repeat()
         except ChildFailure as failure:
@@ -228,7 +228,7 @@ class Session:
                 raise
             return f"nondeterminism, so a replay may differ: {' '.join(str(failure).split())}"
 
-    def _repeat_nodes(self, host: ObjectHost, *, has_failed: bool) -> None:
+    def _check_node_determinism(self, host: ObjectHost, *, has_failed: bool) -> None:
         determinism.check_in_process(host, self._transcript)
         # Starting Python is slow, so a new process replays only one passing and one failing run.
         if (self._protocol, has_failed) not in _repeated_elsewhere:

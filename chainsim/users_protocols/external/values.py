@@ -75,7 +75,7 @@ class Codec:
         """Convert a value that the checks must compare, such as a block's id, to strings, numbers
         and lists that sort as the original does. An object becomes a ``Typed``, which keeps its
         class beside its fields. Raises ``Oversized``."""
-        return self._within_limits(place, self._comparable, value)
+        return self._within_limits(place, self._to_comparable, value)
 
     def digest(self, index: int, block: Any) -> str:
         """Return a short text for the block id ``block``. Two ids at the same log index get the
@@ -100,7 +100,7 @@ class Codec:
                 f"recursion limit (at most {MAX_NESTING:,} levels). Refer to other values by id"
             ) from None
         if self._room < 0:
-            raise too_large(place)
+            raise oversized_error(place)
         return result
 
     def _has_room(self, value: Any, depth: int) -> bool:
@@ -147,7 +147,7 @@ class Codec:
                 document[key] = value
             else:
                 encoded = self._encode(value, f"{place}.{key}", depth)
-                if key in self._signers and (mark := mark_of(encoded)):
+                if key in self._signers and (mark := collection_mark(encoded)):
                     document[key + mark] = encoded[mark]
                 else:
                     document[key] = encoded
@@ -178,24 +178,24 @@ class Codec:
                 remedy = f"Convert it with {plain.__name__}(…)"
         raise TypeError(f"{place} has the type {kind.__name__}, which can't be copied. {remedy}")
 
-    def _comparable(self, value: Any, depth: int) -> Any:
+    def _to_comparable(self, value: Any, depth: int) -> Any:
         if not self._has_room(value, depth):
             return None
         kind: type = type(value)
         if isinstance(value, Enum):
-            return Typed.of(kind, self._name_of(kind), self._comparable(value.value, depth + 1))
+            return Typed.of(kind, self._name_of(kind), self._to_comparable(value.value, depth + 1))
         if isinstance(value, bytes):
             return value.hex()
         if isinstance(value, float) and isinf(value):  # JSON has no infinity
             return sys.float_info.max if value > 0 else -sys.float_info.max
         if (names := _compared_fields(kind)) is not None:
             self._room -= 3 * len(names)
-            fields = [self._comparable(getattr(value, name), depth + 1) for name in names]
+            fields = [self._to_comparable(getattr(value, name), depth + 1) for name in names]
             return Typed.of(kind, self._name_of(kind), fields)
         if not isinstance(value, tuple | list | set | frozenset | dict):
             return value
         parts = value.items() if isinstance(value, dict) else value
-        items = [self._comparable(item, depth + 1) for item in parts]
+        items = [self._to_comparable(item, depth + 1) for item in parts]
         if not isinstance(value, tuple | list) and self._room >= 0:
             # Classes only break ties, so that named and plain tuples sort alike.
             items.sort(key=lambda item: (repr(without_classes(item)), repr(item)))
@@ -219,7 +219,7 @@ class Codec:
             return self._decode_scalar(document)
         if kind is not dict:
             return document
-        if MARK not in document and (mark := mark_of(document)):
+        if MARK not in document and (mark := collection_mark(document)):
             return COLLECTIONS[mark](self.decode(document[mark]))
         members = {}
         for key, part in document.items():
@@ -229,7 +229,7 @@ class Codec:
             elif key != MARK:
                 name, _, collection = key.partition(MARK)
                 members[name] = self.decode({MARK + collection: part})
-        return _built(self.classes[document[MARK]], members) if MARK in document else members
+        return _build_object(self.classes[document[MARK]], members) if MARK in document else members
 
     def _decode_scalar(self, document: str) -> Any:
         name, _, text = document[1:].partition(":")
@@ -241,7 +241,7 @@ class Codec:
         return kind[text] if issubclass(kind, Enum) else kind(text)
 
 
-def too_large(place: str) -> Oversized:
+def oversized_error(place: str) -> Oversized:
     """The error for a value whose JSON is too long."""
     return Oversized(f"has a {place} of more than {in_mib(MAX_VALUE_BYTES)} as JSON. Split it")
 
@@ -251,20 +251,20 @@ def _shortened(block_id: Any) -> str:
     return text if len(text) <= MAX_DIGEST else sha256(text.encode()).hexdigest()
 
 
-def source_of(document: Any) -> str:
+def as_python_source(document: Any) -> str:
     """Write a document as Python source for people to read, with bytes in hexadecimal.
 
     Unlike ``repr`` of the decoded value, this runs none of the user's code, and sorts sets.
     """
     if type(document) is list:
-        items = ", ".join(map(source_of, document))
+        items = ", ".join(map(as_python_source, document))
         return f"({items},)" if len(document) == 1 else f"({items})"
     if type(document) is str and document.startswith(MARK):
         name, _, text = document[1:].partition(":")
         return {"": repr(text), "bytes": f"0x{text}", "float": text}.get(name, f"{name}.{text}")
     if type(document) is not dict:
         return repr(document)
-    if mark := mark_of(document):
+    if mark := collection_mark(document):
         return _source_of_collection(mark, document[mark])
     members = {}
     for key, part in document.items():
@@ -273,20 +273,20 @@ def source_of(document: Any) -> str:
             members[name] = {MARK + collection: part} if is_marked else part
     if MARK not in document:
         return _source_of_collection("@dict", members.items())
-    fields = ", ".join(f"{name}={source_of(part)}" for name, part in members.items())
+    fields = ", ".join(f"{name}={as_python_source(part)}" for name, part in members.items())
     return f"{document[MARK]}({fields})"
 
 
 def _source_of_collection(mark: str, items: Collection[Any]) -> str:
     if mark == "@dict":
-        return "{" + ", ".join(": ".join(map(source_of, pair)) for pair in items) + "}"
-    text = ", ".join(map(source_of, items))
+        return "{" + ", ".join(": ".join(map(as_python_source, pair)) for pair in items) + "}"
+    text = ", ".join(map(as_python_source, items))
     if mark == "@list":
         return f"[{text}]"
     return f"{{{text}}}" if items else "set()"
 
 
-def _built(kind: Any, fields: dict[str, Any]) -> Any:
+def _build_object(kind: Any, fields: dict[str, Any]) -> Any:
     """Create an object of the class ``kind`` from its decoded fields."""
     if not _is_dataclass(kind):
         return kind(**fields)
@@ -322,7 +322,7 @@ def _compared_fields(kind: Any) -> tuple[str, ...] | None:
     return fields_of(kind)
 
 
-def mark_of(document: Any) -> str:
+def collection_mark(document: Any) -> str:
     """Return the mark, such as "@set", if ``document`` is a wrapped collection; otherwise ""."""
     if type(document) is dict and len(document) == 1:
         key: str = next(iter(document))

@@ -21,25 +21,25 @@ from typing import Any
 
 from chainsim.users_protocols.external.values import MARK
 from consensus.declaring.external import Path, values_in
-from nodes.byzantine.forging.signed_parts import Key, Layout, containers, parts
+from nodes.byzantine.forging.signed_parts import Key, Layout, containers, json_children
 
 Ranges = Mapping[str, tuple[int, int]]
 
 
-def signed_as(value: Any, author: str, liar: str, layout: Layout) -> Any:
+def replace_signatures(value: Any, author: str, liar: str, layout: Layout) -> Any:
     """Return a copy of ``value`` with ``author``'s signatures replaced by those of the attacker
     ``liar``. Other nodes' votes, certificates (collections of votes) and lists are unchanged."""
     if not isinstance(value, dict | list):
         return value
     signer_key = layout.signer_key(value)
-    if signer_key is not None and parts(value)[signer_key] != author:
+    if signer_key is not None and json_children(value)[signer_key] != author:
         return value
     members = {}
-    for key, part in parts(value).items():
+    for key, part in json_children(value).items():
         if key == signer_key:
             members[key] = liar
         elif isinstance(part, dict | list) and key != "@list" and not layout.entries(key, part):
-            members[key] = signed_as(part, author, liar, layout)
+            members[key] = replace_signatures(part, author, liar, layout)
         else:
             members[key] = part
     return members if isinstance(value, dict) else list(members.values())
@@ -59,11 +59,14 @@ def keeps_fixed_fields(model: Any, forged: Any, mutable: Iterable[Path], author:
         return type(model) is type(forged) and model == forged and (not author or model != author)
     if not paths and isinstance(model, list):
         return bool(model == forged)  # a copied certificate may contain the author's genuine vote
-    if type(model) is not type(forged) or parts(model).keys() != parts(forged).keys():
+    if (
+        type(model) is not type(forged)
+        or json_children(model).keys() != json_children(forged).keys()
+    ):
         return False
-    for key, part in parts(model).items():
+    for key, part in json_children(model).items():
         inner = [path[1:] for path in paths if path[0] == key]
-        if not keeps_fixed_fields(part, parts(forged)[key], inner, author):
+        if not keeps_fixed_fields(part, json_children(forged)[key], inner, author):
             return False
     return True
 
@@ -74,7 +77,7 @@ def keeps_ranges(forged: Any, mutable: Mapping[str, Path], ranges: Ranges) -> bo
         return True
     fields: list[tuple[Key, Any]] = list(values_in(forged, mutable).items())
     for holder in containers(forged):
-        fields += parts(holder).items()
+        fields += json_children(holder).items()
     for key, value in fields:
         name = str(key).partition(MARK)[0]  # a key may end in a type, as in "votes@set"
         if type(value) is int and name in ranges:

@@ -27,7 +27,7 @@ from chainsim.users_protocols.protocol_run import journal
 from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.messages import Message
 from chainsim.users_protocols.protocol_run.programs.node_program import NodeProgram
-from nodes.byzantine.forging.signed_parts import containers, parts
+from nodes.byzantine.forging.signed_parts import containers, json_children
 
 ID_NAMES: Final = ("id", "hash", "digest", "block_id", "block_hash")
 HASH: Final = re.compile(r"(0x)?[0-9a-fA-F]{4,}|\S{17,}")
@@ -48,9 +48,11 @@ class Blocks:
         """A block's JSON encoding -> its id."""
         self._hashes: Final[dict[str, dict[str, str]]] = defaultdict(dict)
         """A prefix of ``MIN_PREFIX`` digits -> each hash with that prefix -> its block's id."""
-        documents = list(_documents(kernel, entries))
+        documents = list(_journal_documents(kernel, entries))
         texts = {
-            _as_text(part) for holder in containers(documents) for part in parts(holder).values()
+            _as_text(part)
+            for holder in containers(documents)
+            for part in json_children(holder).values()
         }
         self._seen_prefixes: Final = {text[:MIN_PREFIX] for text in texts}
         self._decided: Final = {event.digest for _, event in entries if type(event) is wire.Decide}
@@ -66,8 +68,8 @@ class Blocks:
         if isinstance(kernel.program, NodeProgram):
             # Computing ids runs the user's code, which ``Guard`` interrupts if it never returns.
             with suppress(EndlessHandler), Guard():
-                self._add_computed(kernel.program.codec.scratch())
-        self._add_stated(kernel.tokens)
+                self._add_by_computed_id(kernel.program.codec.scratch())
+        self._add_by_stored_id(kernel.tokens)
 
     def id_of(self, value: Any) -> str | None:
         """The id of a JSON value that is a block."""
@@ -84,16 +86,16 @@ class Blocks:
 
     def are_in(self, value: Any) -> bool:
         """Whether a JSON value contains a block, or refers to one."""
-        inner = (part for holder in containers([value]) for part in parts(holder).values())
+        inner = (part for holder in containers([value]) for part in json_children(holder).values())
         return any(self.hashed_as(part) or self.id_of(part) for part in inner)
 
-    def _add_computed(self, codec: Codec) -> None:
+    def _add_by_computed_id(self, codec: Codec) -> None:
         """Add the blocks whose id is computed, by their class or by ``decide``."""
         # A source is a pair (class name, attribute). Each id belongs to the first source with it.
         owners: dict[str, tuple[str, str]] = {}
         candidates: dict[tuple[str, str], dict[bytes, str]] = defaultdict(dict)
         for data, document in self._objects.items():
-            for attribute, id_ in _computed(document, codec):
+            for attribute, id_ in _computed_id_candidates(document, codec):
                 source = document[MARK], attribute
                 # A hash within the object's own data points to another block, such as its parent.
                 is_reference = bool(HASH.fullmatch(id_)) and id_.encode() in data
@@ -110,7 +112,7 @@ class Blocks:
                 for data, id_ in ids.items():
                     self._add(data, id_, is_hash=attribute == DECIDED)
 
-    def _add_stated(self, tokens: set[str]) -> None:
+    def _add_by_stored_id(self, tokens: set[str]) -> None:
         """Add the blocks that store their id in a field.
 
         A vote may have such a field too. So an object counts only if objects with its field names
@@ -137,7 +139,7 @@ class Blocks:
             self._hashes[id_[:MIN_PREFIX]][id_] = self._ids[data]
 
 
-def _documents(kernel: Kernel, entries: list[journal.Entry]) -> Iterator[Any]:
+def _journal_documents(kernel: Kernel, entries: list[journal.Entry]) -> Iterator[Any]:
     """The messages, records and ids of decided blocks in a journal, as JSON values."""
     for _, event in entries:
         if isinstance(event, Message):
@@ -152,7 +154,7 @@ def _documents(kernel: Kernel, entries: list[journal.Entry]) -> Iterator[Any]:
             yield [event.digest, event.parent]
 
 
-def _computed(document: dict[str, Any], codec: Codec) -> Iterator[tuple[str, str]]:
+def _computed_id_candidates(document: dict[str, Any], codec: Codec) -> Iterator[tuple[str, str]]:
     """Rebuild the Python object from ``document``, whose key ``MARK`` names its class. Yield (name,
     value) for each property, attribute or method that may give its id; fields are skipped."""
     if MARK not in document:

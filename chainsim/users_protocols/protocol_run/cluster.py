@@ -26,7 +26,7 @@ from chainsim.users_protocols.protocol_run.programs.node_program import NodeProg
 from chainsim.users_protocols.protocol_run.programs.pipe_program import PipeProgram
 from chainsim.users_protocols.protocol_run.programs.program import Effects, Program
 from consensus.declaring.external import command_of
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.schema import Scenario
 from scenarios.tables import schedule_spec as steps
 
@@ -95,7 +95,7 @@ class Cluster:
         # Bound methods of the cluster would keep each finished run alive in a cycle.
         digest_of = partial(_digest_of, self.tokens)
         self.shared: Final = SharedRun(
-            self.ids, self.log, digest_of, partial(_in_flight, self.sent), self.program.fail
+            self.ids, self.log, digest_of, partial(_in_flight_sizes, self.sent), self.program.fail
         )
         self.processes: Final[dict[str, Process]] = {}
         for place, name in enumerate((*self.ids, *(id_ + steps.TWIN for id_ in byzantine))):
@@ -117,7 +117,11 @@ class Cluster:
     def seems_diskless(self) -> bool:
         """Whether an honest node has restarted, and no node has written to its declared disk."""
         has_restarted = any(process.boots > 1 for process in self.honest)
-        return has_restarted and not self.written_bytes and declared(self.scenario).has_disk
+        return (
+            has_restarted
+            and not self.written_bytes
+            and protocol_declaration(self.scenario).has_disk
+        )
 
     def drop_records(self) -> None:
         """Free the disks' memory after an error. The traceback keeps this run alive while it is
@@ -302,7 +306,7 @@ def _digest_of(tokens: Container[str], token: str) -> bytes | None:
     return bytes.fromhex(token) if token in tokens else None
 
 
-def _in_flight(sent: list[Message]) -> Iterator[tuple[str, int]]:
+def _in_flight_sizes(sent: list[Message]) -> Iterator[tuple[str, int]]:
     """Yield (sender, size) for each copy of a message that has not been delivered yet."""
     for message in sent:
         for _ in range(message.in_flight):

@@ -24,7 +24,7 @@ from consensus.declaring.external import INVALID_DECISION, token_of
 from consensus.effects import Claim, Milestone
 from consensus.messages import NULL_DIGEST
 from consensus.protocol import Parameters
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.market.committee import keyless_committee
 from scenarios.schema import Scenario
 
@@ -65,7 +65,7 @@ class Judge:
     """Feeds the honest nodes' decisions, claims and elections to the checks, until one fails."""
 
     def __init__(self, scenario: Scenario, byzantine: Collection[str]) -> None:
-        protocol = declared(scenario)
+        protocol = protocol_declaration(scenario)
         self.committee: Final = keyless_committee(scenario)
         context = CheckContext(
             committee=self.committee,
@@ -89,21 +89,21 @@ class Judge:
     def take(self, at_us: int, node: str, fact: Milestone | Claim) -> None:
         """Pass a node's claim, election or decision to the check that is responsible for it."""
         if isinstance(fact, Claim):
-            self._pass(self._claims, Claimed(at_us, node, fact))
+            self._feed_check(self._claims, Claimed(at_us, node, fact))
             return
         record = Reached(at_us, node, fact.event, fact.view, fact.sequence, fact.digest, fact.cause)
         if fact.event == LEADER_ELECTED:
-            self._pass(self._leaders, record)
+            self._feed_check(self._leaders, record)
         elif fact.event == INVALID_DECISION:
-            self._pass(self._validity, record)
+            self._feed_check(self._validity, record)
         else:
-            self._pass(self._agreement, record)
+            self._feed_check(self._agreement, record)
 
     def tested_invariant(self, at_us: int, node: str, violation: str) -> None:
         """Record a call of the protocol's own invariant; ``violation`` is empty if it held."""
-        self._pass(self._invariant, InvariantTested(at_us, node, violation))
+        self._feed_check(self._invariant, InvariantTested(at_us, node, violation))
 
-    def _pass(self, check: Check, record: Record) -> None:
+    def _feed_check(self, check: Check, record: Record) -> None:
         if not self.has_failed:
             check.on_record(record)
             if check.findings:

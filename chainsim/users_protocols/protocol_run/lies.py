@@ -28,7 +28,7 @@ from chainsim.users_protocols.protocol_run import journal
 from chainsim.users_protocols.protocol_run.admission import (
     keeps_fixed_fields,
     keeps_ranges,
-    signed_as,
+    replace_signatures,
 )
 from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.messages import Message
@@ -36,8 +36,8 @@ from chainsim.users_protocols.protocol_run.process import Process
 from consensus.declaring.external import TOKEN, Path, values_in
 from nodes.byzantine.forging.alteration_plan import FAR
 from nodes.byzantine.forging.false_certificates import BUILDS, Recipe
-from nodes.byzantine.forging.forger import Forger, changed_list, changed_number
-from nodes.byzantine.forging.signed_parts import Key, Layout, differences
+from nodes.byzantine.forging.forger import Forger, forged_list, forged_number
+from nodes.byzantine.forging.signed_parts import Key, Layout, changed_scalars
 from scenarios.support.rng import Stream
 from scenarios.tables import schedule_spec as steps
 
@@ -167,7 +167,7 @@ class Lies:
         if false is None:
             kernel.tokens.difference_update(new_tokens)
             return None
-        self._send(liar, journal.Lied(model, false, _altered(own, forged)), (), content)
+        self._send(liar, journal.Lied(model, false, _altered_fields(own, forged)), (), content)
         return false
 
     def in_own_name(self, liar: Process, model: Message) -> Reading:
@@ -175,7 +175,7 @@ class Lies:
         if model.id == liar.id:
             return self.read(model)
         if (liar.id, model) not in self._own_readings:
-            document = signed_as(self.document(model), model.id, liar.id, self.layout)
+            document = replace_signatures(self.document(model), model.id, liar.id, self.layout)
             self._own_readings[liar.id, model] = self._reading(model, document, liar.id)
         return self._own_readings[liar.id, model]
 
@@ -216,8 +216,8 @@ class Lies:
             return None
         index, round_ = true.index, true.round
         if relabel_by is not None:
-            index = _label(index, self.document(true), relabel_by, INDEX_FIELDS)
-            round_ = _label(round_, self.document(true), relabel_by, TERM_FIELDS)
+            index = _forged_round_or_index(index, self.document(true), relabel_by, INDEX_FIELDS)
+            round_ = _forged_round_or_index(round_, self.document(true), relabel_by, TERM_FIELDS)
         false = Message(payload, true.kind, index, round_, ())
         false.is_labelled = true.is_labelled
         false.sender = liar.name
@@ -264,13 +264,13 @@ class Lies:
     def _changed(self, name: str, value: Any, operation: str) -> Any:
         """Apply an operation on numbers or lists, if it suits the value."""
         if operation in ON_LISTS and type(value) is list:
-            return changed_list(operation, value)
+            return forged_list(operation, value)
         if operation not in ON_NUMBERS or type(value) is not int:
             return value
         limits = self._kernel.program.greeting.ranges.get(name)
         # A multiple of the number of validators leads to a round with the same leader.
         far = FAR - FAR % len(self._kernel.ids)
-        return changed_number(operation, value, far, limits, ())
+        return forged_number(operation, value, far, limits, ())
 
 
 def own_token(liar: Process) -> str:
@@ -278,14 +278,14 @@ def own_token(liar: Process) -> str:
     return _rival("nothing", liar.id)
 
 
-def _label(label: int, true: Any, forged: Any, names: tuple[str, ...]) -> int:
+def _forged_round_or_index(label: int, true: Any, forged: Any, names: tuple[str, ...]) -> int:
     """Returns a forgery's round or index. If the true message has its ``label`` in one of the
     fields ``names``, that field of the forgery is read. Otherwise the label stays."""
     number = number_in(forged, names)
     return number if number is not None and number_in(true, names) == label else label
 
 
-def _altered(own: Reading, forged: Any) -> list[journal.Altered]:
+def _altered_fields(own: Reading, forged: Any) -> list[journal.Altered]:
     """The outermost fields in which a forgery differs from its model."""
     fields = []
     paths = set(own.paths.values())
@@ -312,7 +312,7 @@ def _rebuilt(forger: Forger, true: Reading, values: dict[str, Any], name: str, b
         if type(old) is int:  # equal numbers may mean different things, so the key must match too
             numbers[true.paths[field][-1], old] = values[field]
         else:
-            replaced |= differences(old, values[field])
+            replaced |= changed_scalars(old, values[field])
 
     def alter(key: Key, value: Any) -> Any:
         if type(value) is int:

@@ -26,7 +26,7 @@ from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.messages import Message
 from chainsim.users_protocols.protocol_run.notation import Notation
 from chainsim.users_protocols.protocol_run.process import Process
-from nodes.byzantine.forging.signed_parts import Layout, parts
+from nodes.byzantine.forging.signed_parts import Layout, json_children
 
 MAX_ENTRIES: Final = 20_000
 """Only this many entries at the end of the journal are shown."""
@@ -83,7 +83,7 @@ class Teller:
         for process, event in self._entries:
             if isinstance(event, Message):
                 if event in shown:
-                    self._sent(process, event)
+                    self._add_send_line(process, event)
             elif isinstance(event, journal.Received):
                 if event.message in shown:
                     self._received(process, event.message)
@@ -119,7 +119,7 @@ class Teller:
         # Second, other senders' messages with the same text, once each, to show all who sent it.
         scratch = self.notation.scratch()
         texts = {
-            message: (message.index, message.round, self._text(message, scratch, True))
+            message: (message.index, message.round, self._format_message(message, scratch, True))
             for message in self._receivers
         }
         said = {(message.sender, texts[message]) for message in effective}
@@ -139,7 +139,7 @@ class Teller:
                     effective.add(event)
         return effective
 
-    def _text(self, message: Message, notation: Notation, omits_labels: bool) -> str:
+    def _format_message(self, message: Message, notation: Notation, omits_labels: bool) -> str:
         """Format a message. With ``omits_labels``, fields that repeat its index or round are left
         out."""
         labels = dict.fromkeys(TERM_FIELDS, message.round) | dict.fromkeys(
@@ -189,14 +189,14 @@ class Teller:
         is_current = message.is_labelled and position >= self._position
         if is_current:
             self._position = position
-        subject = self._text(message, self.notation, is_current)
+        subject = self._format_message(message, self.notation, is_current)
         if not is_current:
             return Line(action=action, nodes=(), subject=subject)
         return Line(
             action=action, nodes=(), subject=subject, index=message.index, round=message.round
         )
 
-    def _sent(self, process: Process, message: Message) -> None:
+    def _add_send_line(self, process: Process, message: Message) -> None:
         expired = self._timers.pop(process.name, None)
         timer = self.notation.text(expired.timer) if expired else ""
         draft = self._add(process, replace(self._message_line("send", message), timer=timer))
@@ -216,7 +216,7 @@ class Teller:
             subject = ("false " if message.is_lie else "") + (message.kind or "message")
             document = self._kernel.program.document(message.payload)
             for field_name in PHASE_FIELDS:
-                if field_name in parts(document):
+                if field_name in json_children(document):
                     subject += f"({field_name}={self.notation.value(document[field_name])})"
             round_ = message.round if message.is_labelled else None
             line = Line(action="late", nodes=(), subject=subject, index=message.index, round=round_)
@@ -234,20 +234,20 @@ class Teller:
         """The line for an event that is no message; None if none is left to add."""
         text = self.notation.text
         if isinstance(event, journal.Lied):
-            self._lied(process, event)
+            self._add_forgery_line(process, event)
         elif isinstance(event, journal.Crashed):
             return Line(action="crash", nodes=())
         elif isinstance(event, journal.Restarted):
-            return Line(action="restart", nodes=(), lost=self._losses(event))
+            return Line(action="restart", nodes=(), lost=self._describe_losses(event))
         elif isinstance(event, journal.LinkReset):
             return Line(action="reset", nodes=(), subject=event.peer)
         elif isinstance(event, wire.Note):
             return Line(action="note", nodes=(), subject=text(event.text))
         elif isinstance(event, wire.Decide) and not process.is_byzantine:
-            return self._decision(event)
+            return self._decision_line(event)
         return None
 
-    def _decision(self, decide: wire.Decide) -> Line:
+    def _decision_line(self, decide: wire.Decide) -> Line:
         text = self.notation.text
         subject = "a no-op" if decide.token is None else text(decide.token)
         if decide.digest is not None:
@@ -261,7 +261,7 @@ class Teller:
         names = tuple(map(text, reversed(chain)))
         return Line(action="decide", nodes=(), subject=subject, index=decide.index, chain=names)
 
-    def _lied(self, liar: Process, lie: journal.Lied) -> None:
+    def _add_forgery_line(self, liar: Process, lie: journal.Lied) -> None:
         """Add a line for a forged message (``lie.false``), with the fields in which it differs from
         the genuine one (``lie.true``). A forgery that no process received is left out."""
         if lie.false not in self._receivers:
@@ -269,20 +269,20 @@ class Teller:
         self._mention_timer(liar)
         line = self._message_line("lie", lie.false)
         if lie.true.id != liar.id:
-            line = replace(line, model=_described(lie.true))
+            line = replace(line, model=_describe_message(lie.true))
         fields = []
         for name, true, false, origin in lie.fields:
             changed = FalseField(
                 name=name, true=self.notation.value(true), false=self.notation.value(false)
             )
             if isinstance(origin, Message):
-                fields.append(replace(changed, source=_described(origin)))
+                fields.append(replace(changed, source=_describe_message(origin)))
             else:
                 fields.append(replace(changed, operation=origin))
         self._add(liar, replace(line, fields=tuple(fields)))
         self._line_of[lie.false] = self._last_line[liar.name]
 
-    def _losses(self, restart: journal.Restarted) -> tuple[str, ...]:
+    def _describe_losses(self, restart: journal.Restarted) -> tuple[str, ...]:
         """Describe what a node lost in a restart: unsynced writes, blocks and values in memory."""
         if restart.amnesia:
             return ("its whole disk",)
@@ -329,6 +329,6 @@ class Teller:
         )
 
 
-def _described(message: Message) -> str:
+def _describe_message(message: Message) -> str:
     of_round = f" of round {message.round}" if message.is_labelled else ""
     return f"{message.sender}'s {message.kind or 'message'}{of_round}"

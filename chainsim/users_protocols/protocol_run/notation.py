@@ -16,10 +16,10 @@ from collections.abc import Container
 from string import ascii_uppercase
 from typing import Any, Final
 
-from chainsim.support.text.foreign import harmless
-from chainsim.users_protocols.external.values import MARK, mark_of
+from chainsim.support.text.foreign import sanitise_text
+from chainsim.users_protocols.external.values import MARK, collection_mark
 from chainsim.users_protocols.protocol_run.blocks import ID_NAMES, Blocks
-from nodes.byzantine.forging.signed_parts import Key, Layout, containers, parts
+from nodes.byzantine.forging.signed_parts import Key, Layout, containers, json_children
 
 HEX: Final = re.compile(r"(?<![0-9A-Za-z])[0-9a-f]{4,}(?![0-9A-Za-z])")
 HASH_PREFIX: Final = 8
@@ -55,7 +55,7 @@ class Notation:
         """A string with its tokens and hashes shortened. A long one is cut, unless it names a
         block."""
         mentioned = len(self._mentioned)
-        named = harmless(self.named(text))
+        named = sanitise_text(self.named(text))
         is_whole = len(named) <= MAX_TEXT or len(self._mentioned) > mentioned
         return named if is_whole else named[:MAX_TEXT] + "…"
 
@@ -75,10 +75,10 @@ class Notation:
         texts = []
         while self._mentioned:
             if (id_ := self._mentioned.pop(0)) not in self._written:
-                texts.append(self._block(id_, self._blocks.contents[id_][0]))
+                texts.append(self._format_block(id_, self._blocks.contents[id_][0]))
         return tuple(texts)
 
-    def _block(self, id_: str, block: Any, kind: str = "") -> str:
+    def _format_block(self, id_: str, block: Any, kind: str = "") -> str:
         """A block; ``kind`` is that of the message if the block is a whole message."""
         name = self.text(id_)
         if id_ in self._written and len(self._blocks.contents[id_]) == 1:
@@ -103,16 +103,16 @@ class Notation:
 
     def message(self, kind: str, document: Any, known: dict[str, Any], sender: str) -> str:
         """A message, without its sender's signatures and the fields whose values are ``known``."""
-        if type(document) is not dict or mark_of(document):
+        if type(document) is not dict or collection_mark(document):
             return f"{kind} {self.value(document)}".strip()
         if id_ := self._blocks.id_of(document):
-            return self._block(id_, document, kind)
+            return self._format_block(id_, document, kind)
         left_out = known | {key: sender for key in self._layout.keys if isinstance(key, str)}
         trimmed = {}
         for key, part in document.items():
             is_own_vote = type(part) is dict and part.get(self._layout.signer_key(part)) == sender
             is_trimmed = is_own_vote and not self._blocks.id_of(part)
-            trimmed[key] = _without(part, left_out) if is_trimmed else part
+            trimmed[key] = _without_members(part, left_out) if is_trimmed else part
         fields = self._fields(trimmed, {"kind": kind, "type": kind, **left_out}, 0)
         return f"{kind or 'message'}({fields})" if fields else kind or "message"
 
@@ -123,15 +123,15 @@ class Notation:
         if not isinstance(value, dict | list):
             return str(value)
         if id_ := self._blocks.id_of(value):
-            return self._block(id_, value)
+            return self._format_block(id_, value)
         if depth >= MAX_DEPTH and not self._blocks.are_in(value):
             return "…"
-        if type(value) is dict and (mark := mark_of(value)):
+        if type(value) is dict and (mark := collection_mark(value)):
             return self.value(value[mark], key, holder, depth)
         # A list of signed blocks looks like a certificate, but must not be shown as one.
         entries = self._layout.entries(key, value)
         if entries and not any(self._blocks.id_of(item) for _, item in entries):
-            return self._certificate(entries, holder, depth + 1)
+            return self._format_certificate(entries, holder, depth + 1)
         if type(value) is dict:
             fields = self._fields(value, {}, depth + 1)
             return f"{value[MARK]}({fields})" if MARK in value else f"{{{fields}}}"
@@ -143,13 +143,13 @@ class Notation:
 
     def _fields(self, members: dict[Key, Any], left_out: dict[Any, Any], depth: int) -> str:
         texts = []
-        for key, part in _without(members, left_out).items():
+        for key, part in _without_members(members, left_out).items():
             if key != MARK and part != []:
                 name = self.text(str(key).partition(MARK)[0])
                 texts.append(f"{name}={self.value(part, key, members, depth)}")
         return ", ".join(texts)
 
-    def _certificate(self, entries: list[tuple[str, Any]], holder: Any, depth: int) -> str:
+    def _format_certificate(self, entries: list[tuple[str, Any]], holder: Any, depth: int) -> str:
         signers: dict[str, list[str]] = {}
         for signer, item in sorted(entries, key=lambda entry: self._layout.ids.index(entry[0])):
             signers.setdefault(self._signed(signer, item, holder, depth), []).append(signer)
@@ -171,11 +171,11 @@ class Notation:
             )
         if type(item) is not dict:
             return self.value(item, depth=depth)
-        left_out: dict[Any, Any] = {**parts(holder), key: signer}
+        left_out: dict[Any, Any] = {**json_children(holder), key: signer}
         fields = self._fields(item, left_out, depth)
         return str(item.get(MARK, "")) + (f"({fields})" if fields else "")
 
 
-def _without(members: dict[Any, Any], left_out: dict[Any, Any]) -> dict[Any, Any]:
+def _without_members(members: dict[Any, Any], left_out: dict[Any, Any]) -> dict[Any, Any]:
     """The members that don't have the value that ``left_out`` gives for their key."""
     return {key: part for key, part in members.items() if (key, part) not in left_out.items()}

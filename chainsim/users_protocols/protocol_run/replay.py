@@ -1,9 +1,9 @@
 """Saves a run of a user's consensus protocol as a scenario's ``[schedule]``, and replays it.
 
 The *kernel* runs the protocol alone, without a ledger or clients, one *step* (such as a delivery)
-at a time. ``scenario_of`` writes down the steps that it took, ``Replay`` takes them again, and
-``Recovery`` then checks that the protocol still decides on a healthy network. A *lie* is a forged
-message, and a *twin* is a second copy of a Byzantine validator.
+at a time. ``replay_scenario_of`` writes down the steps that it took, ``Replay`` takes them again,
+and ``Recovery`` then checks that the protocol still decides on a healthy network. A *lie* is a
+forged message, and a *twin* is a second copy of a Byzantine validator.
 """
 
 from __future__ import annotations
@@ -53,14 +53,14 @@ class Names:
             type=message.kind,
             index=message.index,
             round=message.round,
-            number=1 + self._matching(_key(message), receiver).index(message),
+            number=1 + self._matching(_message_key(message), receiver).index(message),
             lie=message.is_lie,
         )
 
     def _matching(self, key: tuple[str, str, int, int, bool], receiver: Process) -> list[Message]:
         """Returns the messages so far that have this key, and that ``receiver`` got or sent."""
         for message in self._sent[self._indexed :]:
-            self._alike[_key(message)].append(message)
+            self._alike[_message_key(message)].append(message)
         self._indexed = len(self._sent)
         return [
             message
@@ -69,11 +69,11 @@ class Names:
         ]
 
 
-def _key(message: Message) -> tuple[str, str, int, int, bool]:
+def _message_key(message: Message) -> tuple[str, str, int, int, bool]:
     return message.sender, message.kind, message.index, message.round, message.is_lie
 
 
-def scenario_of(kernel: Kernel) -> Scenario:
+def replay_scenario_of(kernel: Kernel) -> Scenario:
     """The scenario that repeats a kernel's run so far."""
     names = Names(kernel)
     steps = tuple(_step_of(taken, names) for taken in kernel.taken)
@@ -138,7 +138,7 @@ class Replay:
             tells_peers = kernel.is_ordered and isinstance(step, spec.Reboot | spec.Reset)
             nodes = list(clocks) if tells_peers else [step.node]
             kernel.now_us = max(step.at or 0, *(clocks[node] for node in nodes))
-            if self._take(step, kernel.processes[step.node]):
+            if self._take_step(step, kernel.processes[step.node]):
                 clocks.update(dict.fromkeys(nodes, kernel.now_us))
             else:
                 self.skipped.append(place)
@@ -159,7 +159,7 @@ class Replay:
                 unknown.append(UnknownName("timer", step.name))
         return tuple(dict.fromkeys(unknown))
 
-    def _take(self, step: spec.Step, process: Process) -> bool:
+    def _take_step(self, step: spec.Step, process: Process) -> bool:
         kernel = self._kernel
         if isinstance(step, spec.Deliver):
             message = self._names.message(step.message, process)
@@ -179,9 +179,9 @@ class Replay:
             return kernel.sync(process, step.crash_after)
         if isinstance(step, spec.Reset):
             return kernel.reset(process, kernel.processes[step.peer])
-        return self._lie(step, process)
+        return self._send_forgery(step, process)
 
-    def _lie(self, step: spec.Lie, liar: Process) -> bool:
+    def _send_forgery(self, step: spec.Lie, liar: Process) -> bool:
         changes: list[Change] = []
         for change in step.changes:
             origin = self._names.message(change.like, liar) if change.like else change.to

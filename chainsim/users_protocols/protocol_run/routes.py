@@ -22,7 +22,7 @@ NO_STEP: Final = "no step delivers it"
 """The only cause of loss in such a run, as the summary words it."""
 
 
-def type_of(message: Message) -> str:
+def message_type_name(message: Message) -> str:
     """The type under which traces and summaries list a message."""
     return packet_type(message.kind).KIND or Packet.TYPE
 
@@ -67,7 +67,7 @@ class Routes:
         duplicated = in_flight = 0
         for turn in self._turns:
             for message, receiver in self.copies(turn):
-                kind = type_of(message)
+                kind = message_type_name(message)
                 sent[kind] += 1
                 if arrivals := self._arrivals[message].count(receiver):
                     delivered[kind] += arrivals

@@ -14,7 +14,7 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.simulation.status import MessageCounts
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     Executed,
@@ -30,7 +30,7 @@ from chainsim.users_protocols.external.rules import COMMITTED, NodeRules
 from chainsim.users_protocols.protocol_run import journal
 from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.messages import Message
-from chainsim.users_protocols.protocol_run.routes import Routes, type_of
+from chainsim.users_protocols.protocol_run.routes import Routes, message_type_name
 from chainsim.users_protocols.protocol_run.run import Finished
 from chainsim.users_protocols.protocol_run.traffic import Traffic
 from chainsim.users_protocols.protocol_run.turns import Turn, turns_of
@@ -92,10 +92,14 @@ class _Milestones:
         record, rules = self._recorder.record, self._running[node]
         if isinstance(action, Message):
             if action.to:  # a message only to the node itself is never signed
-                record(Signed(at_us, node, type_of(action), 0, action.round, action.index, b""))
+                record(
+                    Signed(
+                        at_us, node, message_type_name(action), 0, action.round, action.index, b""
+                    )
+                )
             return
         if isinstance(action, wire.Note):
-            note = Reached(at_us, node, NOTE, rules.term, 0, b"", harmless(action.text))
+            note = Reached(at_us, node, NOTE, rules.term, 0, b"", sanitise_text(action.text))
             self._recorder.note(note)
             return
         height = rules.decided

@@ -49,7 +49,7 @@ class Traffic:
     def of_turn(self, turn: Turn) -> None:
         """Emit the records of the next turn."""
         copies = list(self._routes.copies(turn))
-        flights = [self._flight(message, receiver) for message, receiver in copies]
+        flights = [self._register_flight(message, receiver) for message, receiver in copies]
         if isinstance(turn.event, journal.Handled):
             self._emit_handled(turn, turn.event, flights)
         for (message, receiver), flight in zip(copies, flights, strict=True):
@@ -72,7 +72,7 @@ class Traffic:
         sends: list[Effect] = [Send(flight.packet.to, flight.packet) for flight in leaving]
         self._recorder.detail(Handled(turn.at_us, name, False, arrival, sends, (exchange,)))
 
-    def _flight(self, message: Message, receiver: str) -> _Flight:
+    def _register_flight(self, message: Message, receiver: str) -> _Flight:
         kind = packet_type(message.kind)
         data = self._json(message.payload)
         packet = kind(b"", 0, message.sender, receiver, message.round, message.index, bytes(data))

@@ -36,7 +36,7 @@ COPY_EVENTS: Final = 4
 """The search measures its effort in handled events. Copying a node counts as this many."""
 
 
-def image_of(process: Process) -> NodeImage | None:
+def snapshot_node(process: Process) -> NodeImage | None:
     """Return a snapshot of a running validator, for any number of trials. Returns None if it can't
     be copied, or has actions that wait for its disk."""
     if not isinstance(process.instance, NodeInstance) or process.instance.is_waiting:

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.users_protocols.external.node import Node
 
 MAX_DEPTH: Final = 8
@@ -35,7 +35,7 @@ def uncopyable_part(node: Node, *, loads: bool) -> str:
                 break
         else:
             break
-    return harmless(f"{path} ({type(owners[-1]).__qualname__})")
+    return sanitise_text(f"{path} ({type(owners[-1]).__qualname__})")
 
 
 def _parts(value: Any) -> Iterator[tuple[str, object]]:

@@ -1,9 +1,9 @@
 """Picks the steps of a failed run that best explain the failure, for a short timeline.
 
 A *step* is one event at one node (its ``lane``), with the effects that the node produced.
-``behind`` ranks the steps that led to a wrong decision, and ``during_stall`` those of a run that
-stopped making progress. Both yield groups of steps, the most relevant first. A group is shown in
-full or not at all, so that a reader who counts the votes of a quorum sees all of them.
+``violation_causes`` ranks the steps that led to a wrong decision, and ``during_stall`` those of a
+run that stopped making progress. Both yield groups of steps, the most relevant first. A group is
+shown in full or not at all, so that a reader who counts the votes of a quorum sees all of them.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ MAX_COPIES: Final = 2
 """The number of messages from one peer that are shown among the votes for a step."""
 
 
-def behind(
+def violation_causes(
     steps: list[TimelineStep], ends: list[TimelineStep], index: int
 ) -> Iterator[list[TimelineStep]]:
     """Yield the steps ``ends`` in which the violation happened, and then their causes, nearest
@@ -48,11 +48,11 @@ def behind(
         if (step := numbered.pop(-key, None)) is not None:
             votes = [*_votes(steps, step), step] if step.effects else [step]
             yield votes
-            for more, number in _reasons(_earlier(steps, step), votes, suspects, index):
+            for more, number in _reasons(_earlier_in_lane(steps, step), votes, suspects, index):
                 heapq.heappush(queue, (distance + more, -number))
 
 
-def _earlier(steps: list[TimelineStep], step: TimelineStep) -> list[TimelineStep]:
+def _earlier_in_lane(steps: list[TimelineStep], step: TimelineStep) -> list[TimelineStep]:
     return [other for other in steps if other.lane == step.lane and other.number < step.number]
 
 
@@ -103,7 +103,7 @@ def _votes(steps: list[TimelineStep], step: TimelineStep) -> list[TimelineStep]:
     if event.what != "receive":
         return []
     exact, covering = defaultdict(list), {}
-    for earlier in _earlier(steps, step):
+    for earlier in _earlier_in_lane(steps, step):
         other = earlier.event
         is_alike = other.shape == event.shape
         # A message with neither a term nor a value, such as a poll for an index, is no vote.

@@ -62,11 +62,11 @@ class Collector:
         self._size = 0
         self._last: Final[dict[str, TimelineStep]] = {}
         """The last step of each validator."""
-        self._leaving: Final[dict[tuple[str, str], Waiting]] = defaultdict(_waiting)
+        self._leaving: Final[dict[tuple[str, str], Waiting]] = defaultdict(_new_waiting_queue)
         """(sender, receiver) -> the messages that the protocol sent."""
         self._flights: dict[int, Sending] = {}
         """The network's number for a transmission -> its send."""
-        self._arrived: Final[dict[str, Waiting]] = defaultdict(_waiting)
+        self._arrived: Final[dict[str, Waiting]] = defaultdict(_new_waiting_queue)
         """Receiver -> the messages that the network delivered."""
         self._awaited: Final[dict[tuple[str, str], deque[Sending]]] = defaultdict(deque)
         """(lane, event type) -> the disk syncs or messages to itself that will cause one."""
@@ -98,13 +98,13 @@ class Collector:
             self.timeline.is_cut = self.has_enough(at_us)
             if not self.timeline.is_cut:
                 del kept[: len(kept) // 2]
-                self._size = sum(map(_size, kept))
+                self._size = sum(map(_step_size, kept))
                 self._flights = dict(list(self._flights.items())[-WAITING:])
         last = kept[-1] if kept else TimelineStep(0, 0, "", event)
         step = TimelineStep(last.number + 1, max(at_us, last.at_us), lane, event, effects)
         if not self.timeline.is_cut:
             kept.append(step)
-            self._size += _size(step)
+            self._size += _step_size(step)
         return step
 
     def _on_block(self, record: Executed | Installed) -> None:
@@ -135,15 +135,15 @@ class Collector:
         if record.exchanges is not None:
             self._on_exchanges(record, arrival, sends)
         elif event is not None:
-            effects = [item for effect in record.effects for item in steps.of_effect(effect)]
+            effects = [item for effect in record.effects for item in steps.items_of_effect(effect)]
             items = [item for item in effects if item.peer]
             if isinstance(message, Request) and not effects:
                 return
-            step = self._add(record.at_us, record.lane, steps.of_event(event), effects)
+            step = self._add(record.at_us, record.lane, steps.item_of_event(event), effects)
             self._last[node] = step
             if arrival is not None:
                 step.cause, step.event.peer = arrival[0].number, arrival[0].lane
-                step.event.fate = _fate_on_arrival(arrival)
+                step.event.fate = _arrival_status(arrival)
             for (to, sent), item in zip(sends, items, strict=True):
                 item.fate = UNSENT
                 self._leaving[node, to].append((_identity(sent), (step, item)))
@@ -160,15 +160,15 @@ class Collector:
                 continue
             self._is_node = deferred is not None
             lines = map(steps.in_python, (event, *answer)) if self._is_node else (event, *answer)
-            heading, *items = (steps.of_line(line, node) for line in lines)
+            heading, *items = (steps.item_of_line(line, node) for line in lines)
             logged = [Item("stderr", line) for line in stderr.splitlines()]
             step = self._add(record.at_us, lane, heading, logged + items)
             self._last[node] = step
             self._find_cause(step, node, arrival)
             self._deferring[lane].extend([step] * (deferred or 0))
-            for effect, sending in zip(answer, self._attribute(step, items), strict=True):
+            for effect, sending in zip(answer, self._attribute_effects(step, items), strict=True):
                 _, item = sending
-                packet = _take(sends, effect) if isinstance(effect, wire.Send) else None
+                packet = _pop_packet(sends, effect) if isinstance(effect, wire.Send) else None
                 if isinstance(effect, wire.Sync) or (item.peer == node and packet is None):
                     self._awaited[lane, "receive" if item.peer else "synced"].append(sending)
                 elif isinstance(effect, wire.Send):
@@ -192,9 +192,9 @@ class Collector:
             if origin is not None:
                 step.cause = origin[0].number
                 step.event = replace(origin[1], what="receive", peer=origin[0].lane)
-                step.event.fate = _fate_on_arrival(origin)
+                step.event.fate = _arrival_status(origin)
 
-    def _attribute(self, step: TimelineStep, items: list[Item]) -> list[Sending]:
+    def _attribute_effects(self, step: TimelineStep, items: list[Item]) -> list[Sending]:
         """Pair each effect of ``step`` with the step under which it should be shown.
 
         That is ``step`` itself, unless it is a ``Node``'s disk sync, which only releases delayed
@@ -223,16 +223,16 @@ class Collector:
         elif (sending := _find(self._leaving[node, record.peer], message, UNSENT)) is not None:
             sending[1].fate, self._flights[record.flight] = "", sending
         elif node in self._last:
-            item = steps.of_message("send", record.peer, message, is_node=self._is_node)
+            item = steps.item_of_message("send", record.peer, message, is_node=self._is_node)
             item.fate, self._flights[record.flight] = ALTERED, (self._last[node], item)
             self._last[node].effects.append(item)
 
 
-def _waiting() -> Waiting:
+def _new_waiting_queue() -> Waiting:
     return deque(maxlen=WAITING)
 
 
-def _fate_on_arrival(sending: Sending) -> str:
+def _arrival_status(sending: Sending) -> str:
     """Return the fate of a received message. It is never "lost", even if a duplicate of it was."""
     return ALTERED if sending[1].fate.startswith(ALTERED) else ""
 
@@ -252,7 +252,7 @@ def _find(waiting: Waiting, message: Message, fate: str = "") -> Sending | None:
     return next((sending for sending in matches if fate in sending[1].fate), None)
 
 
-def _take(sends: list[tuple[str, Message]], send: wire.Send) -> Message | None:
+def _pop_packet(sends: list[tuple[str, Message]], send: wire.Send) -> Message | None:
     """Remove and return the packet that carries a ``send`` unchanged."""
     for index, (to, packet) in enumerate(sends):
         if to == send.to and isinstance(packet, Packet) and packet.data == bytes(send.data):
@@ -260,5 +260,5 @@ def _take(sends: list[tuple[str, Message]], send: wire.Send) -> Message | None:
     return None
 
 
-def _size(step: TimelineStep) -> int:
+def _step_size(step: TimelineStep) -> int:
     return sum(ITEM_SIZE + len(item.text) for item in step.items)

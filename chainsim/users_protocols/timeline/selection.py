@@ -54,7 +54,7 @@ class Filter(msgspec.Struct, frozen=True):
         return (is_at_node or not step.lane) and step.at_us >= (self.since_us or 0) and not is_late
 
 
-def brief(
+def brief_timeline(
     steps: list[TimelineStep],
     ends: list[TimelineStep],
     summary: RunSummary | None,
@@ -68,7 +68,7 @@ def brief(
     faults = summary.faults if summary else ()
     honest = honest_steps(steps, summary) or steps
     if ends or violation is None:
-        groups = causes.behind(honest, ends, violation.height if violation else 0)
+        groups = causes.violation_causes(honest, ends, violation.height if violation else 0)
         what = "✗ with its votes and nearest causes"
     else:
         stall, index = _stall(honest, violation)
@@ -115,7 +115,7 @@ def honest_steps(steps: list[TimelineStep], summary: RunSummary | None) -> list[
     return [step for step in steps if step.lane.rstrip("'") not in excluded]
 
 
-def until_stall(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
+def steps_until_stall(steps: list[TimelineStep], violation: FirstViolation) -> list[TimelineStep]:
     """The steps up to the time at which a stall was reported or diagnosed, whichever is later."""
     until_us = max(violation.at_us, violation.stall.seen_us if violation.stall else 0)
     return [step for step in steps if step.at_us <= until_us] or steps[:1]
@@ -126,7 +126,7 @@ def _stall(steps: list[TimelineStep], violation: FirstViolation) -> tuple[list[T
 
     If the violation names a validator, only its decisions count: the others may be going on.
     """
-    before = until_stall(steps, violation)
+    before = steps_until_stall(steps, violation)
     node_steps = [step for step in before if step.lane == violation.node] or before
     index = max(step.height for step in node_steps)
     reached = (
@@ -149,7 +149,7 @@ def select(
     shown, what = steps, "all events"
     is_default = wanted == Filter(wanted.nodes)
     if wanted.index is not None:
-        shown, what = concerning(steps, wanted.index), f"index {wanted.index} and elections"
+        shown, what = steps_about_index(steps, wanted.index), f"index {wanted.index} and elections"
     elif is_default and ends:
         last = max(end.number for end in ends)
         shown, what = [step for step in steps if step.number <= last], "all events up to ✗"
@@ -164,7 +164,7 @@ def select(
         what += " in the period"
     if wanted.everything:
         return shown, what
-    kept = {step.number for step in folded(shown)}
+    kept = {step.number for step in drop_repeated_steps(shown)}
     kept |= {step.number for step in shown if step in ends}
     # A step that changes something is shown with the step that sent its message.
     kept |= {step.cause for step in shown if step.number in kept and step.has(*CHANGES)}
@@ -223,7 +223,7 @@ def conflict(timeline: Timeline, summary: RunSummary | None) -> list[TimelineSte
                 s for s, outcome in outcomes if outcome.term == item.term and s.lane != step.lane
             ]
         else:
-            rivals = [s for s, outcome in outcomes if _contradict(outcome, item)]
+            rivals = [s for s, outcome in outcomes if _decisions_conflict(outcome, item)]
         if rivals or max(step.at_us, item.synced_us) >= violation.at_us:
             return [rival for rival in rivals[:1] if rival is not step] + [step]
     # Fall back on the node's last step. That may have come after the violating one, since effects
@@ -250,13 +250,13 @@ def _claiming(steps: list[TimelineStep], claim: ClaimLine, is_quorum: bool) -> l
     return [max(candidates, key=lambda entry: entry[:2])[2]] if candidates else []
 
 
-def _contradict(one: Item, other: Item) -> bool:
+def _decisions_conflict(one: Item, other: Item) -> bool:
     """Whether two decisions conflict: in the request decided, or in their block digests."""
     digests = {one.digest, other.digest} - {""}
     return one.tokens != other.tokens or len(digests) > 1
 
 
-def folded(steps: list[TimelineStep]) -> list[TimelineStep]:
+def drop_repeated_steps(steps: list[TimelineStep]) -> list[TimelineStep]:
     """Drop the steps that change no state and only repeat earlier ones, such as heartbeats.
 
     A node's step is dropped if it equals an earlier one since the node booted, or if ``REPEATS``
@@ -285,7 +285,7 @@ def folded(steps: list[TimelineStep]) -> list[TimelineStep]:
     return kept
 
 
-def concerning(steps: list[TimelineStep], index: int) -> list[TimelineStep]:
+def steps_about_index(steps: list[TimelineStep], index: int) -> list[TimelineStep]:
     """Select the steps about log position ``index``, and the elections around it.
 
     A step is about a position if it names it, or mentions a request that was decided there.

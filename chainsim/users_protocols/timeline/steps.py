@@ -20,7 +20,7 @@ from msgspec import Raw, Struct
 from msgspec.structs import replace
 
 from chainsim.users_protocols.external import wire
-from chainsim.users_protocols.external.values import source_of
+from chainsim.users_protocols.external.values import as_python_source
 from consensus import effects as do
 from consensus import events
 from consensus.declaration import LEADER_ELECTED
@@ -144,23 +144,23 @@ def in_python(line: wire.Line) -> wire.Line:
     ``Vote(round=4)``, which its author recognises."""
     match line:
         case wire.Send() | wire.Receive() | wire.Write():
-            return replace(line, data=_source(line.data))
+            return replace(line, data=_json_to_source(line.data))
         case wire.Replace(records):
-            return replace(line, records=tuple(map(_source, records)))
+            return replace(line, records=tuple(map(_json_to_source, records)))
         case wire.Boot(disk=disk):
-            return replace(line, disk=tuple(map(_source, disk)))
+            return replace(line, disk=tuple(map(_json_to_source, disk)))
     return line
 
 
-def _source(data: Raw | bytes) -> Raw:
+def _json_to_source(data: Raw | bytes) -> Raw:
     """Rewrite a ``Node``'s JSON value as Python source, or return it unchanged if it is invalid."""
     try:
-        return Raw(source_of(msgspec.json.decode(data)).encode())
+        return Raw(as_python_source(msgspec.json.decode(data)).encode())
     except (ValueError, TypeError, RecursionError):  # an attacker may send anything
         return Raw(bytes(data))
 
 
-def of_line(line: wire.Line, node: str) -> Item:
+def item_of_line(line: wire.Line, node: str) -> Item:
     """Convert a line exchanged with an external protocol to a timeline item."""
     match line:
         case wire.Send(to, data, term, index, tokens, kind):
@@ -173,11 +173,11 @@ def of_line(line: wire.Line, node: str) -> Item:
             text = shortened(_text(data))
             return Item("write", text, tokens=tokens_in(text))
         case wire.Submit(token=token):
-            return Item("submit", _fields(line), tokens=(token,))
+            return Item("submit", _format_fields(line), tokens=(token,))
         case wire.Timer(name=name) | wire.Cancel(name):
-            return Item(str(line.__struct_config__.tag), _fields(line), name=name)
+            return Item(str(line.__struct_config__.tag), _format_fields(line), name=name)
         case wire.SetTimer(name, after_us):
-            return Item("timer", _fields(line), name=name, after_us=after_us)
+            return Item("timer", _format_fields(line), name=name, after_us=after_us)
         case wire.Decide(index, token, digest):
             text = (token or NO_OP) + (f" digest={digest}" if digest else "")
             tokens = (token,) if token else ()
@@ -190,32 +190,32 @@ def of_line(line: wire.Line, node: str) -> Item:
             return Item("elected", f"term={term}", term=term)
         case wire.Note(text) | wire.Panic(text):
             return Item(str(line.__struct_config__.tag), shortened(text))
-    return Item(str(line.__struct_config__.tag), _fields(line))
+    return Item(str(line.__struct_config__.tag), _format_fields(line))
 
 
-def of_message(what: str, peer: str, message: Message, *, is_node: bool = False) -> Item:
+def item_of_message(what: str, peer: str, message: Message, *, is_node: bool = False) -> Item:
     """Convert the sending or receipt of a message to a timeline item. A ``Packet`` wraps a message
     of a user's protocol, which is shown as Python if ``is_node``."""
     if isinstance(message, Packet):
-        text = _text(_source(message.data) if is_node else Raw(message.data))
+        text = _text(_json_to_source(message.data) if is_node else Raw(message.data))
     else:
-        text = _fields(message, "sender")
+        text = _format_fields(message, "sender")
     kind = message.KIND if isinstance(message, Packet) else message.TYPE
     view, index = (0, 0) if isinstance(message, Request) else message.slot()
     text = shortened(text)
     return Item(what, text, kind, peer, index, term=view or None, tokens=tokens_in(text))
 
 
-def of_event(event: events.Event) -> Item:
+def item_of_event(event: events.Event) -> Item:
     """Convert an input event of an in-process protocol to a timeline item."""
     match event:
         case events.Receive(message=message):
-            return of_message("receive", message.sender, message)
+            return item_of_message("receive", message.sender, message)
         case events.TimerFired(key=key):
             return Item("timer", ":".join(key), name=":".join(key))
         case events.Boot(log=log, blocks=blocks):
             return Item("boot", shortened(f"blocks={len(blocks)} disk={_text(log)}"))
-    return Item("link", _fields(event))
+    return Item("link", _format_fields(event))
 
 
 def sends_of(effect: do.Effect) -> Iterator[tuple[str, Message]]:
@@ -226,12 +226,12 @@ def sends_of(effect: do.Effect) -> Iterator[tuple[str, Message]]:
                 yield to, effect.message
 
 
-def of_effect(effect: do.Effect) -> Iterator[Item]:
+def items_of_effect(effect: do.Effect) -> Iterator[Item]:
     """Convert an in-process protocol's effect to timeline items. Only sends have a ``peer``."""
-    yield from (of_message("send", *send) for send in sends_of(effect))
+    yield from (item_of_message("send", *send) for send in sends_of(effect))
     match effect:
         case do.Persist("log", record):
-            text = _fields(record)
+            text = _format_fields(record)
             yield Item("write", text, type(record).__name__, tokens=tokens_in(text))
         case do.Compact(records, "log"):
             yield Item("replace", shortened(_text(records)))
@@ -247,7 +247,7 @@ def of_effect(effect: do.Effect) -> Iterator[Item]:
         case do.Milestone(event, view, sequence) if event == LEADER_ELECTED:
             yield Item("elected", f"term={view}", index=sequence, term=view)
         case do.Milestone(event, _, sequence):
-            yield Item(event, _fields(effect, "event", "sequence"), index=sequence)
+            yield Item(event, _format_fields(effect, "event", "sequence"), index=sequence)
 
 
 def claimed_value(claim: do.Claim) -> str:
@@ -267,7 +267,7 @@ def shortened(text: str, length: int = MAX_TEXT) -> str:
     return f"{text[: length // 2]} …{len(text) - length:,} more… {text[-length // 2 :]}"
 
 
-def _fields(value: Any, *hidden: str) -> str:
+def _format_fields(value: Any, *hidden: str) -> str:
     """Format a struct as ``name=value`` pairs, without defaults and ``_IMPLIED`` or hidden
     fields."""
     if not isinstance(value, Struct):
@@ -294,7 +294,7 @@ def _text(value: Any) -> str:
         case bytes():
             return value[:4].hex()
         case Struct():
-            return f"{{{_fields(value)}}}"
+            return f"{{{_format_fields(value)}}}"
         case tuple() | list():
             return f"[{', '.join(map(_text, value))}]"
     return str(value)

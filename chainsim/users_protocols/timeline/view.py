@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from itertools import groupby
 from typing import Final
 
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.quantities import seconds
 from chainsim.users_protocols.timeline.steps import MAX_TEXT, UNSENT, Item, TimelineStep, shortened
 
@@ -80,7 +80,7 @@ class View:
     ) -> None:
         self._lanes = sorted({step.lane for step in steps} - {""})
         self._times_us = {step.number: step.at_us for step in steps}
-        self._time_width = len(_time(steps[-1].at_us))
+        self._time_width = len(_format_seconds(steps[-1].at_us))
         self._index = index
         decisions = [item for step in marked for item in step.effects if _decides(item, index)]
         self._tokens = {token for decision in decisions for token in decision.tokens}
@@ -93,17 +93,17 @@ class View:
         previous = 0
         for step in shown:
             gap = "⋮" if step.number > previous + 1 else " "
-            head = f"{_time(step.at_us):>{self._time_width}}{gap}{self._gutter(step)} "
+            head = f"{_format_seconds(step.at_us):>{self._time_width}}{gap}{self._gutter(step)} "
             head += f"{step.lane:<{name_width}} "
             previous = step.number
             sent_us = step.event.synced_us or self._times_us.get(step.cause, step.at_us)
             length = max(self._length, DECISIVE) if step in self._marked else self._length
-            event = _words([step.event], length, self._tokens)
+            event = _describe_item([step.event], length, self._tokens)
             if step.event.what == "receive" and step.at_us - sent_us > OLD_US:
-                event += f" (sent at {_time(sent_us)})"
-            yield from _wrapped(event, head, self._width)
-            for words in self._effects(step, indexes):
-                yield from _wrapped(words, " " * len(head) + "→ ", self._width)
+                event += f" (sent at {_format_seconds(sent_us)})"
+            yield from _wrap_lines(event, head, self._width)
+            for words in self._describe_effects(step, indexes):
+                yield from _wrap_lines(words, " " * len(head) + "→ ", self._width)
 
     def _gutter(self, step: TimelineStep) -> str:
         """Draws a step's lanes: a mark in its node's column, or a bar across all for a fault."""
@@ -119,7 +119,7 @@ class View:
             return self._length != BRIEF or effect.name == self._key
         return self._length == COMPLETE or effect.what not in ("timer", "cancel")
 
-    def _effects(self, step: TimelineStep, indexes: set[int]) -> list[str]:
+    def _describe_effects(self, step: TimelineStep, indexes: set[int]) -> list[str]:
         """Describes a step's effects, one per line. Effects that differ only in their peer are
         grouped, so that a broadcast takes one line."""
         effects = filter(self._is_shown, step.effects)
@@ -144,8 +144,8 @@ class View:
             start = f"{words.pop()}; " if is_joined else ""
             if group[0].synced_us > max(synced_us, step.at_us):
                 synced_us = group[0].synced_us
-                start = f"at {_time(synced_us)}: "
-            words.append(start + _words(group, self._length, self._tokens).rstrip())
+                start = f"at {_format_seconds(synced_us)}: "
+            words.append(start + _describe_item(group, self._length, self._tokens).rstrip())
         if kept is not grouped:
             words.append(f"and {len(grouped) - len(kept)} more effects")
         return words
@@ -158,7 +158,7 @@ class View:
         if len(places) <= MAX_EFFECTS + 1:
             return grouped
         last = max((item.index for item in items if item.what == "decide"), default=0)
-        places.sort(key=lambda place: _rank(items[place], self._index, {0, last, *indexes}))
+        places.sort(key=lambda place: _effect_rank(items[place], self._index, {0, last, *indexes}))
         best = places[:MAX_EFFECTS]
         # A sync shares the line of the effect before it.
         best += [place for place in range(len(items)) if place - 1 in best and place not in places]
@@ -169,7 +169,7 @@ def _decides(item: Item, index: int) -> bool:
     return item.what == "decide" and item.index == index
 
 
-def _rank(item: Item, violated: int, indexes: set[int]) -> tuple[bool, ...]:
+def _effect_rank(item: Item, violated: int, indexes: set[int]) -> tuple[bool, ...]:
     """Sorts claims and the decision of the ``violated`` index first, then effects about
     ``indexes``; writes and unsent messages come late."""
     return (
@@ -182,22 +182,22 @@ def _rank(item: Item, violated: int, indexes: set[int]) -> tuple[bool, ...]:
 
 def waiting(steps: list[TimelineStep], width: int) -> Iterator[str]:
     """A paragraph for each node: its state, height and running timers after ``steps``."""
-    yield f"The honest nodes and their timers at {_time(steps[-1].at_us)}:"
+    yield f"The honest nodes and their timers at {_format_seconds(steps[-1].at_us)}:"
     lanes = defaultdict(list)
     for step in steps:
         lanes[step.lane].append(step)
     for lane, history in sorted(lanes.items())[:MAX_LANES]:
         state = history[-1].event.what if history[-1].has("down", "paused") else "up"
-        timers = ", ".join(_pending(history)) or "no timer"
+        timers = ", ".join(_describe_running_timers(history)) or "no timer"
         text = (
             f"is {state}, reached index {max(step.height for step in history)}, waits for {timers}"
         )
-        yield from _wrapped(text, f"{lane} ", width)
+        yield from _wrap_lines(text, f"{lane} ", width)
     if len(lanes) > MAX_LANES:
         yield f"{len(lanes) - MAX_LANES} more nodes are left out."
 
 
-def _pending(steps: list[TimelineStep]) -> list[str]:
+def _describe_running_timers(steps: list[TimelineStep]) -> list[str]:
     """Describe the timers that are running after the steps of one node."""
     timers: dict[str, str] = {}
     for step in steps:
@@ -207,7 +207,7 @@ def _pending(steps: list[TimelineStep]) -> list[str]:
         for effect in step.effects:
             if effect.what == "timer":
                 timers[effect.name] = (
-                    f"{effect.name} ({seconds(effect.after_us)} from {_time(step.at_us)})"
+                    f"{effect.name} ({seconds(effect.after_us)} from {_format_seconds(step.at_us)})"
                 )
             elif effect.what == "cancel":
                 timers.pop(effect.name, None)
@@ -226,7 +226,7 @@ def _cut(text: str, length: int, tokens: set[str]) -> str:
     return shortened(text[: max(end, length)], length) + "…"
 
 
-def _words(group: list[Item], length: int, tokens: set[str]) -> str:
+def _describe_item(group: list[Item], length: int, tokens: set[str]) -> str:
     """Describe one event or effect. ``group`` has its copies, such as one for each receiver."""
     item = group[0]
     text = _KEY.sub(r" \1:", item.text).replace("{ ", "{")
@@ -242,7 +242,7 @@ def _words(group: list[Item], length: int, tokens: set[str]) -> str:
             if value is not None and (length == COMPLETE or not re.search(rf"[:=]{value}\b", text)):
                 text += f" {name}={value}"
         direction = "to" if item.what == "send" else "from"
-        return f"{item.what} {item.kind} {direction} {_peers(group)}: {text}"
+        return f"{item.what} {item.kind} {direction} {_describe_peers(group)}: {text}"
     times = f" ({len(group)} times)" if len(group) > 1 else ""
     if item.what in ("stderr", "note", "panic"):
         return f"{item.what}: {text if length == BRIEF else item.text}{times}"
@@ -255,7 +255,7 @@ def _words(group: list[Item], length: int, tokens: set[str]) -> str:
     return f"{item.what} {item.kind} {index} {text}{times}"
 
 
-def _peers(copies: list[Item]) -> str:
+def _describe_peers(copies: list[Item]) -> str:
     """List the peers of a message, and then those of its copies that didn't arrive as sent."""
     peers_by_fate = defaultdict(list)
     for copy in copies:
@@ -271,15 +271,15 @@ def _peers(copies: list[Item]) -> str:
     return f"{names} ({'; '.join(notes)})" if notes else names
 
 
-def _wrapped(text: str, head: str, width: int) -> list[str]:
+def _wrap_lines(text: str, head: str, width: int) -> list[str]:
     return textwrap.wrap(
-        " ".join(harmless(text).split()),
+        " ".join(sanitise_text(text).split()),
         max(width, len(head) + 24),
-        initial_indent=harmless(head),
+        initial_indent=sanitise_text(head),
         subsequent_indent=" " * (len(head) + 2),
         break_on_hyphens=False,
     )
 
 
-def _time(at_us: int) -> str:
+def _format_seconds(at_us: int) -> str:
     return f"{at_us / 1e6:.6f}"

@@ -54,13 +54,13 @@ def per_peer(name: str, table: Mapping[NodeId, Sized], count: int) -> Bound:
     return Bound({name: table}, text, lambda t: not t or max(map(len, t.values())) <= count)
 
 
-def per_party(ledger: LedgerFacts, tables: Mapping[str, Iterable[NodeId]]) -> Bound:
+def per_party_bound(ledger: LedgerFacts, tables: Mapping[str, Iterable[NodeId]]) -> Bound:
     """Build a bound that allows only the ledger's parties, or "", as keys of ``tables``."""
     text = "only entries for parties"
     return Bound(tables, text, lambda t: not t or all(map(ledger.is_party, filter(None, t))))
 
 
-def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
+def per_node_bound(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
     """Build a bound that requires each key of ``tables`` to begin with a known node's id."""
     known = {*core.directory, *core.observers, *core.committee.ids, core.id}
 
@@ -76,7 +76,7 @@ def per_node(core: Core, tables: Mapping[str, Iterable[str]]) -> Bound:
 def per_follower(core: Core, ledger: LedgerFacts, tables: Mapping[str, Iterable[str]]) -> Bound:
     """Build a bound for tables of followers, the nodes that have asked for blocks. Each key must
     name a known node or a party. A party may be a former candidate that is known no more."""
-    known = per_node(core, tables)
+    known = per_node_bound(core, tables)
 
     def holds(table: Iterable[str]) -> object:
         return known.holds([key for key in table if not ledger.is_party(key.partition(" ")[0])])

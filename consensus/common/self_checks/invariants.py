@@ -75,8 +75,8 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
     yield from illegal_combinations(core)
     is_fetching = core.transferring or core.transfer.backlog is not None
     if is_fetching:
-        yield from _transfer(core)
-    yield from unset(timers, {STATUS: True, TRANSFER: is_fetching})
+        yield from _missed_transfer_steps(core)
+    yield from timer_defects(timers, {STATUS: True, TRANSFER: is_fetching})
     if (core.requests._due_us is not None) != (FORWARD in timers):
         yield "is wrong about whether its forward timer runs"
     if not core.may.sign:
@@ -84,9 +84,9 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
     if core.now_us % REHEARSAL_ODDS == 0:
         checkpoints = core.checkpoints
         tables = (checkpoints._ahead, *checkpoints._votes.values())
-        yield from forged(core, (vote for table in tables for vote in table.values()))
-        yield from _unanswered(core)
-        yield from _unforwarded(core)
+        yield from signature_defects(core, (vote for table in tables for vote in table.values()))
+        yield from _status_answer_defects(core)
+        yield from _forwarding_defects(core)
     if is_sampled(core):
         yield from wrong_answers(core, core.now_us % _CHOICES)
     interval = core.parameters.checkpoint_interval
@@ -98,7 +98,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
             yield f"has a quorum of CHECKPOINTs for {sequence}, which is not stable"
 
 
-def _effects(core: Core, step: Callable[[], None]) -> list[Effect]:
+def _capture_effects(core: Core, step: Callable[[], None]) -> list[Effect]:
     """Run ``step`` and return its effects, without adding them to the replica's output."""
     pending, core.out = core.out, []
     step()
@@ -113,7 +113,7 @@ def _trial_copy(component: Any) -> Any:
     return trial
 
 
-def _transfer(core: Core) -> Iterator[str]:
+def _missed_transfer_steps(core: Core) -> Iterator[str]:
     """Describe each action of a state transfer that is possible now, but was left for a
     time-out."""
     sources, target = core.transfer.sources, core.transfer.target
@@ -124,11 +124,11 @@ def _transfer(core: Core) -> Iterator[str]:
     if target is not None and not core.configurations.boundaries:
         trial = _trial_copy(sources)
         trial.asked.clear()  # the copy is shallow, so don't share the original's inner tables
-        if _effects(core, partial(trial.ask, target.sequence, core.transfer._missing())):
+        if _capture_effects(core, partial(trial.ask, target.sequence, core.transfer._missing())):
             yield "has not asked a free source for a missing piece (rule 22)"
 
 
-def _unanswered(core: Core) -> Iterator[str]:
+def _status_answer_defects(core: Core) -> Iterator[str]:
     """Simulate a repeated STATUS of a peer, and describe any defect of the answer: the replica must
     send what the peer lacks, only once, and notice if the peer is ahead (rules 17 and 32)."""
     stored = list(core.catch_up._previous.values())
@@ -142,7 +142,7 @@ def _unanswered(core: Core) -> Iterator[str]:
     trial.feed.note(status)  # the peer may have reported another height since, in a FETCH-STATE
     trial.is_my_turn, trial.resend = lambda _now: True, lambda _before, _now: None
     trial._heard_us[status.sender] = core.now_us - core.parameters.status_interval_us
-    effects = _effects(core, lambda: trial.on_status(status))
+    effects = _capture_effects(core, lambda: trial.on_status(status))
     is_near = core.stable - status.executed <= core.parameters.window
     supplied = [e.first for e in effects if type(e) is SupplyBlocks and e.first <= e.last]
     if is_near and status.executed + 1 < core.executed and supplied != [status.executed + 1]:
@@ -152,15 +152,15 @@ def _unanswered(core: Core) -> Iterator[str]:
         yield f"would not prove its stable checkpoint to {status.sender}, which lacks it"
     if status.executed > core.executed >= trial._target:
         yield f"would not notice that {status.sender} is ahead"
-    if _effects(core, lambda: trial.on_status(status)):
+    if _capture_effects(core, lambda: trial.on_status(status)):
         yield "would answer a STATUS that is repeated at once"
 
 
-def _unforwarded(core: Core) -> Iterator[str]:
+def _forwarding_defects(core: Core) -> Iterator[str]:
     """Simulate the forward timer; describe each client's oldest request that isn't forwarded."""
     oldest = core.pool.unproposed(0)[: core.limits.forwards_kept]
     if oldest and core.active and core.leader != core.id:
-        effects = _effects(core, _trial_copy(core.requests).timer_fired)
+        effects = _capture_effects(core, _trial_copy(core.requests).timer_fired)
         sent = [effect.message for effect in effects if isinstance(effect, Send | Broadcast)]
         for request in oldest:
             if request not in sent:
@@ -169,14 +169,14 @@ def _unforwarded(core: Core) -> Iterator[str]:
             yield "would forward waiting requests only once"
 
 
-def unset(timers: Timers, awaited: Mapping[TimerKey, bool]) -> Iterator[str]:
+def timer_defects(timers: Timers, awaited: Mapping[TimerKey, bool]) -> Iterator[str]:
     """Describe each timer in ``awaited`` that the replica relies on but has not started."""
     for key, is_awaited in awaited.items():
         if is_awaited and key not in timers:
             yield f"relies on its {key[-1]} timer, which is not running"
 
 
-def invalid(core: Core, proposal: Proposal) -> Iterator[str]:
+def batch_defects(core: Core, proposal: Proposal) -> Iterator[str]:
     """Describe the defects of the batch in an accepted proposal."""
     batch, what = proposal.batch, f"accepted a proposal for height {proposal.sequence}"
     if batch is None or batch.digest != proposal.digest:
@@ -192,14 +192,14 @@ def support(ballot: Ballot[Any], digest: Digest) -> int:
     return [vote.digest for vote in ballot.votes.values()].count(digest)
 
 
-def forged(core: Core, stored: Iterable[Message]) -> Iterator[str]:
+def signature_defects(core: Core, stored: Iterable[Message]) -> Iterator[str]:
     """Describe each message in ``stored`` that lacks a member's valid signature."""
     for message in stored:
         if message.sender not in core.committee or not core.carries_signature(message):
             yield f"stores a {message.TYPE.upper()} that {message.sender} did not sign"
 
 
-def stranded(core: Core, proposed: Iterable[Proposal | None]) -> Iterator[str]:
+def stranded_request_defects(core: Core, proposed: Iterable[Proposal | None]) -> Iterator[str]:
     """Describe each client's oldest request that the pool marks as proposed, although none of the
     proposals in ``proposed`` contains it."""
     if oldest := core.pool.oldest():
@@ -220,7 +220,7 @@ def withheld(
     peer, slots = core.others[0], (SlotStatus(core.executed + 1, False, b"", b""),)
     progress = core.view, core.active, core.stable, core.executed
     status = Status(core.chain, core.committee.epoch, peer, *progress, b"", b"", slots)
-    effects = _effects(core, lambda: resend(status, status))
+    effects = _capture_effects(core, lambda: resend(status, status))
     resent = [effect.message for effect in effects if type(effect) is Send]
     for message in owed:
         if message.sender != peer and message not in resent:
@@ -239,7 +239,7 @@ def _wrong_resends(
     full = replace(empty, view_changes=changes, slots=slots)
     # A case is (the field that shows a gap, or "" if nothing may be resent; previous; current).
     cases = [("", full, empty), ("", empty, full)]
-    for field in dict.fromkeys(map(_reported_in, owed)):
+    for field in dict.fromkeys(map(_status_field_for, owed)):
         if field == "view_changes":
             status = replace(full, view_changes=b"")
         else:
@@ -247,24 +247,24 @@ def _wrong_resends(
             status = replace(full, slots=tuple(replace(slot, **blank) for slot in slots))
         cases.append((field, status, status))
     for field, before, now in cases:
-        effects = _effects(core, partial(resend, before, now))
+        effects = _capture_effects(core, partial(resend, before, now))
         resent = [effect.message for effect in effects if type(effect) is Send]
         for message in owed:
             what = f"{message.sender}'s {message.TYPE.upper()}"
-            if _reported_in(message) == field and message not in resent:
+            if _status_field_for(message) == field and message not in resent:
                 yield f"would not resend {what} to a peer that lacks only that (rule 17)"
-            elif _reported_in(message) != field and message in resent:
+            elif _status_field_for(message) != field and message in resent:
                 yield f"would resend {what} to a peer that has it (rule 17)"
 
 
-def _reported_in(message: Message) -> str:
+def _status_field_for(message: Message) -> str:
     """The field of a STATUS, or of its slots, that says whether ``message`` has arrived."""
     if isinstance(message, Proposal):
         return "has_pre_prepare"
     return {"prepare": "prepares", "commit": "commits"}.get(message.TYPE, "view_changes")
 
 
-def framed(
+def framing_defects(
     core: Core, firsts: Iterable[Message], second: Message, proofs: tuple[Message, ...] = ()
 ) -> Iterator[str]:
     """Check that an honest replica can't be framed: none of its messages in ``firsts``, paired with

@@ -128,12 +128,12 @@ def _stuck(core: Core, peer: _Peer, height: Sequence, signature: bytes = _SIGNED
             )
 
 
-def _stuck_observer(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
+def _check_stuck_observer(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
     """A non-member, which cannot sign its STATUS, is served like a member."""
     return _stuck(core, peer, height, signature=b"")
 
 
-def _checkpoint(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
+def _check_checkpoint_resend(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
     """The source resends its vote for a pending CHECKPOINT only if two consecutive STATUS messages
     show that the peer lacks it."""
     if core.checkpoints.next_boundary() in core.checkpoints.own:
@@ -145,7 +145,7 @@ def _checkpoint(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
                 yield "would not resend its CHECKPOINT exactly when a peer lacks it (rule 17)"
 
 
-def _state(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
+def _check_state_serving(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
     """The source serves a piece of its state at most once per interval. It then keeps that state
     for ``LEASE_INTERVALS`` (a *lease*), so that the peer can finish its download."""
     assert core.store is not None
@@ -164,7 +164,7 @@ def _state(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
             yield f"would not lease a fetched state for {LEASE_INTERVALS} intervals (rule 22)"
 
 
-def _tip(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
+def _check_tip_feed(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
     """A peer that asks for the newest blocks (``TIP``) gets each of them once. It also gets those
     that are executed later, until it has been silent for ``FEED_INTERVALS``."""
     if core.executed + 3 - height > min(core.limits.blocks_per_resend, core.limits.batches_ahead):
@@ -181,7 +181,7 @@ def _tip(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
         yield f"would not send each block after {height} once while a peer asks for them (rule 17)"
 
 
-def _replays(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
+def _check_replays(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
     """A replayed STATUS gets no answer, and a replayed checkpoint costs no signature check."""
     source, certified = peer.source, core.checkpoints.certified
     peer.report(height + 1)
@@ -196,7 +196,7 @@ def _replays(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
             yield "would verify the proof of its stable checkpoint again (rule 32)"
 
 
-def _idle_back_off(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
+def _check_idle_back_off(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
     """An idle source stops sending its STATUS to a quorum of peers that have confirmed its state,
     but keeps sending it to the other peers.
 
@@ -219,7 +219,7 @@ def _idle_back_off(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
         yield "would not ask all peers again when it may have been left behind (rule 17)"
 
 
-def _bad_source(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
+def _check_bad_source(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
     """When the replica itself downloads a state, it stops asking a member that lacks the state or
     forges a piece of it."""
     transfer, sources = peer.source.transfer, peer.source.transfer.sources
@@ -235,12 +235,12 @@ def _bad_source(core: Core, peer: _Peer, height: Sequence) -> Iterator[str]:
 
 
 _CONVERSATIONS: Final = (
-    _bad_source,
+    _check_bad_source,
     _stuck,
-    _stuck_observer,
-    _checkpoint,
-    _state,
-    _tip,
-    _replays,
-    _idle_back_off,
+    _check_stuck_observer,
+    _check_checkpoint_resend,
+    _check_state_serving,
+    _check_tip_feed,
+    _check_replays,
+    _check_idle_back_off,
 )

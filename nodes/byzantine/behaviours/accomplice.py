@@ -6,7 +6,7 @@ from consensus.effects import Effect, Send
 from consensus.messages import Message, Statement, Vote
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Rewriter, remember
+from nodes.byzantine.base import Rewriter, put_bounded
 from nodes.byzantine.sampling import Drawn, Sampling
 
 MAX_REMEMBERED = 4_096
@@ -43,7 +43,7 @@ class Accomplice(Rewriter):
         key = (message.sender, message.view, message.sequence, message.digest)
         if key in self._given:
             return
-        remember(self._given, key, None, MAX_REMEMBERED)
+        put_bounded(self._given, key, None, MAX_REMEMBERED)
         votes = self.attacker.votes_for(message)
         self._due.extend((message.sender, vote) for vote in votes)
 

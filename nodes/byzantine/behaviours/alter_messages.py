@@ -40,8 +40,8 @@ from nodes.byzantine.forging.alteration_plan import (
     Plan,
 )
 from nodes.byzantine.forging.false_certificates import BUILDS, Recipe
-from nodes.byzantine.forging.forger import Forger, changed_list, changed_number
-from nodes.byzantine.forging.signed_parts import Key, Layout, differences
+from nodes.byzantine.forging.forger import Forger, forged_list, forged_number
+from nodes.byzantine.forging.signed_parts import Key, Layout, changed_scalars
 from nodes.byzantine.sampling import Drawn, Sampling
 
 RECENT_VALUES: Final = 6
@@ -209,7 +209,7 @@ class AlterMessages(Behaviour):
         if not others:
             return values
         other = self._pick_recent(others)
-        changes = differences(values[name], other)
+        changes = changed_scalars(values[name], other)
         kinds = self.attacker.draws.pick(((str,), (str, int)))  # numbers may be equal by chance
         adapted = {key: changes.get(old, old) for key, old in values.items() if type(old) in kinds}
         return values | adapted | {name: other}
@@ -277,9 +277,9 @@ class AlterMessages(Behaviour):
         match operation := plan.operation(name, value, has_range=name in self._ranges):
             case "next" | "previous" | "far" | "min" | "max":
                 limits = self._ranges.get(name)
-                return changed_number(operation, value, plan.offset, limits, self._numbers(name))
+                return forged_number(operation, value, plan.offset, limits, self._numbers(name))
             case "shorter" | "repeated" | "empty":
-                return changed_list(operation, value)
+                return forged_list(operation, value)
             case "another":
                 return self._substitute(plan, name, value)
         return value
@@ -313,11 +313,11 @@ class AlterMessages(Behaviour):
                 return []
             data = forgery.data
             for name, (old, new) in forgery.changes.items():
-                changes.append(f"{name} {_shown(new)} instead of {_shown(old)}")
+                changes.append(f"{name} {_short_repr(new)} instead of {_short_repr(old)}")
         text = ", ".join([f"Byzantine: {verb} a {packet.KIND or 'message'} for {to}", *changes])
         forged = self.attacker.sign(packet, to=to, data=data)
         return [Milestone(NOTE, packet.view, cause=text), Send(to, forged)]
 
 
-def _shown(value: Any) -> str:
+def _short_repr(value: Any) -> str:
     return ascii(value)[:60]

@@ -18,11 +18,11 @@ from consensus.types import NodeId
 from nodes.block import HEADERS
 from nodes.byzantine.base import Rewriter
 from nodes.byzantine.forging.malformed import SHAPE, malformed
-from nodes.byzantine.forging.signed_parts import parts
+from nodes.byzantine.forging.signed_parts import json_children
 from nodes.byzantine.sampling import ALWAYS, Sampling
 from nodes.snapshots import HEADER
 from nodes.tree_pieces import Piece
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 _PIECES: Final = msgspec.msgpack.Decoder(Piece)
 _VALUES: Final = msgspec.msgpack.Decoder()
@@ -55,9 +55,9 @@ class BogusState(Rewriter):
         # One time in eight, send undecodable bytes: 0xc1 is never valid in MessagePack.
         if not draws.below(8):
             piece = message.piece[: draws.below(len(message.piece))] + b"\xc1"
-        elif message.path == HEADER and (header := decoded(message.piece, HEADERS)):
+        elif message.path == HEADER and (header := decode_or_none(message.piece, HEADERS)):
             piece = encode(msgspec.structs.replace(header, time_us=header.time_us + 1))
-        elif (part := decoded(message.piece, _PIECES)) and (part.leaves or part.children):
+        elif (part := decode_or_none(message.piece, _PIECES)) and (part.leaves or part.children):
             piece = encode(self._changed(part))
         else:  # The summary of the checkpoint, or a piece that another behaviour has garbled.
             piece = message.piece + b"\x00"
@@ -82,20 +82,20 @@ class BogusState(Rewriter):
             return Piece((), piece.bitmap, (first[::-1], *others))
         index = draws.below(len(piece.leaves))
         key, value = piece.leaves[index]
-        more = _one_more(decoded(value, _VALUES))
+        more = _increment_first_int(decode_or_none(value, _VALUES))
         # A leaf without an integer to falsify is dropped instead.
         changed = () if more is None else ((key, encode(more)),)
         return Piece((*piece.leaves[:index], *changed, *piece.leaves[index + 1 :]))
 
 
-def _one_more(value: Any) -> Any:
+def _increment_first_int(value: Any) -> Any:
     """``value`` with its first integer incremented; None if it contains no integer."""
     if isinstance(value, bool):
         return None
     if isinstance(value, int):
         return value + 1
-    for key, item in parts(value).items():
-        more = _one_more(item)
+    for key, item in json_children(value).items():
+        more = _increment_first_int(item)
         if more is not None:
             changed = value.copy()
             changed[key] = more

@@ -22,7 +22,7 @@ from consensus.messages import (
 )
 from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Rewriter, remember, sent
+from nodes.byzantine.base import Rewriter, put_bounded, sent
 from nodes.byzantine.sampling import SELDOM_TO_ALWAYS, Sampling
 
 AHEAD = 10
@@ -72,7 +72,7 @@ class BogusViewChange(Rewriter):
         """Return the signed message to send for a spurious VIEW-CHANGE. For half of the views it is
         the valid ``message``, which is then remembered in place of a forgery."""
         if message.view not in self._forged and self.attacker.draws.chance(500_000):
-            remember(self._forged, message.view, self.attacker.sign(message), MAX_REMEMBERED)
+            put_bounded(self._forged, message.view, self.attacker.sign(message), MAX_REMEMBERED)
         return self._forgery_for(message)
 
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
@@ -84,7 +84,7 @@ class BogusViewChange(Rewriter):
     def _forgery_for(self, message: ViewChange) -> ViewChange:
         """The forged VIEW-CHANGE for the message's view, created on first use."""
         if message.view not in self._forged:
-            remember(self._forged, message.view, self._invent(message), MAX_REMEMBERED)
+            put_bounded(self._forged, message.view, self._invent(message), MAX_REMEMBERED)
         return self._forged[message.view]
 
     def _invent(self, message: ViewChange) -> ViewChange:

@@ -11,7 +11,7 @@ from typing import Final
 from consensus.messages import Batch, Message, Proposal, Statement, Vote
 from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Rewriter, remember
+from nodes.byzantine.base import Rewriter, put_bounded
 from nodes.byzantine.behaviours.equivocate import another
 from nodes.byzantine.sampling import Drawn, Sampling
 
@@ -82,5 +82,5 @@ class Collude(Rewriter):
             variants = tuple(
                 self.attacker.proposal_and_votes(honest, variant) for variant in batches
             )
-            remember(self._variants, slot, variants, MAX_REMEMBERED)
+            put_bounded(self._variants, slot, variants, MAX_REMEMBERED)
         return self._variants[slot]

@@ -6,7 +6,7 @@ from consensus.encoding import digest_of
 from consensus.messages import Checkpoint, Message, Statement, Vote
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Rewriter, remember
+from nodes.byzantine.base import Rewriter, put_bounded
 
 MAX_REMEMBERED = 256
 """Maximum number of slots whose observed digests are remembered."""
@@ -32,7 +32,7 @@ class ConflictingVotes(Rewriter):
         if isinstance(message, Statement):
             slot = (message.view, message.sequence)
             if slot not in self._heard:
-                remember(self._heard, slot, [], MAX_REMEMBERED)
+                put_bounded(self._heard, slot, [], MAX_REMEMBERED)
             known = self._heard[slot]
             if message.digest not in known and len(known) < 4:
                 known.append(message.digest)

@@ -23,7 +23,7 @@ from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.ledger.store.state import value_bytes
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Balance
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 _RECEIPTS: Final = msgspec.msgpack.Decoder(Receipt)
 _BALANCES: Final = msgspec.msgpack.Decoder(Balance)
@@ -86,7 +86,7 @@ class FalseProofs(Rewriter):
         if not answer.headers:
             return answer
         headers = list(answer.headers)
-        header = decoded(headers[index], HEADERS)
+        header = decode_or_none(headers[index], HEADERS)
         if header is None:  # another behaviour has garbled it
             return answer
         root = digest_of("lie", header.state_root)
@@ -102,7 +102,7 @@ class FalseProofs(Rewriter):
         if not answer.receipts:
             return answer
         first = answer.receipts[0]
-        receipt = decoded(first.receipt, _RECEIPTS)
+        receipt = decode_or_none(first.receipt, _RECEIPTS)
         if receipt is None:
             return answer
         code = "E_FROZEN" if receipt.code == "OK" else "OK"
@@ -116,7 +116,7 @@ class FalseProofs(Rewriter):
 
     def _richer(self, answer: BalanceProof) -> Message:
         """Add a million minor units to the balance."""
-        balance = decoded(answer.value, _BALANCES) or Balance()
+        balance = decode_or_none(answer.value, _BALANCES) or Balance()
         more = value_bytes(msgspec.structs.replace(balance, free=balance.free + _MILLION))
         return msgspec.structs.replace(answer, value=more)
 

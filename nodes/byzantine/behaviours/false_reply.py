@@ -9,7 +9,7 @@ from consensus.encoding import encode
 from consensus.messages import Message, Proposal, Reply, Request
 from consensus.types import NodeId
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Behaviour, remember
+from nodes.byzantine.base import Behaviour, put_bounded
 from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.ledger.request_execution import Result
 from nodes.ledger.values.codes import OK
@@ -56,7 +56,7 @@ class FalseReply(Behaviour):
         key = (request.sender, request.number)
         if key in self._answered or not self.is_target(request):
             return
-        remember(self._answered, key, None, MAX_REMEMBERED)
+        put_bounded(self._answered, key, None, MAX_REMEMBERED)
         result = encode(Result(OK, 1, 0, ""))
         fields = (self._view + me.committee.n, request.sender, request.number, result)
         reply = me.sign(Reply(me.chain, me.committee.epoch, me.id, *fields))

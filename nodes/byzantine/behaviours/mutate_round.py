@@ -48,21 +48,21 @@ class MutateRound(Rewriter):
         return [message if mutated is None else self.attacker.sign(mutated)]
 
 
-def _number(message: Message, field: str, step: int) -> Message | None:
+def _shift_number(message: Message, field: str, step: int) -> Message | None:
     """Add ``step`` to a numeric field, stopping at 0."""
     if field not in message.__struct_fields__ or getattr(message, field) is None:
         return None
     return replace(message, **{field: max(0, getattr(message, field) + step)})
 
 
-def _digest(message: Message, field: str, _step: int) -> Message | None:
-    """Replace the digest of a vote or CHECKPOINT; ``_batch`` handles proposals."""
+def _replace_digest(message: Message, field: str, _step: int) -> Message | None:
+    """Replace the digest of a vote or CHECKPOINT; ``_replace_batch`` handles proposals."""
     if field not in message.__struct_fields__ or isinstance(message, Proposal):
         return None
     return replace(message, **{field: digest_of("mutation", getattr(message, field))})
 
 
-def _batch(message: Message, _field: str, _step: int) -> Message | None:
+def _replace_batch(message: Message, _field: str, _step: int) -> Message | None:
     """Replace a proposal's batch by a different one with the same requests; None if empty."""
     if not isinstance(message, Proposal) or message.batch is None:
         return None
@@ -72,14 +72,14 @@ def _batch(message: Message, _field: str, _step: int) -> Message | None:
     return replace(message, digest=batch.digest, batch=batch)
 
 
-def _shorter(message: Message, field: str, _step: int) -> Message | None:
+def _drop_last_item(message: Message, field: str, _step: int) -> Message | None:
     """Drop the last item of a tuple field."""
     if field not in message.__struct_fields__ or not getattr(message, field):
         return None
     return replace(message, **{field: getattr(message, field)[:-1]})
 
 
-def _one_signer(message: Message, _field: str, _step: int) -> Message | None:
+def _repeat_first_signer(message: Message, _field: str, _step: int) -> Message | None:
     """Replace each embedded list of messages by copies of its first item."""
     repeated = {
         name: value[:1] * len(value)
@@ -93,17 +93,17 @@ DROPPED: Final = "all"
 """The value of ``options.field`` that drops the entire message."""
 
 MUTATIONS: Final[dict[str, Callable[[Message, str, int], Message | None]]] = {
-    "view": _number,
-    "sequence": _number,
-    "stable": _number,
-    "digest": _digest,
-    "batch": _batch,
-    "checkpoints": _shorter,
-    "prepared": _shorter,
-    "view_changes": _shorter,
-    "pre_prepares": _shorter,
-    "prepared_view": _number,
-    "signers": _one_signer,
+    "view": _shift_number,
+    "sequence": _shift_number,
+    "stable": _shift_number,
+    "digest": _replace_digest,
+    "batch": _replace_batch,
+    "checkpoints": _drop_last_item,
+    "prepared": _drop_last_item,
+    "view_changes": _drop_last_item,
+    "pre_prepares": _drop_last_item,
+    "prepared_view": _shift_number,
+    "signers": _repeat_first_signer,
 }
 """The mutation of each field: (message, field, step) -> new message, or None if inapplicable."""
 MUTABLE: Final = (*MUTATIONS, DROPPED)

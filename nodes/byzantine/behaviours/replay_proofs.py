@@ -27,9 +27,9 @@ from consensus.messages import (
 from consensus.types import NodeId
 from nodes.block import Block
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Rewriter, remember, sent
+from nodes.byzantine.base import Rewriter, put_bounded, sent
 from nodes.byzantine.forging.embedded import Archive, lists_in, with_list
-from nodes.byzantine.forging.one_change import changed, changes_in
+from nodes.byzantine.forging.one_change import changed, protocol_corruptions
 from nodes.byzantine.sampling import Drawn, Sampling
 from nodes.effects import BlockExecuted
 
@@ -86,7 +86,7 @@ class ReplayProofs(Rewriter):
         )
         self._changes: Final[dict[str, list[str]]] = {}
         """The single-field corruptions of each message type."""
-        for change in changes_in(protocol):
+        for change in protocol_corruptions(protocol):
             self._changes.setdefault(change.partition(".")[0], []).append(change)
 
     def hear(self, message: Message) -> None:
@@ -112,7 +112,7 @@ class ReplayProofs(Rewriter):
         if key not in self._replaced:
             acts = attacker.draws.chance(attacker.options.chance_ppm)
             forged = self._forgeries(message) if acts else [message]
-            remember(self._replaced, key, forged, MAX_REMEMBERED)
+            put_bounded(self._replaced, key, forged, MAX_REMEMBERED)
         return self._replaced[key]
 
     def _forgeries(self, message: Message) -> list[Message]:

@@ -18,7 +18,7 @@ from consensus.events import Event, Receive
 from consensus.messages import Batch, CertifiedBatch, Message, Proposal, Request, Statement, Vote
 from consensus.types import Digest, NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Rewriter, remember
+from nodes.byzantine.base import Rewriter, put_bounded
 from nodes.byzantine.coalition import PAYMENTS, Coalition, requests_in
 from nodes.byzantine.forging.split_block import SplitBlock
 from nodes.effects import BlockExecuted
@@ -114,7 +114,7 @@ class SpendTwice(Coalition, Rewriter):
         """Stop holding the executed payments. If a block was split, the attack is then over."""
         for payment in filter(self.is_target, executed.requests):
             self._is_over = self._split is not None
-            remember(self._executed, payment.digest, None, MAX_REMEMBERED)
+            put_bounded(self._executed, payment.digest, None, MAX_REMEMBERED)
             self._payments.get(payment.sender, {}).pop(payment.number, None)
 
     # -- splitting the block ----------------------------------------------------------

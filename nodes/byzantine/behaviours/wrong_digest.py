@@ -36,7 +36,7 @@ class WrongDigest(Rewriter):
     def rewrite(self, to: NodeId, message: Message) -> list[Message]:
         if isinstance(message, Proposal | BatchReply | CertifiedBatch):
             _, deceived = self.attacker.halves()
-            return [_swapped(message) if to in deceived else message]
+            return [_with_wrong_batch(message) if to in deceived else message]
         if isinstance(message, Vote) and message.sender == self.attacker.id:
             return [self._misnamed(message)]
         return [message]
@@ -48,7 +48,7 @@ class WrongDigest(Rewriter):
         return self.attacker.sign(vote, digest=wrong)
 
 
-def _swapped(message: Proposal | BatchReply | CertifiedBatch) -> Message:
+def _with_wrong_batch(message: Proposal | BatchReply | CertifiedBatch) -> Message:
     """Replace the message's batch, keeping its digest and signature."""
     batch = message.batch
     if batch is None or not batch.requests:

@@ -12,7 +12,7 @@ from consensus.effects import Broadcast, Effect
 from consensus.messages import Message
 from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import SENDING, Behaviour, receivers
-from nodes.byzantine.forging.one_change import changed, changes_in, changes_of
+from nodes.byzantine.forging.one_change import changed, changes_of, protocol_corruptions
 from nodes.byzantine.sampling import Drawn, Sampling
 
 
@@ -32,7 +32,7 @@ class WrongField(Behaviour):
 
     @classmethod
     def valid_changes(cls, protocol: Declaration, asked: tuple[str, ...]) -> tuple[str, ...]:
-        return changes_in(protocol)
+        return protocol_corruptions(protocol)
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)

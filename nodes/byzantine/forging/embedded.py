@@ -15,7 +15,7 @@ import msgspec
 from consensus.messages import Batch, Message, Request
 from consensus.types import NodeId
 from nodes.byzantine.attacker import Draws
-from nodes.byzantine.base import remember
+from nodes.byzantine.base import put_bounded
 
 SLOTS_KEPT: Final = 32
 """Maximum number of slots for which messages of one type are archived."""
@@ -70,7 +70,7 @@ class Archive:
             return
         groups, subject = self._kept.setdefault(type(message), {}), _subject(message)
         if subject not in groups:
-            remember(groups, subject, {}, SLOTS_KEPT)
+            put_bounded(groups, subject, {}, SLOTS_KEPT)
         groups[subject].setdefault(message.sender, getattr(message, "header", message))
 
     def nearest(self, items: tuple[Message, ...], draws: Draws) -> tuple[Message, ...]:

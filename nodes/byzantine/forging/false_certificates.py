@@ -14,8 +14,8 @@ from typing import Any, Final, NamedTuple
 
 from consensus.types import Committee, NodeId
 from nodes.byzantine.attacker import Draws
-from nodes.byzantine.base import remember
-from nodes.byzantine.forging.signed_parts import Entry, Key, Layout, containers, parts
+from nodes.byzantine.base import put_bounded
+from nodes.byzantine.forging.signed_parts import Entry, Key, Layout, containers, json_children
 
 # A *certificate* is a list or map of signers or of votes, and its *holder* is the object or list
 # that contains it. ``Layout.keys`` are the keys under which the protocol names signers. Under such
@@ -80,10 +80,10 @@ class Certificates:
         """Remember the signatures and certificates in a message."""
         for signature in self._layout.signatures(document):
             self._signatures.pop(signature, None)  # so that it is stored as the newest
-            remember(self._signatures, signature, None, RECENT_SIGNATURES)
+            put_bounded(self._signatures, signature, None, RECENT_SIGNATURES)
         for holder in containers(document):
             for key in self._layout.certificates(holder):
-                signed = parts(holder) if key in self._layout.keys else {key: holder[key]}
+                signed = json_children(holder) if key in self._layout.keys else {key: holder[key]}
                 if signed not in (recent := self._same_shape(holder, key)):
                     recent.append(signed)
 
@@ -102,7 +102,7 @@ class Certificates:
     def falsified(self, value: Any, recipe: Recipe, depth: int = 0) -> Any:
         """Copy a JSON value, rebuild its certificates, and alter what no other node has signed."""
         layout, own_id = self._layout, self._own_id
-        signer_key, result = layout.signer_key(value), dict(parts(value))
+        signer_key, result = layout.signer_key(value), dict(json_children(value))
         is_foreign = signer_key is not None and value[signer_key] != own_id
         if not result or is_foreign or depth > MAX_DEPTH:
             return value
@@ -121,7 +121,7 @@ class Certificates:
                 alterable = [
                     field
                     for field in alterable
-                    if field in parts(foreign[0]) or parts(value[field])
+                    if field in json_children(foreign[0]) or json_children(value[field])
                 ]
         for key in alterable:
             if isinstance(value[key], dict | list):
@@ -170,14 +170,18 @@ class Certificates:
 
     def _pick_another(self, holder: Any, key: Key) -> dict[Key, Any]:
         """Pick a different certificate of the same shape; empty if none was seen."""
-        same = (parts(holder), {key: holder[key]})
+        same = (json_children(holder), {key: holder[key]})
         others = [seen for seen in self._same_shape(holder, key) if seen not in same]
         return self._draws.pick(others) if others else {}
 
     def _same_shape(self, holder: Any, key: Key) -> deque[dict[Key, Any]]:
         """Return the recent certificates with the same field names as ``holder[key]``. A prepare
         and a commit certificate usually qualify for each other."""
-        first = next(iter(parts(holder[key]).values()))
+        first = next(iter(json_children(holder[key]).values()))
         # The "" separates the holder's field names from those of a vote.
-        shape = (*(parts(holder) if key in self._layout.keys else ()), "", *parts(first))
+        shape = (
+            *(json_children(holder) if key in self._layout.keys else ()),
+            "",
+            *json_children(first),
+        )
         return self._recent.setdefault(shape, deque(maxlen=RECENT_CERTIFICATES))

@@ -78,7 +78,7 @@ class Forger(Certificates):
         return msgspec.json.decode(TOKEN.sub(lambda token: rivals.get(token[0], token[0]), text))
 
 
-def changed_number(
+def forged_number(
     operation: str, value: int, far: int, limits: tuple[int, int] | None, seen: Iterable[int]
 ) -> int:
     """Return a false number: ``value`` plus 1 (``next``), minus 1 (``previous``) or plus ``far``,
@@ -91,6 +91,6 @@ def changed_number(
     return max(low, min(high, value + step))
 
 
-def changed_list(operation: str, value: list[Any]) -> list[Any]:
+def forged_list(operation: str, value: list[Any]) -> list[Any]:
     """Return a false list: without its last entry, with only copies of its first, or empty."""
     return {"shorter": value[:-1], "repeated": value[:1] * len(value), "empty": []}[operation]

@@ -19,7 +19,7 @@ from consensus.encoding import encode
 from consensus.messages import BalanceProof, Headers, Message, State
 from nodes.ledger.store.state import key_bytes
 from nodes.state_tree import MAX_DEPTH, hash_of
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 SHAPE: Final = "shape"
 """The value of the fault's option ``changes`` that selects these copies."""
@@ -30,10 +30,10 @@ _HUGE: Final = 1 << 40
 def malformed(message: Message) -> Iterator[Message]:
     """Yield the malformed copies of a piece, of headers or of a balance; none for other types."""
     if isinstance(message, State):
-        for piece in misshapen(decoded(message.piece, _VALUES)):
+        for piece in malformed_copies(decode_or_none(message.piece, _VALUES)):
             yield replace(message, piece=encode(piece))
     elif isinstance(message, Headers):
-        for headers in misshapen(message.headers):
+        for headers in malformed_copies(message.headers):
             yield replace(message, headers=headers)
     elif (
         isinstance(message, BalanceProof) and message.value and 0 < len(message.levels) < MAX_DEPTH
@@ -42,14 +42,14 @@ def malformed(message: Message) -> Iterator[Message]:
         # hashes. Make the path too long, and then damage each part of its lowest level.
         *upper, (bitmap, others) = levels = message.levels
         yield replace(message, levels=levels * (MAX_DEPTH + 1))
-        for wrong in misshapen(bitmap):
+        for wrong in malformed_copies(bitmap):
             yield replace(message, levels=(*upper, (wrong, others)))
-        for wrong in misshapen(others):
+        for wrong in malformed_copies(others):
             yield replace(message, levels=(*upper, (bitmap, wrong)))
-        yield from _denials(message)
+        yield from _forged_absence_proofs(message)
 
 
-def misshapen(value: Any) -> Iterator[Any]:
+def malformed_copies(value: Any) -> Iterator[Any]:
     """Yield copies of a decoded value in which one part is too short, too long or out of range.
     Of a sequence, only the first two items and the last are altered."""
     if not value:  # the receiver may ignore an unused field, and accept the copy
@@ -62,11 +62,11 @@ def misshapen(value: Any) -> Iterator[Any]:
     if isinstance(value, list | tuple):
         for place, item in enumerate(value):
             if place in (0, 1, len(value) - 1):
-                for wrong in misshapen(item):
+                for wrong in malformed_copies(item):
                     yield (*value[:place], wrong, *value[place + 1 :])
 
 
-def _denials(proof: BalanceProof) -> Iterator[BalanceProof]:
+def _forged_absence_proofs(proof: BalanceProof) -> Iterator[BalanceProof]:
     """Yield forged proofs that an existing balance is absent. Each passes the balance's leaf off as
     something else, so that most of them still hash to the true root."""
     key = key_bytes(("balance", proof.account, proof.asset))

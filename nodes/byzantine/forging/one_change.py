@@ -85,7 +85,7 @@ def changes_of(kind: Any) -> tuple[str, ...]:
     return tuple(names)
 
 
-def changes_in(protocol: Declaration) -> tuple[str, ...]:
+def protocol_corruptions(protocol: Declaration) -> tuple[str, ...]:
     """The names of all single-field corruptions of any message type of ``protocol``."""
     certified: Any = CertifiedBatch[protocol.certificate]  # type: ignore[name-defined]
     kinds = (certified if kind is CertifiedBatch else kind for kind in protocol.types.values())
@@ -108,8 +108,8 @@ def changed(
 
     def corrupt(before: Any) -> Any:
         if value in (ANOTHER, OLDER):
-            return _read(others if value == ANOTHER else own, path)
-        return _replacement(before, value, attacker.committee.ids, far)
+            return _read_field(others if value == ANOTHER else own, path)
+        return _corrupted_value(before, value, attacker.committee.ids, far)
 
     try:
         forged: Message = _alter(message, path, corrupt, attacker)
@@ -118,7 +118,7 @@ def changed(
     return None if forged == message else forged
 
 
-def _replacement(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any:
+def _corrupted_value(value: Any, how: str, ids: tuple[NodeId, ...], far: int) -> Any:
     """A corrupted ``value`` of the same type; ``how`` is "next", "previous", "empty" or such."""
     match value:
         case bool():
@@ -173,7 +173,7 @@ def _pick_item(
     return (own_indexes[0] if own_indexes else len(items) - 1), path
 
 
-def _read(value: Any, path: tuple[str, ...]) -> Any:
+def _read_field(value: Any, path: tuple[str, ...]) -> Any:
     """Read the field of ``value`` at ``path``, taking the last item of each list."""
     while path:
         if not isinstance(value, tuple):

@@ -24,7 +24,7 @@ from consensus.messages import (
 )
 from consensus.types import NodeId, Sequence, View
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Rewriter, remember
+from nodes.byzantine.base import Rewriter, put_bounded
 
 MAX_REMEMBERED: Final = 256
 """Maximum number of slots whose substitute batch is remembered."""
@@ -113,7 +113,7 @@ class OwnProposals(Rewriter):
         votes = attacker.votes_for(proposal)
         if attacker.protocol.proposal_votes and len(votes) > 1:
             votes = votes[1:]  # in PBFT, the primary's proposal counts as its PREPARE
-        remember(self._substitutes, slot, _Substitute(proposal, votes), MAX_REMEMBERED)
+        put_bounded(self._substitutes, slot, _Substitute(proposal, votes), MAX_REMEMBERED)
         return self._substitutes[slot]
 
 

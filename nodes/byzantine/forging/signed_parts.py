@@ -32,7 +32,7 @@ class Layout(NamedTuple):
 
     def signer_key(self, value: Any) -> Key | None:
         """The key or index at which a vote names its signer; None if ``value`` is not a vote."""
-        for key, part in parts(value).items():
+        for key, part in json_children(value).items():
             if key in self.keys and part in self.ids:
                 return key
         return None
@@ -41,7 +41,7 @@ class Layout(NamedTuple):
         """The (signer, item) pairs of ``value``, found under ``key``, if it is a certificate.
         Otherwise the list is empty."""
         entries = []
-        for item_key, item in parts(value).items():
+        for item_key, item in json_children(value).items():
             if (signer_key := self.signer_key(item)) is not None:
                 signer = item[signer_key]
             elif key in self.keys:
@@ -57,22 +57,22 @@ class Layout(NamedTuple):
         """The certificates among the direct parts of ``value``."""
         return {
             key: entries
-            for key, part in parts(value).items()
+            for key, part in json_children(value).items()
             if (entries := self.entries(key, part))
         }
 
     def signatures(self, document: Any) -> Iterator[tuple[NodeId, bytes]]:
         """Yield each signer in a document, with an encoding of what it has signed."""
         for value in containers(document):
-            for key, part in parts(value).items():
+            for key, part in json_children(value).items():
                 if key in self.keys:
-                    rest = {str(k): field for k, field in parts(value).items() if k != key}
+                    rest = {str(k): field for k, field in json_children(value).items() if k != key}
                     entries = [(part, part)] if part in self.ids else self.entries(key, part)
                     for signer, item in entries:
                         yield signer, msgspec.json.encode((rest, item), order="sorted")
 
 
-def parts(value: Any) -> dict[Key, Any]:
+def json_children(value: Any) -> dict[Key, Any]:
     """The members of an object by key, or of a list by index; empty for any other value."""
     if isinstance(value, dict):
         return value
@@ -85,10 +85,10 @@ def containers(value: Any) -> Iterator[Any]:
     while waiting:
         if isinstance(value := waiting.pop(), dict | list):
             yield value
-            waiting += parts(value).values()
+            waiting += json_children(value).values()
 
 
-def differences(old: Any, new: Any) -> dict[Any, Any]:
+def changed_scalars(old: Any, new: Any) -> dict[Any, Any]:
     """Compare two JSON documents, and map each scalar of ``old`` that changed to its new value.
 
     ``{"round": 3}`` and ``{"round": 4}`` give ``{3: 4}``. Changes of type are left out.
@@ -96,6 +96,6 @@ def differences(old: Any, new: Any) -> dict[Any, Any]:
     if not isinstance(old, dict | list):
         return {old: new} if type(old) is type(new) and old != new else {}
     replacements: dict[Any, Any] = {}
-    for key, part in parts(old).items():
-        replacements = differences(part, parts(new).get(key)) | replacements
+    for key, part in json_children(old).items():
+        replacements = changed_scalars(part, json_children(new).get(key)) | replacements
     return replacements

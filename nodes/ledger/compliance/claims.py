@@ -69,16 +69,16 @@ def add(ctx: TxContext, body: ClaimAdd) -> None:
     known_party(ctx, body.subject)
     if body.buyer:
         known_party(ctx, body.buyer)
-    if body.expires is not None and _expired(ctx, body.expires):
+    if body.expires is not None and _is_past_day(ctx, body.expires):
         raise Refused(E_DATE, f"{body.expires} has passed")
     key = _key(body.subject, body.topic, body.scope)
-    for old in _claims(ctx, key):
+    for old in _stored_claims(ctx, key):
         # Replacing a claim with one that expires sooner is a delayed revocation.
         if old.issuer == ctx.sender.id and (body.expires or date.max) < (old.expires or date.max):
             _check_revocable(ctx, body)
     others = [
         claim
-        for claim in _claims(ctx, key)
+        for claim in _stored_claims(ctx, key)
         if claim.issuer != ctx.sender.id or (body.topic == APPROVAL and not _lapsed(ctx, claim))
     ]
     claim = Claim(
@@ -109,10 +109,10 @@ class ClaimRevoke(Body, frozen=True, kw_only=True, tag="CLAIM_REVOKE"):
 def revoke(ctx: TxContext, body: ClaimRevoke) -> None:
     """CLAIM_REVOKE: revoke one of the sender's claims, even one implied by registering a party."""
     key = _key(body.subject, body.topic, body.scope)
-    claims = _claims(ctx, key)
+    claims = _stored_claims(ctx, key)
     remaining = tuple(claim for claim in claims if claim.issuer != ctx.sender.id)
     subject = ctx.party(body.subject)
-    registered = body.topic == IDENTITY and subject is not None and _registrar_of(ctx, subject)
+    registered = body.topic == IDENTITY and subject is not None and _is_registrar_of(ctx, subject)
     if len(remaining) == len(claims) and not registered:
         raise Refused(E_ISSUER, f"{ctx.sender.id} made no such claim")
     _check_revocable(ctx, body)
@@ -130,7 +130,7 @@ def _check_revocable(ctx: TxContext, body: ClaimAdd | ClaimRevoke) -> None:
         raise Refused(E_ROLE, f"{body.subject} supervises the market")
 
 
-def _registrar_of(ctx: TxContext, subject: Party) -> bool:
+def _is_registrar_of(ctx: TxContext, subject: Party) -> bool:
     """Whether the sender registered ``subject`` as verified. That is the subject's custodian or, if
     it has none, the virtual-asset regulator (role ``pvara``)."""
     if not subject.verified:
@@ -171,7 +171,7 @@ def is_verified(ctx: TxContext, party: Party) -> bool:
 
 def has_claim(ctx: TxContext, party: str, topic: str) -> bool:
     """Whether the party has an unexpired claim on the topic."""
-    return any(not _lapsed(ctx, claim) for claim in _claims(ctx, _key(party, topic, "")))
+    return any(not _lapsed(ctx, claim) for claim in _stored_claims(ctx, _key(party, topic, "")))
 
 
 def find_approval(ctx: TxContext, party: str, series: str, amount: int, buyer: str) -> Claim | None:
@@ -180,7 +180,7 @@ def find_approval(ctx: TxContext, party: str, series: str, amount: int, buyer: s
     oldest."""
     usable = [
         claim
-        for claim in _claims(ctx, _key(party, APPROVAL, series))
+        for claim in _stored_claims(ctx, _key(party, APPROVAL, series))
         if claim.amount >= amount
         and (not claim.buyer or claim.buyer == buyer)
         and not _lapsed(ctx, claim)
@@ -191,7 +191,7 @@ def find_approval(ctx: TxContext, party: str, series: str, amount: int, buyer: s
 def consume_approval(ctx: TxContext, party: str, series: str, claim: Claim) -> None:
     """Remove an approval, because it is good for one transfer only."""
     key = _key(party, APPROVAL, series)
-    left = list(_claims(ctx, key))
+    left = list(_stored_claims(ctx, key))
     left.remove(claim)  # one of several that may be equal
     ctx.put(key, Claims(tuple(left)) if left else None)
 
@@ -200,16 +200,16 @@ def _key(subject: str, topic: str, scope: str) -> KeyOf[Claims, str, str, str]:
     return (CLAIM, subject, topic, scope)
 
 
-def _claims(ctx: TxContext, key: KeyOf[Claims, str, str, str]) -> tuple[Claim, ...]:
+def _stored_claims(ctx: TxContext, key: KeyOf[Claims, str, str, str]) -> tuple[Claim, ...]:
     entry = ctx.get(key)
     return () if entry is None else entry.claims
 
 
 def _lapsed(ctx: TxContext, claim: Claim) -> bool:
-    return claim.expires is not None and _expired(ctx, claim.expires)
+    return claim.expires is not None and _is_past_day(ctx, claim.expires)
 
 
-def _expired(ctx: TxContext, last_day: date) -> bool:
+def _is_past_day(ctx: TxContext, last_day: date) -> bool:
     """Whether the business date is past ``last_day``; False before the first DAY_OPEN."""
     today = ctx.get(DAY)
     return today is not None and today.date > last_day

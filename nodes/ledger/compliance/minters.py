@@ -1,7 +1,7 @@
 """MINTER_AUTHORISE and MINTER_REVOKE: who besides the central bank may issue a cash token.
 
 A token is one of the chain's currencies. A party that is authorised for any token may send the
-transaction types that roles.csv lists for ``minter``; ``check_authority`` then limits it to its own
+transaction types that roles.csv lists for ``minter``; ``check_may_mint`` then limits it to its own
 tokens.
 
 Each transaction type is a ``Body`` with a handler below it. ``Body`` documents the upper-case class
@@ -42,7 +42,7 @@ def authorise(ctx: TxContext, body: MinterAuthorise) -> None:
         raise Refused(E_ROLE, f"{body.party} is no exchange or dealer")
     if body.limit.asset not in ctx.genesis.currencies:
         raise Refused(E_TERMS, f"{body.limit.asset} is not a currency of this chain")
-    _store(ctx, party.id, limits_of(ctx, party.id) | {body.limit.asset: body.limit.amount})
+    _store(ctx, party.id, mint_limits_of(ctx, party.id) | {body.limit.asset: body.limit.amount})
 
 
 class MinterRevoke(Body, frozen=True, kw_only=True, tag="MINTER_REVOKE"):
@@ -62,13 +62,13 @@ class MinterRevoke(Body, frozen=True, kw_only=True, tag="MINTER_REVOKE"):
 
 def revoke(ctx: TxContext, body: MinterRevoke) -> None:
     """MINTER_REVOKE: end a party's authority over one token."""
-    limits = limits_of(ctx, body.party)
+    limits = mint_limits_of(ctx, body.party)
     if limits.pop(body.currency, None) is None:
         raise Refused(E_STATE, f"{body.party} is no issuer of {body.currency}")
     _store(ctx, body.party, limits)
 
 
-def limits_of(ctx: TxContext, party: str) -> dict[str, int]:
+def mint_limits_of(ctx: TxContext, party: str) -> dict[str, int]:
     """The tokens that ``party`` may mint, each with its limit on total supply."""
     minter = ctx.get((MINTER, party))
     return {} if minter is None else dict(minter.limits)
@@ -78,11 +78,11 @@ def _store(ctx: TxContext, party: str, limits: dict[str, int]) -> None:
     ctx.put((MINTER, party), Minter(tuple(sorted(limits.items()))) if limits else None)
 
 
-def check_authority(ctx: TxContext, token: str, minted: int) -> None:
+def check_may_mint(ctx: TxContext, token: str, minted: int) -> None:
     """Refuse unless the sender may mint ``minted`` more of ``token``; pass 0 to check a burn."""
     if ctx.sender.role == "sbp":  # the central bank needs no authorisation
         return
-    limit = limits_of(ctx, ctx.sender.id).get(token)
+    limit = mint_limits_of(ctx, ctx.sender.id).get(token)
     if limit is None or ctx.get((BARRED, ctx.sender.id)) is not None:
         raise Refused(E_ROLE, f"{ctx.sender.id} may not issue {token}")
     if minted and ctx.outstanding(token) + minted > limit:

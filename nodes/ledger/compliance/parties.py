@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from nodes.ledger import queue_shares
 from nodes.ledger.compliance.claims import SUPERVISORS, is_verified, known_party
 from nodes.ledger.context import BlockScope, TxContext
-from nodes.ledger.conventions.identifiers import valid_lei
+from nodes.ledger.conventions.identifiers import is_valid_lei
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.store.kinds import ACCOUNT, BARRED, KEY, LEI, NUMBERS, OLD_KEY, PARTY
 from nodes.ledger.values.bodies import Body, Name, NewName, PublicKey, Restraint, Text
@@ -81,12 +81,12 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
     key = (KEY, body.public_key.hex())
     if ctx.party(body.id) is not None or ctx.get(key) is not None:
         raise Refused(E_DUP, f"{body.id} or its key is registered already")
-    if body.lei and not valid_lei(body.lei):
+    if body.lei and not is_valid_lei(body.lei):
         raise Refused(E_LEI, body.lei)
     entity = (LEI, body.lei)
     if body.lei and ctx.get(entity) is not None:
         raise Refused(E_DUP, f"{body.lei} is registered already")
-    if ctx.rules.joint_admission and is_admitted_jointly(ctx.genesis, body.role):
+    if ctx.rules.joint_admission and needs_two_authorities(ctx.genesis, body.role):
         check_second_authority(ctx)
     if ctx.rules.protected_names:
         _check_party_id(ctx, body.id)
@@ -119,7 +119,7 @@ def _check_party_id(ctx: TxContext, id_: str) -> None:
             raise Refused(E_DUP, f"{kind} {taken} has that name")
 
 
-def is_admitted_jointly(genesis: Genesis, role: str) -> bool:
+def needs_two_authorities(genesis: Genesis, role: str) -> bool:
     """Whether registering a party of this role needs the signatures of two authorities."""
     if role in ADMITTED_ALONE:
         return False
@@ -180,7 +180,7 @@ def recover_key(ctx: TxContext, body: KeyRecover) -> None:
         raise Refused(E_CUSTODY, f"{ctx.sender.id} is not the custodian of {party.id}")
     _change_key(ctx, party, body.public_key)
     earlier_name = ctx.get((OLD_KEY, party.id, body.public_key.hex()))
-    # The name under which the used request numbers are stored; see ``numbers_of``.
+    # The name under which the used request numbers are stored; see ``request_numbers_key``.
     name = earlier_name or f"{party.id}#{body.public_key.hex()}"
     ctx.put((NUMBERS, party.id), None if name == party.id else name)
 
@@ -190,12 +190,12 @@ def _change_key(ctx: TxContext, party: Party, public_key: bytes) -> None:
     if ctx.get(new) is not None:
         raise Refused(E_KEY, "that key is in use")
     ctx.put((KEY, party.public_key.hex()), None)
-    ctx.put((OLD_KEY, party.id, party.public_key.hex()), numbers_of(ctx, party.id))
+    ctx.put((OLD_KEY, party.id, party.public_key.hex()), request_numbers_key(ctx, party.id))
     ctx.put(new, party.id)
     ctx.put((PARTY, party.id), replace(party, public_key=public_key))
 
 
-def numbers_of(scope: BlockScope | TxContext, party: str) -> str:
+def request_numbers_key(scope: BlockScope | TxContext, party: str) -> str:
     """The name under which the ledger stores a party's used request numbers. It is the party's id,
     unless KEY_RECOVER has restarted the numbering."""
     return scope.get((NUMBERS, party)) or party

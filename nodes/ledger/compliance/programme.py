@@ -15,7 +15,7 @@ from nodes.ledger.values.codes import E_CAP, Refused
 from nodes.ledger.values.records import Programme
 
 
-def reserve(ctx: TxContext, cents: int) -> None:
+def count_against_cap(ctx: TxContext, cents: int) -> None:
     """Count ``cents`` (USD) against the cap on total issuance; E_CAP if that exceeds it."""
     cap_cents = ctx.genesis.policies.programme_cap_cents
     if cap_cents is None:

@@ -78,7 +78,7 @@ def commodity_unit(name: str, unit: UnitName | msgspec.UnsetType | None) -> str:
     return name and (OUNCES if _PRECIOUS.search(name.lower()) else PLAIN_UNITS)
 
 
-def places_of(asset: str, decimals: Decimals, default: int = 0) -> int:
+def decimal_places_of(asset: str, decimals: Decimals, default: int = 0) -> int:
     """The decimal places of a currency, a token or a commodity's unit; otherwise ``default``."""
     if asset in COMMODITY_UNITS and asset not in decimals:
         return 3
@@ -96,7 +96,7 @@ def amount(
     For a series, ``unit`` is the currency of its face value, or its commodity's unit. For a token,
     ``decimals`` must have its decimal places.
     """
-    places = places_of(unit or asset, decimals)
+    places = decimal_places_of(unit or asset, decimals)
     whole, part = divmod(abs(minor), 10**places)
     number = f"{whole:,}.{part:0{places}d}" if places else f"{whole:,}"
     return f"{'-' if minor < 0 else ''}{number} {_unit_name(asset, unit)}"
@@ -116,7 +116,7 @@ class Units(msgspec.Struct, frozen=True):
 
     def knows(self, asset: str) -> bool:
         """Whether ``asset`` is a currency, a commodity's unit, or the chain's token or series."""
-        return asset in self.series or places_of(asset, self.decimals, default=-1) >= 0
+        return asset in self.series or decimal_places_of(asset, self.decimals, default=-1) >= 0
 
     def name(self, asset: str) -> str:
         """The unit of a column of amounts, such as ``PKR of TB-91``."""

@@ -9,12 +9,12 @@ LEI_LENGTH: Final = 20
 ISIN_LENGTH: Final = 12
 
 
-def valid_lei(lei: str) -> bool:
+def is_valid_lei(lei: str) -> bool:
     """ISO 17442: 18 letters or digits and two check digits, ISO 7064 MOD 97-10."""
     return _is_code(lei, LEI_LENGTH) and lei[-2:].isdigit() and int(_digits(lei)) % 97 == 1
 
 
-def valid_isin(isin: str) -> bool:
+def is_valid_isin(isin: str) -> bool:
     """ISO 6166: two letters, nine letters or digits and a check digit (Luhn over the digits)."""
     if not _is_code(isin, ISIN_LENGTH) or not isin[:2].isalpha() or not isin[-1].isdigit():
         return False

@@ -20,7 +20,7 @@ from nodes.ledger.store.kinds import COMMITTEE, FLAGGED
 from nodes.ledger.values.bodies import Body
 from nodes.ledger.values.codes import E_DUP, E_EVIDENCE, Refused
 from nodes.ledger.values.records import Flagged
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 __all__ = ["Evidence"]
 
@@ -43,7 +43,7 @@ class Evidence(Body, frozen=True, kw_only=True, tag="EVIDENCE"):
 
 def submit(ctx: TxContext, body: Evidence) -> None:
     """EVIDENCE: verify the proof and flag the validator, once per kind of misbehaviour."""
-    proof = decoded(body.misbehaviour, _decoder(ctx.block.protocol.message))
+    proof = decode_or_none(body.misbehaviour, _decoder(ctx.block.protocol.message))
     if proof is None:
         raise Refused(E_EVIDENCE, "these bytes are no evidence")
     committee = _committee(ctx, proof.first.epoch)

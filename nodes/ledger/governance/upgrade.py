@@ -37,6 +37,6 @@ def upgrade(ctx: TxContext, body: RulesUpgrade) -> None:
     # From here on the ledger counts each custodian's share of the payment queue, so the payments
     # that are waiting already must be counted once.
     if RuleSet(version).queue_shares and not ctx.rules.queue_shares:
-        queue_shares.count_waiting(ctx)
+        queue_shares.init_queue_shares(ctx)
     ctx.put(RULES_VERSION, version)
     ctx.note("version", version)

@@ -18,7 +18,7 @@ from typing import Final, Literal
 
 from msgspec.structs import replace
 
-from consensus.replica_state.configurations import boundary_after
+from consensus.replica_state.configurations import epoch_end_after
 from consensus.types import Member, ScheduledChange, quorum_size
 from nodes.ledger.context import TxContext
 from nodes.ledger.store.kinds import COMMITTEE, CONFIGURATION, REMOVALS, VALIDATOR_KEY
@@ -44,14 +44,14 @@ IN_PROGRESS: Final = "a change takes effect after block"
 """The start of the receipt's detail if an update is refused because another is scheduled."""
 
 
-def configuration(ctx: TxContext) -> Configuration:
+def current_configuration(ctx: TxContext) -> Configuration:
     """The committee in force in this block."""
     return ctx.existing(CONFIGURATION)
 
 
 def is_member(ctx: TxContext, id_: str) -> bool:
     """Whether ``id_`` is a member of the committee in this block."""
-    return any(member.id == id_ for member in configuration(ctx).members)
+    return any(member.id == id_ for member in current_configuration(ctx).members)
 
 
 def check_quorum(ctx: TxContext, body: Body) -> None:
@@ -59,7 +59,7 @@ def check_quorum(ctx: TxContext, body: Body) -> None:
     if not is_member(ctx, ctx.sender.id):
         raise Refused(E_ROLE, f"{ctx.sender.id} is no validator")
     signers = {ctx.sender.id, *(p.id for p in ctx.cosigners if is_member(ctx, p.id))}
-    wanted = quorum_size(len(configuration(ctx).members))
+    wanted = quorum_size(len(current_configuration(ctx).members))
     if len(signers) < wanted:
         raise Refused(E_QUORUM, f"{len(signers)} validators signed, {wanted} are needed")
 
@@ -82,17 +82,17 @@ class ValidatorUpdate(Body, frozen=True, kw_only=True, tag="VALIDATOR_UPDATE"):
 
 def update(ctx: TxContext, body: ValidatorUpdate) -> None:
     """VALIDATOR_UPDATE: schedule the next committee."""
-    current = configuration(ctx)
+    current = current_configuration(ctx)
     if current.scheduled is not None:
         raise Refused(E_STATE, f"{IN_PROGRESS} {current.scheduled.effective}")
-    members = _changed(ctx, current.members, body)
+    members = _updated_members(ctx, current.members, body)
     if len(members) < FEWEST:
         raise Refused(E_QUORUM, TOO_FEW_REMAIN.text(count=len(members)))
-    _schedule(ctx, current, members)
+    _schedule_change(ctx, current, members)
 
 
-def _schedule(ctx: TxContext, current: Configuration, members: tuple[Member, ...]) -> None:
-    effective = boundary_after(
+def _schedule_change(ctx: TxContext, current: Configuration, members: tuple[Member, ...]) -> None:
+    effective = epoch_end_after(
         ctx.block.height, ctx.genesis.checkpoint_interval, ctx.genesis.window
     )
     ctx.put(CONFIGURATION, replace(current, scheduled=ScheduledChange(effective, members)))
@@ -101,7 +101,7 @@ def _schedule(ctx: TxContext, current: Configuration, members: tuple[Member, ...
 
 def queue_removal(ctx: TxContext, id_: str) -> bool:
     """Queue a validator's removal. False if it is in neither the current nor the next committee."""
-    current = configuration(ctx)
+    current = current_configuration(ctx)
     coming = () if current.scheduled is None else current.scheduled.members
     if all(member.id != id_ for member in (*current.members, *coming)):
         return False
@@ -110,7 +110,7 @@ def queue_removal(ctx: TxContext, id_: str) -> bool:
     return True
 
 
-def remove_queued(ctx: TxContext) -> bool:
+def schedule_queued_removal(ctx: TxContext) -> bool:
     """Schedule the first queued removal of a validator; False if there is none or it must wait.
 
     Don't call this in an epoch's last block. The next committee has only just been activated there,
@@ -119,17 +119,17 @@ def remove_queued(ctx: TxContext) -> bool:
     queue = ctx.get(REMOVALS)
     if queue is None:
         return False
-    current = configuration(ctx)
+    current = current_configuration(ctx)
     if current.scheduled is not None or len(current.members) <= FEWEST:
         return False
     first, *rest = queue.validators
     ctx.note("validator", first)
-    _schedule(ctx, current, tuple(m for m in current.members if m.id != first))
+    _schedule_change(ctx, current, tuple(m for m in current.members if m.id != first))
     ctx.put(REMOVALS, Removals(tuple(rest)) if rest else None)
     return True
 
 
-def _changed(
+def _updated_members(
     ctx: TxContext, members: tuple[Member, ...], body: ValidatorUpdate
 ) -> tuple[Member, ...]:
     """The validator list after an update; one that gets a new key keeps its position."""
@@ -168,7 +168,7 @@ def _fresh_key(ctx: TxContext, body: ValidatorUpdate) -> bytes:
 def end_epoch(ctx: TxContext) -> bool:
     """If this block ends the epoch, activate the scheduled committee and return True. Queued
     removals of validators that are no longer members are dropped."""
-    current = configuration(ctx)
+    current = current_configuration(ctx)
     scheduled = current.scheduled
     if scheduled is None or scheduled.effective != ctx.block.height:
         return False

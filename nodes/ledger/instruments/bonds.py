@@ -33,8 +33,8 @@ from nodes.ledger.instruments.pricing import (
     UNIT_E4,
     decimal_of,
     present_value,
-    share_of_face,
     solve_yield,
+    unrounded_cash_value,
 )
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import Series
@@ -76,7 +76,7 @@ def coupon_e4(series: Series, number: int) -> Fraction:
 
 def cash_value(series: Series, face: int, price_e4: Fraction | int) -> int:
     """The cash for ``face`` at a price per 100, rounded as the series demands; at least 0."""
-    return max(0, ROUNDINGS[conventions(series).rounding](share_of_face(face, price_e4)))
+    return max(0, ROUNDINGS[conventions(series).rounding](unrounded_cash_value(face, price_e4)))
 
 
 def coupon_amount(series: Series, face: int, payment_e4: Fraction) -> int:
@@ -103,7 +103,7 @@ def _check_settlement(series: Series, settlement: date) -> None:
         raise ValueError(f"{series.id} can't settle on {settlement}")
 
 
-def _current(series: Series, settlement: date) -> int:
+def _current_period_number(series: Series, settlement: date) -> int:
     """The number (from 1) of the interest period that contains the date ``settlement``."""
     _check_settlement(series, settlement)
     return next(n for n, period in enumerate(periods(series), 1) if period.end > settlement)
@@ -115,7 +115,7 @@ def accrued_e4(series: Series, settlement: date, ex_coupons: int = 0) -> Fractio
     terms = conventions(series)
     if terms.coupon_type == "zero":
         return Fraction(0)
-    number = _current(series, settlement)
+    number = _current_period_number(series, settlement)
     period, rate = periods(series)[number - 1], rate_e4(series, number)
     if not ex_coupons or settlement == period.start:
         return rate * period.years(terms.day_count, period.start, settlement)
@@ -125,7 +125,7 @@ def accrued_e4(series: Series, settlement: date, ex_coupons: int = 0) -> Fractio
 
 def _payments(series: Series, settlement: date, ex_coupons: int) -> list[tuple[Fraction, Fraction]]:
     """The buyer's coupons, as (years since the previous one, payment per 100 of face)."""
-    terms, first = conventions(series), _current(series, settlement)
+    terms, first = conventions(series), _current_period_number(series, settlement)
     day_count = terms.yield_day_count or terms.day_count
     payments = []
     for number, period in enumerate(periods(series)[first - 1 :], first):
@@ -148,7 +148,7 @@ def _flows(series: Series, settlement: date, ex_coupons: int) -> list[tuple[Deci
 
 def _in_simple_last_period(series: Series, settlement: date) -> bool:
     is_simple = conventions(series).last_period_yield == "simple"
-    return is_simple and _current(series, settlement) == len(periods(series))
+    return is_simple and _current_period_number(series, settlement) == len(periods(series))
 
 
 def _last_period_price(series: Series, day: date, yield_pct: Decimal, ex_coupons: int) -> Decimal:

@@ -109,7 +109,7 @@ def periods(series: Series) -> tuple[Period, ...]:
     is_forward = terms.stub.endswith("last")
     if first is None:
         anchor, limit = (issue, maturity) if is_forward else (maturity, issue)
-        is_regular = PRESETS[series.instrument].tenor == "years" and not states_stub(series)
+        is_regular = PRESETS[series.instrument].tenor == "years" and not has_explicit_stub(series)
         days = _regular_dates(terms, anchor, limit)
         is_long = terms.stub.startswith("long")
         return _periods_to(terms, days, limit, is_long=is_long, is_regular=is_regular)
@@ -163,6 +163,6 @@ def _periods_to(
     return tuple(counted[::sign])
 
 
-def states_stub(series: Series) -> bool:
+def has_explicit_stub(series: Series) -> bool:
     """Whether a series sets its own stub, in which case it need not run whole years or weeks."""
     return bool(series.terms and (series.terms.stub or series.terms.first_coupon_date))

@@ -73,7 +73,7 @@ ROUNDINGS: Final[dict[str, Callable[[Fraction], int]]] = {
 """The function of each ``terms.Rounding``."""
 
 
-def share_of_face(face: int, price_e4: Fraction | int) -> Fraction:
+def unrounded_cash_value(face: int, price_e4: Fraction | int) -> Fraction:
     """The unrounded cash value, in minor units, of ``face`` at a price per 100 (in 10^-4)."""
     return Fraction(face * price_e4.numerator, price_e4.denominator * PER_100_E4)
 

@@ -55,11 +55,11 @@ def redemption_day(series: Series, closed: Closed) -> date:
 
 def schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
     """All coupons of a series in date order; empty for bills."""
-    return _schedule(series, ClosedDays.of(closed))
+    return _coupon_schedule(series, ClosedDays.of(closed))
 
 
 @lru_cache(maxsize=1 << 12)
-def _schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
+def _coupon_schedule(series: Series, closed: Closed) -> tuple[CouponDate, ...]:
     terms = conventions(series)
     coupons = []
     for number, day in enumerate(coupon_dates(series), 1):
@@ -79,7 +79,7 @@ def ex_coupons(series: Series, closed: Closed, settlement: date) -> int:
     )
 
 
-def first_coupon(series: Series, closed: Closed, due: date) -> int:
+def buyers_first_coupon(series: Series, closed: Closed, due: date) -> int:
     """The number of the first coupon that goes to the buyer in a trade that settles on ``due``.
 
     All code must use this to decide whether a trade is cum or ex coupon. That keeps the coupons
@@ -89,7 +89,7 @@ def first_coupon(series: Series, closed: Closed, due: date) -> int:
     return 1 + sum(day <= due for day in coupon_dates(series)) + ex_coupons(series, closed, due)
 
 
-def upcoming(series: Series, closed: Closed, first_payment: date) -> Upcoming | None:
+def upcoming_coupon(series: Series, closed: Closed, first_payment: date) -> Upcoming | None:
     """The first coupon that is paid on ``first_payment`` or later; None if there is none."""
     for coupon in schedule(series, closed):
         if coupon.payment_date >= first_payment:

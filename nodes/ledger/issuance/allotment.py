@@ -101,11 +101,11 @@ def allot(
     if sum(bid.amount for bid in marginal) <= left:
         given.update((bid.number, bid.amount) for bid in marginal)
     else:
-        given.update(_at_cutoff(marginal, left, step, unit or step))
+        given.update(_share_at_cutoff(marginal, left, step, unit or step))
     return {number: share for number, share in given.items() if share}
 
 
-def _at_cutoff(bids: Sequence[RankedBid], left: int, step: int, unit: int) -> dict[int, int]:
+def _share_at_cutoff(bids: Sequence[RankedBid], left: int, step: int, unit: int) -> dict[int, int]:
     """Share ``left`` among the bids at the cut-off; ``unit`` is the finer step for a small rest."""
     given: dict[int, int] = {}
     for bid in bids:

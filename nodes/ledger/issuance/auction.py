@@ -29,15 +29,15 @@ from nodes.ledger.conventions.currencies import PKR
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.registry import auction_rules, instrument_of
-from nodes.ledger.instruments.schedule import ex_coupons, first_coupon
+from nodes.ledger.instruments.schedule import buyers_first_coupon, ex_coupons
 from nodes.ledger.issuance.allotment import non_competitive_ceiling
 from nodes.ledger.issuance.auction_book import (
     BidTerms,
     Quotes,
+    auction_in_state,
     bid_key,
     bids_of,
-    cutoff_worth,
-    in_state,
+    cutoff_score,
     is_competitive,
     note,
     offers,
@@ -124,7 +124,7 @@ def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
         stopped_us=ctx.stopped_us or msgspec.UNSET,
     )
     if ctx.rules.coupons_fixed_at_deal:
-        auction = replace(auction, first_coupon=first_coupon(series, ctx.closed, settlement))
+        auction = replace(auction, first_coupon=buyers_first_coupon(series, ctx.closed, settlement))
         note(ctx, first_coupon=auction.first_coupon)
     ctx.put((AUCTION, body.id), auction)
     note(ctx, auction=body.id, series=series.id, target=body.target, settlement_date=settlement)
@@ -149,7 +149,7 @@ class Bid(BidTerms, frozen=True, kw_only=True, tag="BID"):
 def take_bid(ctx: TxContext, body: Bid) -> None:
     """BID: enter a dealer's competitive bid or, without price or rate, a bid for its client."""
     auction = for_bids(ctx, body.auction, sealed=False)
-    check_window(ctx, auction)
+    check_bidding_open(ctx, auction)
     enter_bid(ctx, auction, body)
 
 
@@ -164,7 +164,7 @@ def for_bids(ctx: TxContext, id_: str, *, sealed: bool) -> Auction:
     return auction
 
 
-def check_window(ctx: TxContext, auction: Auction) -> None:
+def check_bidding_open(ctx: TxContext, auction: Auction) -> None:
     """Raise E_LATE if the auction no longer takes bids."""
     closes = auction.closes_at_us
     if (
@@ -291,13 +291,13 @@ class AuctionClose(Body, frozen=True, kw_only=True, tag="AUCTION_CLOSE"):
 
 def close(ctx: TxContext, body: AuctionClose) -> None:
     """AUCTION_CLOSE: record the central bank's cut-off and the accepted competitive amount."""
-    auction = in_state(ctx, body.auction, "OPEN")
+    auction = auction_in_state(ctx, body.auction, "OPEN")
     check_denomination(ctx, auction.series, body.amount)
     if body.amount > auction.target:
         raise Refused(E_CAP, details.AUCTION_TARGET.text(auction.target))
     bids = offers(bids_of(ctx, auction))
     # On this scale higher is always better for the issuer, whether bids are prices or rates.
-    cutoff = cutoff_worth(auction, body.cutoff_e4)
+    cutoff = cutoff_score(auction, body.cutoff_e4)
     above_cutoff = sum(bid.amount for bid in bids if bid.price_e4 > cutoff)
     if 0 < body.amount < above_cutoff:
         raise Refused(E_PRICE, "bids above the cut-off exceed the amount")

@@ -27,7 +27,7 @@ from nodes.ledger.values.records import Series
 from nodes.ledger.versions import RULES_V2, RULES_V3
 
 
-def in_state(ctx: TxContext, id_: str, wanted: str) -> Auction:
+def auction_in_state(ctx: TxContext, id_: str, wanted: str) -> Auction:
     """The auction ``id_``; E_STATE unless it exists and its status is ``wanted``."""
     auction = ctx.get((AUCTION, id_))
     if auction is None or auction.status != wanted:
@@ -94,7 +94,7 @@ def offers(bids: list[BidEntry]) -> list[RankedBid]:
     return [RankedBid(b.number, b.reference, b.amount, worth(b)) for b in bids if is_competitive(b)]
 
 
-def cutoff_worth(auction: Auction, cutoff_e4: int) -> int:
+def cutoff_score(auction: Auction, cutoff_e4: int) -> int:
     """An auction's cut-off on a scale where higher is better: the price, or the negated rate."""
     return -cutoff_e4 if auction.by_rate else cutoff_e4
 

@@ -30,7 +30,7 @@ from nodes.ledger.instruments.pricing import (
     PER_100_E4,
     decimal_of,
     round_half_up,
-    share_of_face,
+    unrounded_cash_value,
 )
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.rules import RuleSet
@@ -125,7 +125,7 @@ class AuctionReport(msgspec.Struct, frozen=True, kw_only=True):
             return winners[-1].bid_yield_pct
         with localcontext(CONTEXT):
             weighted = sum((row.bid_yield_pct * row.allotted for row in winners), Decimal(0))
-            return _rate(weighted / sum(row.allotted for row in winners))
+            return _round_rate(weighted / sum(row.allotted for row in winners))
 
 
 class _Bid(msgspec.Struct):
@@ -298,11 +298,11 @@ def _rows(
             return bonds.price_at_yield_e4(series, settlement, quote_e4, ex_coupons, version)
         return Fraction(PER_100_E4 if is_rate else quote_e4)
 
-    millions = partial(_millions, places=places)
+    millions = partial(_in_millions, places=places)
     running = 0
     cum_realised = cum_accrued = Fraction(0)
     weighted = Decimal(0)
-    for bid, quote_e4 in _ranked(bids):
+    for bid, quote_e4 in _ranked_bids(bids):
         price_e4 = price_of(quote_e4, is_rate=bid.rate_e4 is not None)
         price = Decimal(round_half_up(price_e4 * 100)).scaleb(-6)
         if not rules.by_yield:
@@ -313,8 +313,8 @@ def _rows(
             yield_pct = Decimal(bid.rate_e4).scaleb(-4)
         if rules.uniform_price and bid.allotted:
             price_e4 = price_of(int(facts["cutoff_e4"]), is_rate=bid.rate_e4 is not None)
-        realised = share_of_face(bid.sold, price_e4)
-        accrued = share_of_face(bid.sold, accrued_e4)
+        realised = unrounded_cash_value(bid.sold, price_e4)
+        accrued = unrounded_cash_value(bid.sold, accrued_e4)
         # Before rules version 3, the ledger computed accrued interest only at settlement, so that
         # it can differ from the figure above. Show what was really paid.
         if bid.outcome == "SETTLED" and abs(bid.paid - realised - accrued) >= 1:
@@ -330,8 +330,8 @@ def _rows(
             running_total_pkr_m=millions(Fraction(running)),
             realised_pkr_m=millions(realised),
             cum_realised_pkr_m=millions(cum_realised),
-            bid_yield_pct=_rate(yield_pct),
-            wtd_avg_yield_pct=_rate(CONTEXT.divide(weighted, Decimal(running))),
+            bid_yield_pct=_round_rate(yield_pct),
+            wtd_avg_yield_pct=_round_rate(CONTEXT.divide(weighted, Decimal(running))),
             accrued_pkr_m=millions(accrued),
             cum_accrued_pkr_m=millions(cum_accrued),
             realised_final_pkr_m=millions(realised + accrued),
@@ -345,7 +345,7 @@ def _rows(
         )
 
 
-def _ranked(bids: Iterable[_Bid]) -> list[tuple[_Bid, int]]:
+def _ranked_bids(bids: Iterable[_Bid]) -> list[tuple[_Bid, int]]:
     """Return the competitive bids with their quotes: lowest rate, or highest price, first."""
     ranked = []
     for bid in bids:
@@ -357,11 +357,11 @@ def _ranked(bids: Iterable[_Bid]) -> list[tuple[_Bid, int]]:
     return [(bid, quote_e4) for bid, quote_e4, _ in ranked]
 
 
-def _millions(minor: Fraction, places: int) -> Decimal:
+def _in_millions(minor: Fraction, places: int) -> Decimal:
     million = 10 ** (6 + places)
     return decimal_of(minor / million).quantize(AMOUNT_STEP, ROUND_HALF_UP)
 
 
-def _rate(percent: Decimal) -> Decimal:
+def _round_rate(percent: Decimal) -> Decimal:
     # The unary plus turns -0.0000 into 0.0000.
     return CONTEXT.plus(percent.quantize(RATE_STEP, ROUND_HALF_UP, CONTEXT))

@@ -25,12 +25,12 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.ledger.compliance.conditions import (
-    check_covered,
     check_denomination,
     check_holder,
     check_inflow,
+    check_spendable,
     check_supply,
-    firm_of,
+    exchange_of,
     verified_account,
 )
 from nodes.ledger.compliance.halts import check_not_halted
@@ -41,7 +41,7 @@ from nodes.ledger.instruments.bonds import accrued_e4, cash_value
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.instruments.pricing import UNIT_E4, round_half_up
 from nodes.ledger.instruments.registry import auction_rules
-from nodes.ledger.instruments.schedule import ex_coupons, first_coupon, schedule
+from nodes.ledger.instruments.schedule import buyers_first_coupon, ex_coupons, schedule
 from nodes.ledger.issuance.series import check_backing
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.entitlement import is_issuers
@@ -125,7 +125,7 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
     if is_too_soon or not series.issue_date <= due < series.maturity_date:
         raise Refused(E_TERMS, f"{series.id} can't settle on {due}")
     if body.direct:
-        _check_direct(ctx, body, series)
+        _check_direct_offer(ctx, body, series)
     if not series.metal and body.price_e4 > MAX_DEBT_PRICE_E4:
         raise Refused(E_TERMS, "a price per 100 of face is at most 100,000")
     if not series.metal and auction_rules(series).sets_coupon and not series.coupon_e4:
@@ -148,17 +148,17 @@ def open_offer(ctx: TxContext, body: OfferOpen) -> None:
         settlement_date=due,
         buyback=body.buyback,
         exchanges=body.exchanges,
-        accrued_e4=accrued_on(ctx, series, due).as_integer_ratio(),
-        first_coupon=first_coupon(series, ctx.closed, due) if is_fixed else msgspec.UNSET,
-        minimum=_order_size(ctx, series, body.minimum, size),
-        increment=_order_size(ctx, series, body.increment, size),
+        accrued_e4=accrued_interest_e4(ctx, series, due).as_integer_ratio(),
+        first_coupon=buyers_first_coupon(series, ctx.closed, due) if is_fixed else msgspec.UNSET,
+        minimum=_checked_order_size(ctx, series, body.minimum, size),
+        increment=_checked_order_size(ctx, series, body.increment, size),
         direct=body.direct or msgspec.UNSET,
     )
     ctx.put((OFFER, offer.id), offer)
     ctx.put((LIVE_OFFER, offer.id), series.id)
 
 
-def _check_direct(ctx: TxContext, body: OfferOpen, series: Series) -> None:
+def _check_direct_offer(ctx: TxContext, body: OfferOpen, series: Series) -> None:
     """E_TERMS unless a direct offer may open today."""
     due = body.settlement_date
     if body.buyback:
@@ -167,7 +167,7 @@ def _check_direct(ctx: TxContext, body: OfferOpen, series: Series) -> None:
         raise Refused(E_TERMS, f"a direct offer of {due} opens only then or a business day later")
     # A series never pays a coupon that was due before the series was put on the ledger. So an offer
     # that is dated yesterday must not charge accrued interest for such a coupon.
-    number, upcoming = first_coupon(series, ctx.closed, due), ctx.get((UPCOMING, series.id))
+    number, upcoming = buyers_first_coupon(series, ctx.closed, due), ctx.get((UPCOMING, series.id))
     next_payable = upcoming.number if upcoming else len(schedule(series, ctx.closed)) + 1
     if number < next_payable and ctx.get((COUPON, series.id, str(number))) is None:
         raise Refused(E_TERMS, f"coupon {number} was due before {series.id} was on the ledger")
@@ -181,7 +181,7 @@ def closing_day(offer: Offer, closed: Closed) -> date:
     return next_business_day(last_day, closed)
 
 
-def _order_size(
+def _checked_order_size(
     ctx: TxContext, series: Series, stated: Money | msgspec.UnsetType, size: int
 ) -> int | msgspec.UnsetType:
     """Check an offer's minimum order or increment, and return it in minor units."""
@@ -224,7 +224,7 @@ def subscribe(ctx: TxContext, body: Subscribe) -> None:
     account_keeper = ctx.existing((PARTY, securities.custodian or securities.owner))
     # Unless a bank keeps the account, a licensed exchange must keep it.
     if account_keeper.role != "dealer" or not ctx.rules.banks_subscribe:
-        firm = firm_of(ctx, securities)
+        firm = exchange_of(ctx, securities)
         # An account that an exchange opens for itself has no custodian.
         expected = account_keeper.id if ctx.rules.exchanges_subscribe else securities.custodian
         if firm is None or firm.id != expected:
@@ -234,8 +234,8 @@ def subscribe(ctx: TxContext, body: Subscribe) -> None:
     face = body.amount.amount
     check_holder(ctx, series, securities, face)
     reserved = cost(ctx, offer, series, face)
-    check_covered(ctx, cash.id, series.currency, reserved, E_FUNDS)
-    _place(ctx, offer, cash.id, Placement(face, series.currency, reserved, securities.id))
+    check_spendable(ctx, cash.id, series.currency, reserved, E_FUNDS)
+    _place_order(ctx, offer, cash.id, Placement(face, series.currency, reserved, securities.id))
 
 
 class Tender(_Order, frozen=True, kw_only=True, tag="TENDER"):
@@ -252,8 +252,8 @@ def tender(ctx: TxContext, body: Tender) -> None:
     offer, series, cash, securities = _check_order(ctx, body, buyback=True)
     face = body.amount.amount
     check_inflow(ctx, cash)
-    check_covered(ctx, securities.id, series.id, face, E_FREE_BAL)
-    _place(ctx, offer, securities.id, Placement(face, series.id, face, cash.id))
+    check_spendable(ctx, securities.id, series.id, face, E_FREE_BAL)
+    _place_order(ctx, offer, securities.id, Placement(face, series.id, face, cash.id))
 
 
 def _check_order(
@@ -288,7 +288,7 @@ def _check_order(
     return offer, series, cash, securities
 
 
-def _place(ctx: TxContext, offer: Offer, account: str, placement: Placement) -> None:
+def _place_order(ctx: TxContext, offer: Offer, account: str, placement: Placement) -> None:
     """Record an order, and reserve its cash or securities in ``account``."""
     key = (PLACEMENT, offer.id, account)
     if ctx.get(key) is not None:
@@ -318,14 +318,14 @@ def close(ctx: TxContext, body: OfferClose) -> None:
     if offer.status not in (("OPEN", "CLOSED") if body.cancel else ("OPEN",)):
         raise Refused(E_DUP, f"{offer.id} is {offer.status}")
     if ctx.rules.largest_remainders and offer.demand > offer.size and not body.cancel:
-        offer = replace(offer, last_raised=_last_raised(ctx, offer, series.denomination))
+        offer = replace(offer, last_raised=_last_rounded_up_rank(ctx, offer, series.denomination))
     ctx.put((OFFER, offer.id), replace(offer, status="CANCELLED" if body.cancel else "CLOSED"))
     ctx.note("offer", offer.id)
     ctx.note("demand", offer.demand)
     ctx.note("size", offer.size)
 
 
-def _last_raised(ctx: TxContext, offer: Offer, unit: int) -> tuple[int, str]:
+def _last_rounded_up_rank(ctx: TxContext, offer: Offer, unit: int) -> tuple[int, str]:
     """Apply the largest-remainder method to an oversubscribed offer.
 
     All shares are rounded down to whole units, and the spare units go to the first orders by
@@ -349,7 +349,7 @@ def find(ctx: TxContext, id_: str) -> tuple[Offer, Series]:
     return offer, ctx.existing((SERIES, offer.series))
 
 
-def accrued_on(ctx: TxContext, series: Series, day: date) -> Fraction:
+def accrued_interest_e4(ctx: TxContext, series: Series, day: date) -> Fraction:
     """The accrued interest per 100 of face, in 10^-4, for a delivery that is due on ``day``."""
     return accrued_e4(series, day, ex_coupons(series, ctx.closed, day))
 

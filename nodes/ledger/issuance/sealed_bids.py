@@ -19,7 +19,7 @@ import msgspec
 
 from consensus.encoding import encode
 from nodes.ledger.context import TxContext
-from nodes.ledger.issuance.auction import check_window, enter_bid, for_bids
+from nodes.ledger.issuance.auction import check_bidding_open, enter_bid, for_bids
 from nodes.ledger.issuance.auction_book import BidTerms, note
 from nodes.ledger.store.kinds import COMMITMENT, KeyOf
 from nodes.ledger.values.bodies import Body, DealStep, Digest, Index, Name
@@ -55,8 +55,8 @@ class BidCommit(Body, frozen=True, kw_only=True, tag="BID_COMMIT"):
 def commit(ctx: TxContext, body: BidCommit) -> None:
     """BID_COMMIT: store the hash of a sealed bid while the bidding window is open."""
     auction = for_bids(ctx, body.auction, sealed=True)
-    check_window(ctx, auction)
-    key = _key(ctx, auction, body.reference)
+    check_bidding_open(ctx, auction)
+    key = _bid_hash_key(ctx, auction, body.reference)
     if ctx.get(key) is not None:
         raise Refused(E_DUP, f"bid {body.reference} of {ctx.sender.id} exists")
     ctx.put(key, body.commitment.hex())
@@ -86,12 +86,12 @@ def reveal(ctx: TxContext, body: BidReveal) -> None:
         raise Refused(E_LATE, "the auction is closed")
     if not ctx.has_passed(auction.closes_at_us, auction.stopped_us):
         raise Refused(E_REVEAL, "bids are still sealed")
-    committed = ctx.get(_key(ctx, auction, body.reference))
+    committed = ctx.get(_bid_hash_key(ctx, auction, body.reference))
     if committed != commitment_to(ctx.sender.id, body).hex():
         raise Refused(E_REVEAL, f"not what {ctx.sender.id} committed to as {body.reference}")
     enter_bid(ctx, auction, body)
 
 
-def _key(ctx: TxContext, auction: Auction, reference: int) -> KeyOf[str, str, str, str]:
+def _bid_hash_key(ctx: TxContext, auction: Auction, reference: int) -> KeyOf[str, str, str, str]:
     """The key under which the ledger's state stores the hash of the sender's bid."""
     return (COMMITMENT, auction.id, ctx.sender.id, str(reference))

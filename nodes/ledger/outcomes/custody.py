@@ -52,7 +52,7 @@ def is_stranded(account: Account, parties: Mapping[str, Party]) -> bool:
     return firm is not None and firm.role == "vasp" and firm.licence not in (None, "LICENSED")
 
 
-def custody_of(
+def custody_by_firm(
     parties: Mapping[str, Party],
     accounts: Mapping[str, Account],
     balances: Iterable[tuple[str, str, int]],

@@ -75,6 +75,6 @@ def state_key(type_name: str, data: Mapping[str, str], body: Body | None) -> kin
     return (_ENTRIES[kind], id_) if kind in _ENTRIES else None
 
 
-def orderer(order: Body | None) -> str:
+def ordering_account(order: Body | None) -> str:
     """The account in which an order reserves cash or securities; it identifies the order."""
     return getattr(order, "securities_account" if isinstance(order, Tender) else "cash_account", "")

@@ -2,7 +2,7 @@
 
 The ledger's rules have numbered versions, and later ones allow more. A refusal's text (its
 *detail*) is hashed into the receipt and can never change, so it can't name the later version that
-would accept the transaction. Outputs therefore call ``advice`` where they show a refusal.
+would accept the transaction. Outputs therefore call ``upgrade_advice`` where they show a refusal.
 
 ``RuleSet.x.since`` is the version that introduced the feature ``x``. The role "dealer" is a bank,
 and "vasp" an exchange.
@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.outcomes.refusals import Refusal, decode_refusal
-from nodes.ledger.request_checks.access import row_for
+from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values import details
 from nodes.ledger.values.details import Detail, Fields
@@ -33,7 +33,7 @@ def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tu
         return
     yield sent.rules_needed(), Detail(details.UNKNOWN_FORM)
     # The table of permissions says since which version this role may send this type.
-    if row := row_for(sent.type, role):
+    if row := access_row_for(sent.type, role):
         yield row.since, WrongSender(role, sent.type)
     if isinstance(body, tx.DvpPropose):
         assets = {body.delivery.amount.asset, body.payment.amount.asset}
@@ -55,7 +55,7 @@ def refusals(genesis: Genesis, sender: str, sent: tx.Transaction) -> Iterator[tu
             yield banks_since, Detail(details.NO_CLIENT, Fields(name=account.id))
 
 
-def advice(genesis: Genesis, sender: str, sent: tx.Transaction, detail: str) -> str:
+def upgrade_advice(genesis: Genesis, sender: str, sent: tx.Transaction, detail: str) -> str:
     """Returns a sentence that names the upgrade which the transaction needs, if ``detail`` shows
     that old rules caused its refusal. Otherwise returns ""."""
     needs = refusals(genesis, sender, sent)

@@ -10,7 +10,7 @@ from functools import cache
 from typing import TypeAlias, get_args
 
 from nodes.ledger.instruments.validation import Problem, explained_problems
-from nodes.ledger.issuance.series import from_body
+from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.request_checks.access import ROWS
 from nodes.ledger.request_checks.references import first_result
 from nodes.ledger.transactions import Body, SeriesDefine
@@ -38,7 +38,7 @@ def decode_refusal(detail: str, type_name: str = "", body: Body | None = None) -
     and comparing their texts. The former need its ``type_name``, and the latter its ``body``.
     """
     if isinstance(body, SeriesDefine):
-        series = from_body(body)
+        series = series_from_body(body)
         # A commodity's problems were worded differently up to version 8 of the ledger's rules.
         for problem in (*explained_problems(series), *explained_problems(series, RULES_V8)):
             if problem.detail == detail:

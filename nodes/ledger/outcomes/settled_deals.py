@@ -62,7 +62,7 @@ def settled_deals(
     step = step_of(type_name)  # the kind of deal that this type belongs to, and its effect on it
     match step.kind:
         case _ if is_move:
-            yield from _one_way("move", postings)
+            yield from _one_way_deals("move", postings)
         case "netting":
             return
         case "payment" if step.effect == "settles":
@@ -71,18 +71,18 @@ def settled_deals(
             changes = {(source, asset): -amount, (target, asset): amount}
             yield SettledDeal("payment", source, target, asset, amount, changes)
         case "trade" if step.effect == "settles":
-            yield from _trade(postings, series)
+            yield from _trade_deals(postings, series)
         case "auction" | "offer":
-            yield from _sales(postings)
+            yield from _sale_deals(postings)
         case "coupon" | "redemption" as kind if series:
-            yield from _income(kind, data, postings, series, cash_accounts or {})
+            yield from _income_deals(kind, data, postings, series, cash_accounts or {})
         case "transfer" | "seizure" | "mint" | "burn" | "credit" | "repayment" as kind:
-            yield from _one_way(kind, postings)
+            yield from _one_way_deals(kind, postings)
         case _:
-            yield from _one_way("other", postings)
+            yield from _one_way_deals("other", postings)
 
 
-def _net(postings: Iterable[Posting]) -> dict[tuple[str, str], int]:
+def _net_changes(postings: Iterable[Posting]) -> dict[tuple[str, str], int]:
     changes: dict[tuple[str, str], int] = {}
     for posting in postings:
         holding = posting.account, posting.asset
@@ -90,10 +90,10 @@ def _net(postings: Iterable[Posting]) -> dict[tuple[str, str], int]:
     return changes
 
 
-def _one_way(kind: SettledKind, postings: Iterable[Posting]) -> Iterator[SettledDeal]:
+def _one_way_deals(kind: SettledKind, postings: Iterable[Posting]) -> Iterator[SettledDeal]:
     """Yields a deal without a price for each asset whose balances change."""
     by_asset: dict[str, dict[tuple[str, str], int]] = defaultdict(dict)
-    for (account, asset), delta in _net(postings).items():
+    for (account, asset), delta in _net_changes(postings).items():
         if delta:
             by_asset[asset][account, asset] = delta
     for asset, changes in by_asset.items():
@@ -104,7 +104,7 @@ def _one_way(kind: SettledKind, postings: Iterable[Posting]) -> Iterator[Settled
         yield SettledDeal(kind, giver, taker, asset, quantity, changes)
 
 
-def _trade(postings: Sequence[Posting], series: Series | None) -> Iterator[SettledDeal]:
+def _trade_deals(postings: Sequence[Posting], series: Series | None) -> Iterator[SettledDeal]:
     """Yield a trade, and a "claim" for each coupon that the seller got but owes to the buyer.
 
     The postings come in (debit, credit) pairs: any reservations, the delivery, the payment, and
@@ -113,14 +113,14 @@ def _trade(postings: Sequence[Posting], series: Series | None) -> Iterator[Settl
     pairs = zip(postings[::2], postings[1::2], strict=True)
     moves = [(debit, credit) for debit, credit in pairs if debit.account != credit.account]
     (sold, bought), (paid, received), *claims = moves
-    changes = _net((sold, bought, paid, received))
+    changes = _net_changes((sold, bought, paid, received))
     goods = sold.account, bought.account, bought.asset, bought.delta
     yield SettledDeal("trade", *goods, changes, received.asset, received.delta)
     for debit, credit in claims:
-        yield _missed_coupon("claim", series.id if series else sold.asset, debit, credit)
+        yield _missed_coupon_deal("claim", series.id if series else sold.asset, debit, credit)
 
 
-def _sales(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
+def _sale_deals(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
     """Yield the deals of an auction's or offer's settlement.
 
     Each filled bid or order has two postings of cash, and then one that mints or burns the bonds.
@@ -134,7 +134,7 @@ def _sales(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
             continue  # a refund, which only releases a reservation
         if remaining and remaining[0].asset != first.asset:
             goods = remaining.popleft()
-            series, changes = goods.asset, _net((first, second, goods))
+            series, changes = goods.asset, _net_changes((first, second, goods))
             terms = series, abs(goods.delta), changes, second.asset, second.delta
             if goods.delta > 0:
                 yield SettledDeal(
@@ -145,33 +145,33 @@ def _sales(postings: Sequence[Posting]) -> Iterator[SettledDeal]:
                     "buy-back", goods.account, first.account, *terms, orderer=goods.account
                 )
         elif first.delta > 0:  # a tax pair, the only one whose credit comes first
-            coupon = _missed_coupon(
+            coupon = _missed_coupon_deal(
                 "coupon", series, remaining.popleft(), remaining.popleft(), first.delta
             )
             yield coupon
-            yield _tax(coupon, first.account)
+            yield _tax_deal(coupon, first.account)
         else:
-            yield _missed_coupon("coupon", series, first, second)
+            yield _missed_coupon_deal("coupon", series, first, second)
 
 
-def _missed_coupon(
+def _missed_coupon_deal(
     kind: SettledKind, series: str, debit: Posting, credit: Posting, tax: int = 0
 ) -> SettledDeal:
     """A coupon that is paid afterwards, to an account that got its bonds after the record date."""
-    changes = _net((debit, credit))
+    changes = _net_changes((debit, credit))
     changes[debit.account, debit.asset] -= tax
     cash = credit.asset, credit.delta + tax, tax
     return SettledDeal(kind, credit.account, debit.account, series, None, changes, *cash)
 
 
-def _tax(income: SettledDeal, authority: str) -> SettledDeal:
+def _tax_deal(income: SettledDeal, authority: str) -> SettledDeal:
     """The tax authority's side of a taxed income."""
     changes = {(authority, income.currency): income.tax}
     cash = income.currency, income.tax
     return SettledDeal("tax", income.giver, authority, income.asset, None, changes, *cash)
 
 
-def _income(
+def _income_deals(
     kind: SettledKind,
     data: Mapping[str, str],
     postings: Sequence[Posting],
@@ -208,16 +208,16 @@ def _income(
         tax = taxes[payee]
         gross = tax + sum(posting.delta for posting in group if posting.asset == currency)
         if not gross:  # the issuer's own securities are redeemed without cash
-            yield from _one_way("burn", group)
+            yield from _one_way_deals("burn", group)
             continue
         face = -sum(posting.delta for posting in group if posting.asset == series.id)
-        changes = {holding: delta for holding, delta in _net(group).items() if delta}
+        changes = {holding: delta for holding, delta in _net_changes(group).items() if delta}
         changes[issuer, currency] = -gross
         deal = SettledDeal(
             kind, payee, issuer, series.id, face or None, changes, currency, gross, tax
         )
         yield deal
         if tax:
-            yield _tax(deal, authority)
+            yield _tax_deal(deal, authority)
     for posting in repayments:
-        yield from _one_way("repayment", [posting])
+        yield from _one_way_deals("repayment", [posting])

@@ -110,9 +110,9 @@ class QueueRules(PaymentLines):
         balance, and ``permitted`` removes the payments that a freeze, bar or licence blocks."""
         # Test the funds first, so that payments without cash needn't be checked for permission.
         # If one is then removed, others may have relied on its cash, so test the funds again.
-        funded = _funded(self.candidates(), free)
+        funded = _funded_payments(self.candidates(), free)
         allowed = permitted(funded)
-        return funded if len(allowed) == len(funded) else _funded(allowed, free)
+        return funded if len(allowed) == len(funded) else _funded_payments(allowed, free)
 
     def settles_at_once(self, source: Holding, amount: int, free: int) -> bool:
         """Whether a permitted payment that comes last in its block is sure to settle: its payer has
@@ -121,7 +121,7 @@ class QueueRules(PaymentLines):
         return amount <= free and not (line and line.entries)
 
 
-def _funded(payments: list[Payment], free: Callable[[Holding], int]) -> list[Payment]:
+def _funded_payments(payments: list[Payment], free: Callable[[Holding], int]) -> list[Payment]:
     """The payments that can settle together without an overdraft."""
     if not payments:
         return payments

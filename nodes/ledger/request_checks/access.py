@@ -49,7 +49,7 @@ def _alternatives(cell: str) -> tuple[str, ...]:
     return tuple(cell.split("|")) if cell else ()
 
 
-def read_rows() -> tuple[AccessRow, ...]:
+def read_access_rows() -> tuple[AccessRow, ...]:
     """The permission rules of the bundled roles.csv, in file order."""
     text = resources.files("nodes.ledger").joinpath("roles.csv").read_text(encoding="utf-8")
     return tuple(
@@ -65,14 +65,14 @@ def read_rows() -> tuple[AccessRow, ...]:
     )
 
 
-ROWS: Final = read_rows()
+ROWS: Final = read_access_rows()
 
 _BY_INITIATOR: Final[dict[tuple[str, str], AccessRow]] = {
     (row.transaction, initiator): row for row in ROWS for initiator in row.initiators
 }
 
 
-def row_for(type_name: str, role: str) -> AccessRow | None:
+def access_row_for(type_name: str, role: str) -> AccessRow | None:
     """The permission rule for ``role`` sending transaction type ``type_name``; None if absent."""
     return _BY_INITIATOR.get((type_name, role)) or _BY_INITIATOR.get((type_name, ANY))
 
@@ -80,12 +80,12 @@ def row_for(type_name: str, role: str) -> AccessRow | None:
 def check(ctx: TxContext, type_name: str, body: Body) -> None:
     """Raise E_ROLE, E_PAUSED, E_LICENCE, E_KEY or E_QUORUM if roles.csv forbids the transaction."""
     sender = ctx.sender
-    row = row_for(type_name, sender.role)
+    row = access_row_for(type_name, sender.role)
     # Validators and minters of a cash token have rights in addition to those of their role.
     if row is None and validators.is_member(ctx, sender.id):
-        row = row_for(type_name, "validator")
+        row = access_row_for(type_name, "validator")
     if row is None and ctx.get((MINTER, sender.id)) is not None:
-        row = row_for(type_name, "minter")
+        row = access_row_for(type_name, "minter")
     if row is None or row.since > ctx.rules_version:
         raise Refused(E_ROLE, WrongSender(sender.role, type_name).detail)
     if (
@@ -108,7 +108,7 @@ def _overrides_pause(ctx: TxContext, type_name: str) -> bool:
     return type_name == "FORCED_TRANSFER" and "pause" in policies.forced_transfer_exceeds
 
 
-def _role_signs(role: str) -> Callable[[TxContext, Body], None]:
+def _cosigner_rule(role: str) -> Callable[[TxContext, Body], None]:
     def rule(ctx: TxContext, body: Body) -> None:
         if all(party.role != role for party in ctx.cosigners):
             raise Refused(E_ROLE, NoCosigner(role).detail)
@@ -116,11 +116,11 @@ def _role_signs(role: str) -> Callable[[TxContext, Body], None]:
     return rule
 
 
-def _another_authority(ctx: TxContext, body: Body) -> None:
+def _check_other_authority(ctx: TxContext, body: Body) -> None:
     check_second_authority(ctx)
 
 
-def _account_owner(ctx: TxContext, body: Body) -> None:
+def _check_owner_signed(ctx: TxContext, body: Body) -> None:
     assert isinstance(body, CashBurn)
     account = ctx.account(body.account)
     if account is None:
@@ -129,7 +129,7 @@ def _account_owner(ctx: TxContext, body: Body) -> None:
         raise Refused(E_ROLE, f"{account.owner} must co-sign")
 
 
-def _own_new_key(ctx: TxContext, body: Body) -> None:
+def _check_new_key_signed(ctx: TxContext, body: Body) -> None:
     # The signatures were verified earlier, and a sender's own co-signature is accepted only if it
     # was made with the new key. So the sender is among the co-signers only if that key signed.
     assert isinstance(body, KeyRotate)
@@ -138,12 +138,12 @@ def _own_new_key(ctx: TxContext, body: Body) -> None:
 
 
 CO_SIGNERS: Final[dict[str, Callable[[TxContext, Body], None]]] = {
-    "pvara": _role_signs("pvara"),
-    "sbp": _role_signs("sbp"),
-    "vault": _role_signs("vault"),
-    "another of the three": _another_authority,
-    "account owner": _account_owner,
-    "own new key": _own_new_key,
+    "pvara": _cosigner_rule("pvara"),
+    "sbp": _cosigner_rule("sbp"),
+    "vault": _cosigner_rule("vault"),
+    "another of the three": _check_other_authority,
+    "account owner": _check_owner_signed,
+    "own new key": _check_new_key_signed,
     "a quorum of validators": validators.check_quorum,
 }
 """The co-signature check for each value of the ``co_signers`` column."""

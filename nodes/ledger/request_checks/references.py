@@ -33,7 +33,7 @@ _REPETITION: Final = (
 """The receipt detail of a repeated reference, with the fields of the first result."""
 
 
-def content_of(transaction: Transaction) -> bytes:
+def content_hash(transaction: Transaction) -> bytes:
     """Hash what a transaction does: its body and the units that it states for its amounts. The
     expiry is left out, so a resubmission may have a later one."""
     return digest_of("referenced", encode(transaction.body), transaction.units or ())
@@ -44,7 +44,7 @@ def check(block: BlockScope, sender: str, transaction: Transaction) -> None:
     first = block.get((REFERENCE, sender, str(transaction.reference)))
     if first is None:
         return
-    if first.content != content_of(transaction):
+    if first.content != content_hash(transaction):
         raise Refused(E_DUP, CONFLICT)
     raise Refused(E_DUP, _REPETITION.format_map(asdict(first) | {"chain": first.chain.hex()}))
 
@@ -54,7 +54,7 @@ def record(block: BlockScope, transaction: Transaction, receipt: Receipt) -> Non
     key = (REFERENCE, receipt.client, str(transaction.reference))
     if block.get(key) is None:
         block.changes[key] = Referenced(
-            content=content_of(transaction),
+            content=content_hash(transaction),
             chain=block.genesis.hash,
             number=receipt.number,
             height=receipt.height,
@@ -74,13 +74,13 @@ def repeated(transaction: Transaction, code: str, detail: str) -> Referenced | N
     first = first_result(detail)
     if first is None or code != E_DUP or transaction.reference is msgspec.UNSET:
         return None
-    return replace(first, content=content_of(transaction))
+    return replace(first, content=content_hash(transaction))
 
 
 def first_result(detail: str) -> Referenced | None:
     """Parse the original result from the detail of a resubmission's receipt. Returns None for any
     other detail. The result's ``content`` is empty, since the detail lacks it."""
-    if not (fields := details.split(_REPETITION, detail)):
+    if not (fields := details.parse_fields(_REPETITION, detail)):
         return None
     try:
         binary = {"content": b"", "chain": bytes.fromhex(fields["chain"])}

@@ -16,7 +16,7 @@ from nodes.ledger.store.kinds import RULES_VERSION
 from nodes.ledger.transactions import RulesUpgrade, Transaction
 from nodes.ledger.versions import LATEST_RULES
 from nodes.state_tree import StateTree
-from nodes.wal import decoded
+from nodes.wal import decode_or_none
 
 
 class UnknownRules(Exception):
@@ -42,16 +42,16 @@ class _LaterTransaction(Transaction, frozen=True):
 _UPGRADES: Final = msgspec.msgpack.Decoder(_LaterTransaction)
 
 
-def later_upgrade(operation: bytes) -> Transaction | None:
+def decode_later_upgrade(operation: bytes) -> Transaction | None:
     """Decode a RULES_UPGRADE to a version above ``LATEST_RULES``; None for any other operation."""
-    if (upgrade := decoded(operation, _UPGRADES)) is None:
+    if (upgrade := decode_or_none(operation, _UPGRADES)) is None:
         return None
     return Transaction(
         RulesUpgrade(version=upgrade.body.version), *msgspec.structs.astuple(upgrade)[1:]
     )
 
 
-def check_state(height: int, entries: StateTree) -> None:
+def check_rules_known(height: int, entries: StateTree) -> None:
     """Raise ``UnknownRules`` if the state after block ``height`` is under later rules."""
     stored = entries.get(encode(RULES_VERSION))
     if stored is not None and (version := msgspec.msgpack.decode(stored)) > LATEST_RULES:

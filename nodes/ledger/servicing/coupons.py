@@ -19,7 +19,7 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
-from nodes.ledger.compliance.conditions import check_covered
+from nodes.ledger.compliance.conditions import check_spendable
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.conventions.closed_days import ClosedDays
@@ -143,7 +143,7 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
     page = list(islice(entitled, body.limit))
     is_last_page = next(entitled, None) is None
     total = sum(amount for _, amount in page)
-    check_covered(ctx, series.issuer_account, series.currency, total, E_FUNDS)
+    check_spendable(ctx, series.issuer_account, series.currency, total, E_FUNDS)
     if total:
         ctx.post(series.issuer_account, series.currency, "free", -total)
     for account, amount in page:
@@ -158,7 +158,7 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
     ctx.note("paid", total)
     ctx.note("holders", len(page))
     if is_last_page:
-        coupon = _finish(ctx, income, coupon)
+        coupon = _finish_coupon(ctx, income, coupon)
     ctx.put(coupon_key(series.id, coupon.number), coupon)
 
 
@@ -208,7 +208,7 @@ def credit(
             adjust_freeze(ctx, account, series.currency, Order(order.by, order.order, share))
 
 
-def _finish(ctx: TxContext, income: Income, coupon: Coupon) -> Coupon:
+def _finish_coupon(ctx: TxContext, income: Income, coupon: Coupon) -> Coupon:
     """Mark a fully paid coupon as complete and advance the series to its next coupon."""
     series = income.series
     # For a sukuk, version 1 of the ledger's rules let an auction change the rental after its

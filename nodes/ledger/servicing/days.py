@@ -24,7 +24,7 @@ from nodes.ledger.conventions.calendar import (
 from nodes.ledger.conventions.currencies import CURRENCIES, PKR, USD
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.settlement.entitlement import close_day
+from nodes.ledger.settlement.entitlement import create_market_claims
 from nodes.ledger.store.kinds import DAY, PRICE
 from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.bodies import Body, NewName
@@ -77,7 +77,7 @@ def open_day(ctx: TxContext, body: DayOpen) -> None:
         raise Refused(E_CALENDAR, f"the calendar lists no holidays of {expected.year}: {remedy}")
     if body.date != expected:
         raise Refused(E_DATE, f"the next business day is {expected}")
-    close_day(ctx, previous_business_day(expected, ctx.closed))
+    create_market_claims(ctx, previous_business_day(expected, ctx.closed))
     ctx.put(DAY, Day(expected))
 
 
@@ -156,7 +156,7 @@ def current_fx(ctx: TxContext, currency: str = "") -> FxFix:
     if currency == USD:
         return FxFix(date=ctx.today(), rate_e4=UNIT_E4, currency=USD)
     fix = ctx.get(latest_fx_key(ctx.genesis, currency))
-    oldest = _oldest(ctx)
+    oldest = _oldest_usable_date(ctx)
     if fix is None or fix.date < oldest:
         rate = "rate" if currency == PKR else f"rate of {currency} per {USD}"
         raise Refused(E_FX_STALE, f"no {rate} since {oldest}")
@@ -166,13 +166,13 @@ def current_fx(ctx: TxContext, currency: str = "") -> FxFix:
 def current_price(ctx: TxContext, metal: str) -> PriceFix:
     """The latest price of a metal; E_FX_STALE if it is missing or older than the FX age limit."""
     fix = ctx.get((PRICE, metal))
-    oldest = _oldest(ctx)
+    oldest = _oldest_usable_date(ctx)
     if fix is None or fix.date < oldest:
         raise Refused(E_FX_STALE, f"no price of {metal} since {oldest}")
     return fix
 
 
-def _oldest(ctx: TxContext) -> datetime.date:
+def _oldest_usable_date(ctx: TxContext) -> datetime.date:
     """The earliest date whose exchange rate or metal price is still recent enough to use."""
     days = ctx.genesis.policies.fx_max_age_business_days
     return business_days_before(ctx.today(), days, ctx.closed)

@@ -56,11 +56,11 @@ def add(ctx: TxContext, body: HolidaysAdd) -> None:
     ctx.put(HOLIDAYS, Holidays(tuple(sorted((*added.dates, *new)))))
     # The index "paying" lists the series that still have a coupon to pay.
     for id_ in list(ctx.group("paying")):
-        _reschedule(ctx, id_, before, today)
+        _update_record_date(ctx, id_, before, today)
     ctx.note("added", len(new))
 
 
-def _reschedule(ctx: TxContext, id_: str, before: ClosedDays, today: date) -> None:
+def _update_record_date(ctx: TxContext, id_: str, before: ClosedDays, today: date) -> None:
     """Update a series' next record date after holidays were added. Refuses with E_LATE if a record
     date would move to or from a past day, because the ledger doesn't keep past holdings."""
     series, upcoming = ctx.existing((SERIES, id_)), ctx.existing((UPCOMING, id_))

@@ -21,7 +21,7 @@ from typing import Annotated
 
 import msgspec
 
-from nodes.ledger.compliance.conditions import check_covered, check_denomination
+from nodes.ledger.compliance.conditions import check_denomination, check_spendable
 from nodes.ledger.compliance.programme import release
 from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.schedule import redemption_day
@@ -64,14 +64,14 @@ class Redeem(Body, frozen=True, kw_only=True, tag="REDEEM"):
 
 def redeem(ctx: TxContext, body: Redeem) -> None:
     """REDEEM: pay face value to at most ``limit`` holders, in order of account id."""
-    series = _mature(ctx, body.series)
+    series = _redeemable_series(ctx, body.series)
     ctx.note("series", series.id)
     end_proposals(ctx, series.id)
     holders = ctx.group("holders", series.id)
     page = list(islice(holders, body.limit))
     is_last_page = next(holders, None) is None
     total = sum(face_owed(ctx, series, account) for account in page)
-    check_covered(ctx, series.issuer_account, series.currency, total, E_FUNDS)
+    check_spendable(ctx, series.issuer_account, series.currency, total, E_FUNDS)
     if total:
         ctx.post(series.issuer_account, series.currency, "free", -total)
     cents = sum(_redeem_one(ctx, series, account) for account in page)
@@ -110,12 +110,12 @@ def cancel(ctx: TxContext, body: SecuritiesCancel) -> None:
     if not is_issuers(ctx, series, body.account):
         raise Refused(E_ROLE, f"{body.account} is not the issuer's")
     check_denomination(ctx, asset, amount)
-    check_covered(ctx, body.account, asset, amount, E_FREE_BAL)
+    check_spendable(ctx, body.account, asset, amount, E_FREE_BAL)
     cents = ctx.burn(body.account, asset, amount)
     release(ctx, cents)
 
 
-def _mature(ctx: TxContext, id_: str) -> Series:
+def _redeemable_series(ctx: TxContext, id_: str) -> Series:
     """The series ``id_``; refuses the transaction unless the series can be redeemed today."""
     series = ctx.series(id_)
     if series is None:

@@ -18,10 +18,10 @@ from typing import Annotated, Final, NamedTuple
 import msgspec
 
 from nodes.ledger.compliance.conditions import (
-    check_covered,
     check_denomination,
     check_inflow,
     check_not_frozen,
+    check_spendable,
     verified_account,
 )
 from nodes.ledger.context import TxContext
@@ -111,7 +111,7 @@ def draw(ctx: TxContext, body: CreditDraw) -> None:
     else:
         face = body.face
         check_denomination(ctx, series.id, face)
-        check_covered(ctx, account, series.id, face + body.keep, E_FREE_BAL)
+        check_spendable(ctx, account, series.id, face + body.keep, E_FREE_BAL)
     cash = face * rate // _RATE_SCALE
     if cash:
         ctx.move(series.id, face, (account, "free"), (account, "pledged"))
@@ -161,11 +161,11 @@ def repay(ctx: TxContext, body: CreditRepay) -> None:
         if cash > debt:
             detail = details.ONLY_OWED.text(debt, asset=body.currency, name=ctx.sender.id)
             raise Refused(E_AMOUNT, detail)
-        check_covered(ctx, account, body.currency, cash, E_FUNDS)
+        check_spendable(ctx, account, body.currency, cash, E_FUNDS)
     if cash:
         ctx.burn(account, body.currency, cash)
     debt = _add_debt(ctx, ctx.sender.id, body.currency, -cash)
-    _release(ctx, body, debt)
+    _release_pledges(ctx, body, debt)
     ctx.note("repaid", cash)
     ctx.note("debt", debt)
 
@@ -208,7 +208,7 @@ def _pledges(ctx: TxContext, bank: str, currency: str) -> Iterator[_Pledge]:
                     yield _Pledge(account, series, face, _lending_rate(ctx, id_))
 
 
-def _release(ctx: TxContext, body: CreditRepay, debt: int) -> None:
+def _release_pledges(ctx: TxContext, body: CreditRepay, debt: int) -> None:
     """Release pledges for as long as the remaining ones cover ``debt``, those in ``body.first``
     before the others."""
     pledges = {

@@ -6,11 +6,12 @@ holdings earn nothing. A delivery that was due by the record date but settles la
 delivery works as follows:
 
 - A trade is due on acceptance or on its stated settlement date. Its claim is fixed at the close of
-  the record date (``close_day``) and passes to the buyer on settlement (``pass_on``). If the trade
-  never settles, the seller keeps the coupon. If it is due but not yet funded at the record date,
-  its claim is created only on settlement.
+  the record date (``create_market_claims``) and passes to the buyer on settlement
+  (``pass_claims_to_buyer``). If the trade never settles, the seller keeps the coupon. If it is due
+  but not yet funded at the record date, its claim is created only on settlement.
 - Newly issued securities are due on their auction's settlement date, up to which the buyer pays
-  accrued interest. The issuer owes the buyer the coupons recorded since (``owe_since``).
+  accrued interest. The issuer owes the buyer the coupons recorded since
+  (``credit_missed_coupons``).
 - A forced transfer moves recorded coupons only if the order says so (``move_coupons``).
 
 If neither side has been paid the coupon yet, a claim adjusts their entitlements; otherwise it moves
@@ -31,11 +32,11 @@ from typing import Final, TypeAlias
 
 from msgspec.structs import replace
 
-from nodes.ledger.compliance.conditions import check_covered
+from nodes.ledger.compliance.conditions import check_spendable
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.calendar import previous_business_day
 from nodes.ledger.instruments.bonds import coupon_amount, coupon_e4
-from nodes.ledger.instruments.pricing import round_half_up, share_of_face
+from nodes.ledger.instruments.pricing import round_half_up, unrounded_cash_value
 from nodes.ledger.instruments.schedule import CouponDate, recorded_by, schedule
 from nodes.ledger.settlement import tax
 from nodes.ledger.store import kinds
@@ -82,7 +83,7 @@ class Income:
         """An account's entitlement in minor units, with market claims; 0 for the issuer."""
         if _owner(self._ctx, account) == self._issuer:
             return 0
-        return self.earned_by(self._held(account)) + self._note(account).claims
+        return self.earned_by(self._held(account)) + self._income_note(account).claims
 
     def earned_by(self, quantity: int) -> int:
         """The coupon on ``quantity`` of face value, in minor units."""
@@ -99,7 +100,7 @@ class Income:
         received = max(0, quantity - self._held(account))
         amount = self.earned_on(account, quantity) + self.earned_by(received)
         left = self.transferable(account)
-        unit = share_of_face(self.series.denomination, self._rate_e4)
+        unit = unrounded_cash_value(self.series.denomination, self._rate_e4)
         # Absorb rounding: if the amount differs from all that the seller has left by less than half
         # the coupon on one denomination, the buyer gets exactly what is left.
         return left if 2 * abs(left - amount) < unit else amount
@@ -107,13 +108,13 @@ class Income:
     def transferable(self, account: str) -> int:
         """The part of an account's coupon that is not promised to buyers in pending trades."""
         if _owner(self._ctx, account) == self._issuer:
-            return self._note(account).claims
+            return self._income_note(account).claims
         return self.owed(account) - self.promised(account)
 
     def frozen(self, account: str) -> tuple[int, tuple[Order, ...]]:
         """The frozen part of an account's entitlement, and the orders that freeze it."""
-        orders = self._note(account).orders
-        if self._recorded(account) is None:
+        orders = self._income_note(account).orders
+        if self._recorded_holding(account) is None:
             freeze = self._ctx.get((kinds.FREEZE, account, self.series.id))
             orders = () if freeze is None else freeze.orders
         if not orders:
@@ -134,7 +135,7 @@ class Income:
 
     def forget(self, account: str) -> None:
         """Delete the record-date entries of an account that has been paid."""
-        if self._recorded(account) is not None:
+        if self._recorded_holding(account) is not None:
             self._ctx.put((kinds.RECORDED, *self._key, account), None)
         if self._ctx.get((kinds.INCOME, *self._key, account)) is not None:
             self._ctx.put((kinds.INCOME, *self._key, account), None)
@@ -152,7 +153,7 @@ class Income:
         ctx = self._ctx
         before = [self.owed(account) for account in changes]
         for account, amount in changes.items():
-            note = self._note(account)
+            note = self._income_note(account)
             note = replace(note, claims=note.claims + amount)
             ctx.put((kinds.INCOME, *self._key, account), None if note == NO_NOTE else note)
         coupon = ctx.get((kinds.COUPON, *self._key))
@@ -162,18 +163,18 @@ class Income:
             holders = coupon.holders + sum(map(bool, after)) - sum(map(bool, before))
             ctx.put((kinds.COUPON, *self._key), replace(coupon, total=total, holders=holders))
 
-    def _recorded(self, account: str) -> Recorded | None:
+    def _recorded_holding(self, account: str) -> Recorded | None:
         """The saved record-date holding; None if the holding hasn't changed since that date."""
         return self._ctx.get((kinds.RECORDED, *self._key, account))
 
     def _held(self, account: str) -> int:
         """The account's holding at the record date."""
-        recorded = self._recorded(account)
+        recorded = self._recorded_holding(account)
         if recorded is None:
             return self._ctx.balance(account, self.series.id).total
         return recorded.quantity
 
-    def _note(self, account: str) -> IncomeNote:
+    def _income_note(self, account: str) -> IncomeNote:
         """The account's market claims and freeze orders for this coupon."""
         return self._ctx.get((kinds.INCOME, *self._key, account)) or NO_NOTE
 
@@ -209,9 +210,9 @@ def is_cum_coupon(ctx: TxContext, deal: Deal, due: date, coupon: CouponDate) -> 
     return due <= coupon.record_date
 
 
-def close_day(ctx: TxContext, day: date) -> None:
+def create_market_claims(ctx: TxContext, day: date) -> None:
     """Create the market claims of pending trades for coupons whose record date is ``day``."""
-    for id_ in _traded(ctx):
+    for id_ in _traded_assets(ctx):
         upcoming = ctx.get((kinds.UPCOMING, id_))
         if upcoming is None or upcoming.record_date > day:
             continue
@@ -221,7 +222,7 @@ def close_day(ctx: TxContext, day: date) -> None:
                 _claim_for_pending(ctx, series, coupon)
 
 
-def _traded(ctx: TxContext) -> Iterator[str]:
+def _traded_assets(ctx: TxContext) -> Iterator[str]:
     """The distinct assets that pending trades are to deliver."""
     after = ""
     while member := next(ctx.group("trades", after=after), ""):
@@ -261,7 +262,7 @@ def drop_claims(ctx: TxContext, id_: str) -> MarketClaims | None:
     return claims
 
 
-def pass_on(ctx: TxContext, instruction: Instruction) -> None:
+def pass_claims_to_buyer(ctx: TxContext, instruction: Instruction) -> None:
     """Pass a settled trade's market claims from the seller to the buyer."""
     pending = (drop_claims(ctx, instruction.id) or MarketClaims(())).claims
     claims_late = ctx.rules.late_market_claims and ctx.get(kinds.DAY) is not None
@@ -270,22 +271,22 @@ def pass_on(ctx: TxContext, instruction: Instruction) -> None:
     if series is None:  # one currency against another
         return
     for claim in pending:
-        _transfer(ctx, instruction, Income(ctx, series, claim.number), claim, claim.amount)
+        _transfer_coupon(ctx, instruction, Income(ctx, series, claim.number), claim, claim.amount)
     # A trade that was funded only after a record date has no stored claim for it, so create one.
     seller, quantity = instruction.delivery.source, instruction.delivery.amount
     if not due:
         return
-    for number in _recorded_since(ctx, series, instruction, due):
+    for number in _coupons_recorded_since(ctx, series, instruction, due):
         if all(claim.number != number for claim in pending):
             income = Income(ctx, series, number)
             amount, cover = income.earned_by(quantity), 0
             if not income.is_paid(seller):
                 amount = income.carried_by(seller, quantity)
                 cover = income.transferable(seller) - income.frozen(seller)[0]
-            _transfer(ctx, instruction, income, MarketClaim(number, amount), cover)
+            _transfer_coupon(ctx, instruction, income, MarketClaim(number, amount), cover)
 
 
-def _recorded_since(ctx: TxContext, series: Series, deal: Deal, due: date) -> Iterator[int]:
+def _coupons_recorded_since(ctx: TxContext, series: Series, deal: Deal, due: date) -> Iterator[int]:
     """Yield the numbers of the coupons that belong to the buyer of a late delivery, and whose
     record dates have passed."""
     upcoming = ctx.get((kinds.UPCOMING, series.id))
@@ -296,7 +297,7 @@ def _recorded_since(ctx: TxContext, series: Series, deal: Deal, due: date) -> It
                 yield coupon.number
 
 
-def _transfer(
+def _transfer_coupon(
     ctx: TxContext, instruction: Instruction, income: Income, claim: MarketClaim, cover: int
 ) -> None:
     """Give a buyer the coupon it is owed. Up to the amount ``cover`` is moved from the seller's
@@ -312,11 +313,11 @@ def _transfer(
         payer = income_account(ctx, seller)
         if ctx.balance(payer, income.series.currency).free < rest:
             payer = instruction.payment.target
-        check_covered(ctx, payer, income.series.currency, rest, E_FUNDS)
-        _pay(ctx, income.series, MarketClaim(claim.number, rest), payer, buyer)
+        check_spendable(ctx, payer, income.series.currency, rest, E_FUNDS)
+        _pay_claim(ctx, income.series, MarketClaim(claim.number, rest), payer, buyer)
 
 
-def owe_since(
+def credit_missed_coupons(
     ctx: TxContext, series: Series, deal: Offer | Auction, account: str, quantity: int
 ) -> None:
     """Credit the buyer of a late-settling issue with the coupons recorded since its due date."""
@@ -331,10 +332,10 @@ def owe_since(
         claim = MarketClaim(coupon.number, income.earned_by(quantity))
         if income.is_paid(account):
             issuer = series.issuer_account
-            check_covered(ctx, issuer, series.currency, claim.amount, E_FUNDS)
+            check_spendable(ctx, issuer, series.currency, claim.amount, E_FUNDS)
             if withheld := tax.withhold(ctx, series, account, claim.amount):
                 ctx.post(issuer, series.currency, "free", -withheld)
-            _pay(ctx, series, replace(claim, amount=claim.amount - withheld), issuer, account)
+            _pay_claim(ctx, series, replace(claim, amount=claim.amount - withheld), issuer, account)
         else:
             income.change({account: claim.amount})
             ctx.note(f"claim.{claim.number}", claim.amount)
@@ -365,7 +366,7 @@ def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target:
         ctx.note(f"claim.{coupon.number}", amount)
 
 
-def _pay(ctx: TxContext, series: Series, claim: MarketClaim, payer: str, payee: str) -> None:
+def _pay_claim(ctx: TxContext, series: Series, claim: MarketClaim, payer: str, payee: str) -> None:
     """Settle a market claim in cash, because the coupon has already been paid out."""
     ctx.move(series.currency, claim.amount, (payer, "free"), (income_account(ctx, payee), "free"))
     ctx.note(f"claim_paid.{claim.number}", claim.amount)

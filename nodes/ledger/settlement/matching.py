@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from nodes.ledger.compliance.conditions import (
     check_inflow,
     check_licensed,
-    check_rules,
+    check_transfer_rules,
     verified_account,
 )
 from nodes.ledger.compliance.halts import check_not_halted
@@ -81,7 +81,7 @@ def blockers(block: BlockScope, instruction: Instruction) -> Blockers:
     with suppress(Refused):
         for lot in instruction.legs:
             source, target = queue.check_payable(probe, lot)
-            check_rules(probe, lot.asset, source, target, lot.amount, consume=False)
+            check_transfer_rules(probe, lot.asset, source, target, lot.amount, consume=False)
         settle(probe, instruction)
     return dict.fromkeys(probe.read, 0)
 
@@ -94,4 +94,4 @@ def settle(ctx: TxContext, instruction: Instruction) -> None:
     ctx.note("dvp", instruction.id)
     dvp.reserve(ctx, instruction)
     dvp.deliver(ctx, instruction)
-    queue.leave(ctx, instruction.counterparty, instruction.arrival)
+    queue.leave_queue(ctx, instruction.counterparty, instruction.arrival)

@@ -13,14 +13,14 @@ authority, or pledged for credit.
 from __future__ import annotations
 
 from nodes.ledger.compliance.conditions import (
-    check_covered,
     check_denomination,
     check_inflow,
-    check_rules,
+    check_spendable,
+    check_transfer_rules,
     check_travel_rule,
     verified_account,
 )
-from nodes.ledger.compliance.minters import check_authority
+from nodes.ledger.compliance.minters import check_may_mint
 from nodes.ledger.context import TxContext
 from nodes.ledger.values.bodies import Body, DealStep, Digest, Leg, Money, Name, OneLeg
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS, E_ROLE, Refused
@@ -50,7 +50,7 @@ def mint_cash(ctx: TxContext, body: CashMint) -> None:
     # Securities are created only by issuing them, which also counts them as debt.
     _check_currency(ctx, body.amount.asset)
     # The role alone doesn't say which currency the sender may create, or how much of it.
-    check_authority(ctx, body.amount.asset, body.amount.amount)
+    check_may_mint(ctx, body.amount.asset, body.amount.amount)
     account = verified_account(ctx, body.account)
     # A custodian is the bank or exchange that keeps an investor's account. Without this check,
     # minting would bring money to a custodian that may no longer receive transfers.
@@ -81,9 +81,9 @@ def burn_cash(ctx: TxContext, body: CashBurn) -> None:
     _check_currency(ctx, body.amount.asset)
     # Only a party that may mint this currency may burn it. The amount is 0, because burning uses up
     # none of a minter's allowance.
-    check_authority(ctx, body.amount.asset, 0)
+    check_may_mint(ctx, body.amount.asset, 0)
     # Burning reserved or frozen cash would leave a trade unfunded, or defeat a freeze.
-    check_covered(ctx, body.account, body.amount.asset, body.amount.amount, E_FUNDS)
+    check_spendable(ctx, body.account, body.amount.asset, body.amount.amount, E_FUNDS)
     ctx.burn(body.account, body.amount.asset, body.amount.amount)
 
 
@@ -121,10 +121,10 @@ def transfer(ctx: TxContext, body: Transfer) -> None:
     check_denomination(ctx, asset, amount)
     # There are no overdrafts. Checking only the free part also keeps the payer from spending what
     # it has already promised in a trade.
-    check_covered(ctx, source.id, asset, amount, E_FREE_BAL)
+    check_spendable(ctx, source.id, asset, amount, E_FREE_BAL)
     # A series can restrict who may hold and transfer it. This check also counts the amount towards
     # the payer's transfer limit, or many small transfers could get round that limit.
-    check_rules(ctx, asset, source, target, amount)
+    check_transfer_rules(ctx, asset, source, target, amount)
     # The travel rule against money laundering: a large payment between exchanges must identify its
     # payer and payee. The ledger gets only a hash, so that it stores no personal data.
     check_travel_rule(ctx, source, target, asset, amount, body.travel_hash)

@@ -3,8 +3,8 @@
     QUEUED --> SETTLED, CANCELLED or EXPIRED
 
 A queued payment reserves nothing. ``queue_cycle`` settles and expires payments at the end of a
-block. The queue's size is limited, so ``enter`` and ``leave`` count what waits in it, for each
-party and in total. Trades that wait for funds (see ``matching``) count too.
+block. The queue's size is limited, so ``enter`` and ``leave_queue`` count what waits in it, for
+each party and in total. Trades that wait for funds (see ``matching``) count too.
 
 Each transaction type has a struct and a function that executes it. The struct's upper-case
 attributes tell other code how to describe and classify the type; see ``Body``.
@@ -86,7 +86,7 @@ def enqueue(ctx: TxContext, body: PaymentQueue) -> None:
         urgent=body.urgent or msgspec.UNSET,
     )
     ctx.put((PAYMENT, id_), payment)
-    _describe(ctx, payment)
+    _note_payment(ctx, payment)
     if body.deadline_us is not None:
         ctx.note("deadline_us", body.deadline_us)
 
@@ -115,7 +115,7 @@ def cancel(ctx: TxContext, body: PaymentCancel) -> None:
         raise Refused(E_STATE, f"{body.id} is {payment.status}")
     if is_overdue(ctx, payment):
         raise Refused(E_DEADLINE, f"{body.id} expired")
-    finish(ctx, payment, "CANCELLED")
+    finish_payment(ctx, payment, "CANCELLED")
 
 
 def check_payable(ctx: TxContext, lot: Lot) -> tuple[Account, Account]:
@@ -134,13 +134,13 @@ def is_overdue(ctx: TxContext, payment: Payment) -> bool:
     return QueueRules.is_overdue(payment, ctx.block.time_us - ctx.stopped_us)
 
 
-def finish(
+def finish_payment(
     ctx: TxContext, payment: Payment, status: Literal["SETTLED", "CANCELLED", "EXPIRED"]
 ) -> None:
     """Take a payment out of the queue, and describe it in the receipt."""
     ctx.put((PAYMENT, payment.id), replace(payment, status=status))
-    _describe(ctx, payment)
-    leave(ctx, payment.payer, payment.arrival)
+    _note_payment(ctx, payment)
+    leave_queue(ctx, payment.payer, payment.arrival)
 
 
 def enter(ctx: TxContext) -> Arrival:
@@ -157,7 +157,7 @@ def enter(ctx: TxContext) -> Arrival:
     return Arrival(total.entered + 1, ctx.block.time_us)
 
 
-def leave(ctx: TxContext, party: str, arrival: Arrival) -> None:
+def leave_queue(ctx: TxContext, party: str, arrival: Arrival) -> None:
     """Decrement the party's count of queued payments and trades; note the wait in the receipt."""
     for key in ((QUEUE, party), (QUEUE,)):
         count = ctx.existing(key)
@@ -166,7 +166,7 @@ def leave(ctx: TxContext, party: str, arrival: Arrival) -> None:
     ctx.note("queued_us", ctx.block.time_us - arrival.time_us)
 
 
-def _describe(ctx: TxContext, payment: Payment) -> None:
+def _note_payment(ctx: TxContext, payment: Payment) -> None:
     ctx.note("payment", payment.id)
     for name in ("source", "target", "asset", "amount"):
         ctx.note(name, getattr(payment.lot, name))

@@ -44,7 +44,7 @@ def run(block: BlockScope) -> Actions:
         state.agenda = Agenda((kind, id_) for kind, name in kinds for id_ in state.group((name,)))
     agenda = state.agenda
     agenda.update(agenda.unseen.union(block.changes), block.get)
-    for type_name, ctx in _cycle(block, agenda):
+    for type_name, ctx in _run_cycle(block, agenda):
         yield type_name, ctx
         agenda.update(ctx.keys, block.get)
     agenda.unseen.clear()
@@ -52,26 +52,26 @@ def run(block: BlockScope) -> Actions:
     agenda.unseen.update(block.changes)
 
 
-def _cycle(block: BlockScope, agenda: Agenda) -> Actions:
+def _run_cycle(block: BlockScope, agenda: Agenda) -> Actions:
     # Deadlines may stand still while the ledger is paused, so leave that time out.
     clock_us = block.time_us - TxContext(block, None).stopped_us
     for payment in agenda.payments.overdue(clock_us):
         ctx = TxContext(block, None)
-        queue.finish(ctx, payment, "EXPIRED")
+        queue.finish_payment(ctx, payment, "EXPIRED")
         yield PAYMENT_EXPIRE, ctx
     if block.get(PAUSED) is not None:
         return
     for number in range(1, MAX_PASSES + 1):
         if agenda.payments.woken:
-            yield from _net(block, agenda)
+            yield from _settle_by_netting(block, agenda)
             agenda.payments.woken.clear()  # the netting has settled every payment that it could
         waiting = len(agenda)
-        yield from _retry(block, agenda, number)
+        yield from _retry_trades(block, agenda, number)
         if len(agenda) == waiting:
             return
 
 
-def _net(block: BlockScope, agenda: Agenda) -> Actions:
+def _settle_by_netting(block: BlockScope, agenda: Agenda) -> Actions:
     """Post the net positions of the payments that can settle, then give each one its receipt."""
     ctx = TxContext(block, None)
     settled = agenda.payments.settleable(
@@ -88,7 +88,7 @@ def _net(block: BlockScope, agenda: Agenda) -> Actions:
     yield NETTING, ctx
     for payment in settled:
         ctx = TxContext(block, None)
-        queue.finish(ctx, payment, "SETTLED")
+        queue.finish_payment(ctx, payment, "SETTLED")
         yield PAYMENT_SETTLE, ctx
 
 
@@ -112,7 +112,7 @@ def _permitted(block: BlockScope, agenda: Agenda, payments: list[Payment]) -> li
     return permitted
 
 
-def _retry(block: BlockScope, agenda: Agenda, number: int) -> Actions:
+def _retry_trades(block: BlockScope, agenda: Agenda, number: int) -> Actions:
     """Try to settle each matched trade that isn't asleep, as a part of pass ``number``."""
     for trade in agenda.awake_trades():
         ctx = TxContext(block, None)

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.terms import MAX_HOLDER_RATES, HolderRate, TaxRate
-from nodes.ledger.instruments.pricing import round_half_up, share_of_face
+from nodes.ledger.instruments.pricing import round_half_up, unrounded_cash_value
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import ACCOUNT, PARTY, SERIES
 from nodes.ledger.values.bodies import Body, Name
@@ -58,7 +58,7 @@ def due_on(ctx: TxContext, series: Series, account: str, income: int) -> int:
     by_country = (rate.rate_e4 for rate in tax.countries if rate.country == owner.country)
     by_holder = (rate.rate_e4 for rate in series.holder_rates if rate.party == owner.id)
     rate_e4 = next(by_holder, next(by_country, tax.rate_e4))
-    return round_half_up(share_of_face(income, rate_e4))
+    return round_half_up(unrounded_cash_value(income, rate_e4))
 
 
 def withhold(ctx: TxContext, series: Series, account: str, income: int) -> int:

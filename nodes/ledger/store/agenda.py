@@ -65,11 +65,11 @@ class Agenda:
                 if isinstance(value, Payment | Instruction) and value.status in WAITING:
                     self._add(key, value, get)
             if self._sleepers:
-                self._wake(key, level(value))
+                self._wake_blocked(key, level(value))
                 # A sleeper may also wait for a change in an index that lists this entry.
                 if value is not None:
                     for index, _ in groups_of(key, value):
-                        self._wake(index, 0)
+                        self._wake_blocked(index, 0)
 
     @property
     def has_awake_trades(self) -> bool:
@@ -101,7 +101,7 @@ class Agenda:
         if isinstance(item, Payment):
             self.payments.add(item, level(get((BALANCE, item.lot.source, item.lot.asset))))
         else:
-            self._awake.add((_number(item), key))
+            self._awake.add((_arrival_number(item), key))
 
     def _remove(self, key: Key) -> None:
         if key not in self._items:
@@ -111,7 +111,7 @@ class Agenda:
         if isinstance(item, Payment):
             self.payments.remove(item)
 
-    def _wake(self, blocker: Key, reached: int) -> None:
+    def _wake_blocked(self, blocker: Key, reached: int) -> None:
         """Mark for retry all that sleep on ``blocker`` and need at most the level ``reached``."""
         sleepers = self._sleepers.get(blocker)
         if not sleepers:
@@ -122,12 +122,12 @@ class Agenda:
             if isinstance(item, Payment):
                 self.payments.wake(item)
             else:
-                self._awake.add((_number(item), key))
+                self._awake.add((_arrival_number(item), key))
 
     def _unlist(self, key: Key) -> None:
         """Remove the payment or trade ``key`` from the blocked lists and from the retry list."""
         if key not in self._blockers:
-            self._awake.discard((_number(self._items[key]), key))
+            self._awake.discard((_arrival_number(self._items[key]), key))
             return
         for blocker, wanted in self._blockers.pop(key).items():
             sleepers = self._sleepers[blocker]
@@ -136,7 +136,7 @@ class Agenda:
                 del self._sleepers[blocker]
 
 
-def _number(item: Payment | Instruction) -> int:
+def _arrival_number(item: Payment | Instruction) -> int:
     """The position of a payment or trade in the order of arrival."""
     assert item.arrival, "a waiting payment or trade has an arrival"
     return item.arrival.number

@@ -60,7 +60,7 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     - claiming: the trades whose buyer has a claim to a coupon.
     - paying, collateral, commodity: the series with unpaid coupons, with terms as collateral, and
       of one commodity.
-    - spellings: see ``_spellings``.
+    - spellings: see ``_lower_case_index_entries``.
     """
     kind = key[0]
     if kind == kinds.BALANCE:
@@ -72,9 +72,9 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     if kind == kinds.LIVE_OFFER:
         return ((("offers",), key[1]),)
     if type(value) is Account:
-        return ((("accounts", value.owner), key[1]), *_spellings(kind, key[1]))
+        return ((("accounts", value.owner), key[1]), *_lower_case_index_entries(kind, key[1]))
     if kind == kinds.PARTY:
-        return _spellings(kind, key[1])
+        return _lower_case_index_entries(kind, key[1])
     if type(value) is Instruction:
         return (
             (("live", value.series), key[1]),
@@ -96,7 +96,7 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     return ()
 
 
-def _spellings(kind: str, id_: str) -> tuple[tuple[Key, str], ...]:
+def _lower_case_index_entries(kind: str, id_: str) -> tuple[tuple[Key, str], ...]:
     """Indexes a party or account id by its lower-case form, so that the ledger can detect a new
     party id that differs from an existing id only in case.
 

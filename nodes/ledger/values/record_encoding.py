@@ -17,7 +17,7 @@ _LONG_MAP: Final = 0xDE
 """The header of a longer map. Two bytes with the number of entries follow."""
 
 
-def with_short_header(record: msgspec.Struct) -> bytes:
+def encode_with_short_header(record: msgspec.Struct) -> bytes:
     """The record's bytes, with the shortest header for the fields that it sets.
 
     msgspec chooses the header by the fields that a struct declares. So a 16th field would change

@@ -37,7 +37,7 @@ _LUNAR: Final = ("buddhist", "hindu", "islamic", "mongolian", "sinhala", "tibeta
 """The calendars whose future dates await an announcement. The Chinese one is computed exactly."""
 
 
-def whole_days(calendar: Any) -> Named:
+def full_day_holidays(calendar: Any) -> Named:
     """The holidays of a calendar without its half days."""
     days = (
         day for day in sorted(calendar) if not all(map(_HALF_DAY.search, calendar.get_list(day)))
@@ -48,7 +48,7 @@ def whole_days(calendar: Any) -> Named:
 def further_bank_holidays(country: Any) -> Named:
     """The working days of a country's calendar on which its banks are known to close."""
     categories, names = _BANKS_CLOSE.get(country.country, ((), ""))
-    candidates = _further(country, categories, None)
+    candidates = _category_holidays(country, categories, None)
     return {day: name for day, name in candidates.items() if re.search(names, name)}
 
 
@@ -56,7 +56,7 @@ def possible_bank_holidays(country: Any) -> Named:
     """The working days of a country's calendar on which its banks may close, if neither the package
     nor ``further_bank_holidays`` says when they do."""
     is_known = country.country in _BANKS_CLOSE or "bank" in country.supported_categories
-    return {} if is_known else _further(country, _UNCLEAR, country.subdiv)
+    return {} if is_known else _category_holidays(country, _UNCLEAR, country.subdiv)
 
 
 def estimates(calendar: Any) -> Named:
@@ -66,17 +66,17 @@ def estimates(calendar: Any) -> Named:
     )
     for name in _LUNAR:  # many countries hide the label, and few have a parameter for it
         setattr(labelled, f"_{name}_calendar_show_estimated", True)
-    names = {day: labelled.get(day, "") for day in whole_days(calendar)}
+    names = {day: labelled.get(day, "") for day in full_day_holidays(calendar)}
     return {day: name for day, name in names.items() if "estimated" in name.lower()}
 
 
-def _further(country: Any, categories: Iterable[str], region: str | None) -> Named:
+def _category_holidays(country: Any, categories: Iterable[str], region: str | None) -> Named:
     """The holidays of some categories that fall on working days of a country's calendar."""
     listed = [category for category in categories if category in country.supported_categories]
     if not listed:
         return {}
     other = type(country)(years=country.years, subdiv=region, categories=listed, language="en_US")
-    closed, candidates = whole_days(country), whole_days(other).items()
+    closed, candidates = full_day_holidays(country), full_day_holidays(other).items()
     return {
         day: name for day, name in candidates if day not in closed and not country.is_weekend(day)
     }

@@ -20,16 +20,16 @@ from scenarios.errors import did_you_mean, quoted
 from scenarios.files.calendars.bank_holidays import (
     Named,
     estimates,
+    full_day_holidays,
     further_bank_holidays,
     possible_bank_holidays,
-    whole_days,
 )
 from scenarios.files.calendars.coverage import warn_of_missing_years
 from scenarios.files.calendars.holidays import extent
 from scenarios.files.calendars.weekends import Weekends, weekly_closures
 from scenarios.files.decoding.sheets import FileError
 from scenarios.files.summary import FileSummary
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.tables.meanings import Meanings
 
 YEARS_AHEAD: Final = 30
@@ -60,11 +60,11 @@ def named_holidays(
     years = range(first_year - 1, first_year + YEARS_AHEAD + 1)
     # The package's own warnings are silenced; warn_of_missing_years reports gaps in any calendar.
     with warnings.catch_warnings(action="ignore"):
-        calendar = _calendar(name, years)
+        calendar = _build_calendar(name, years)
         banking = further_bank_holidays(calendar) if is_country else {}
         possible = possible_bank_holidays(calendar) if is_country else {}
         estimated = [entry for entry in estimates(calendar).items() if entry[0].year >= first_year]
-    days = sorted(whole_days(calendar) | (banking if meanings.bank_holidays else {}))
+    days = sorted(full_day_holidays(calendar) | (banking if meanings.bank_holidays else {}))
     if not any(day.year == first_year for day in days):
         known = f"{calendar.start_year} to {calendar.end_year}"
         raise FileError(f"{name} has no holidays in {first_year}; it covers {known}")
@@ -81,10 +81,10 @@ def named_holidays(
         closures = weekly_closures(calendar.is_weekend, first_year, days[-1].year)
         weekends.add(closures, summary, lambda: _or_market(calendar) if is_country else "")
     warn_of_missing_years(calendar, years, summary)
-    if not meanings.bank_holidays and (example := _example(banking, first_year)):
+    if not meanings.bank_holidays and (example := _describe_first_day(banking, first_year)):
         text = f"banks also close on days that stay open here, such as {example}"
         summary.caution(f"{text}; to close on them, set schema = 3{_or_market(calendar)}", banking)
-    if example := _example(possible, first_year):
+    if example := _describe_first_day(possible, first_year):
         text = f"banks may also close on optional or government holidays, such as {example}"
         summary.caution(
             f"{text}; to close on them, add their dates{_or_market(calendar)}", possible
@@ -94,7 +94,7 @@ def named_holidays(
     return days
 
 
-def _example(days: Named, first_year: int) -> str:
+def _describe_first_day(days: Named, first_year: int) -> str:
     """Describe the first of ``days`` in or after ``first_year``; "" if there is none."""
     return next((f"{day} ({name})" for day, name in days.items() if day.year >= first_year), "")
 
@@ -102,7 +102,7 @@ def _example(days: Named, first_year: int) -> str:
 def _or_market(country: Any) -> str:
     """Return ", or name a market (…)" to end a piece of advice; "" if the country has none."""
     markets = _markets_of(country)
-    return f", or name a market ({listed(markets, 4)})" if markets else ""
+    return f", or name a market ({join_capped(markets, 4)})" if markets else ""
 
 
 def _warn_of_regions(national: Any, closed: set[date], years: range, summary: FileSummary) -> None:
@@ -112,7 +112,7 @@ def _warn_of_regions(national: Any, closed: set[date], years: range, summary: Fi
     for region in national.subdivisions:
         name = f"country:{national.country}-{region}"
         with warnings.catch_warnings(action="ignore"):  # the missing years are reported already
-            days = sorted(_calendar(name, years).items())
+            days = sorted(_build_calendar(name, years).items())
         if extra := [
             entry for entry in days if entry[0] not in closed and not national.is_weekend(entry[0])
         ]:
@@ -122,9 +122,9 @@ def _warn_of_regions(national: Any, closed: set[date], years: range, summary: Fi
     (day, title), _ = Counter(chain(*by_region.values())).most_common(1)[0]
     is_everywhere = len(by_region) == len(national.subdivisions)
     text = f"{'all' if is_everywhere else 'some'} regions have further holidays, such as {day} "
-    text += f"({title}); to close on them, name a region ({listed(by_region, 4)})"
+    text += f"({title}); to close on them, name a region ({join_capped(by_region, 4)})"
     if markets := _markets_of(national):
-        text += f" or a market ({listed(markets, 4)})"
+        text += f" or a market ({join_capped(markets, 4)})"
     if is_everywhere:
         summary.warn(text)
     else:
@@ -156,7 +156,7 @@ def _all_markets() -> dict[str, Any]:
     return {f"market:{code}": getattr(holidays, code)() for code in codes}
 
 
-def _calendar(name: str, years: range) -> Any:
+def _build_calendar(name: str, years: range) -> Any:
     """Build the calendar of public holidays, and of bank holidays where these are listed apart."""
     import holidays
 

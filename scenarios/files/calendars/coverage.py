@@ -12,7 +12,7 @@ from datetime import date
 from typing import Any, Final
 
 from scenarios.files.summary import FileSummary
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _LAST_DECREED_YEAR: Final = 2027
 """A holiday that vanishes by this year may really have been abolished or renamed. No such decision
@@ -36,9 +36,9 @@ def warn_of_missing_years(calendar: Any, years: range, summary: FileSummary) -> 
         if known[-1] < covered[-1]:
             by_last_year[known[-1]].append(name)
     if by_last_year:
-        span = _span(max(min(by_last_year) + 1, covered[0]), covered[-1])
+        span = _describe_years(max(min(by_last_year) + 1, covered[0]), covered[-1])
         ends = (
-            f"after {year} it lacks {listed(by_last_year[year], 3)}"
+            f"after {year} it lacks {join_capped(by_last_year[year], 3)}"
             for year in sorted(by_last_year)
         )
         # Warn even if the run ends earlier, because its bonds may have payments in those years.
@@ -48,8 +48,8 @@ def warn_of_missing_years(calendar: Any, years: range, summary: FileSummary) -> 
     # ``years`` begins one year before the run.
     first_run_year = years[1]
     if late and first_run_year < _FIRST_TABLE_YEAR:
-        span = _span(first_run_year, _FIRST_TABLE_YEAR - 1)
-        lacks = f"before {_FIRST_TABLE_YEAR} it lacks {listed(late, 3)}"
+        span = _describe_years(first_run_year, _FIRST_TABLE_YEAR - 1)
+        lacks = f"before {_FIRST_TABLE_YEAR} it lacks {join_capped(late, 3)}"
         summary.caution(f"the calendar covers {span} only in part: {lacks}; {remedy}")
 
     # The ledger refuses to open a year without any holiday, but a second calendar could hide the
@@ -86,5 +86,5 @@ def _ended_tables(calendar: Any, covered: range) -> dict[str, list[int]]:
     return tables
 
 
-def _span(first: int, last: int) -> str:
+def _describe_years(first: int, last: int) -> str:
     return f"the year {first}" if first == last else f"the years {first} to {last}"

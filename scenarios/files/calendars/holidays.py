@@ -27,9 +27,9 @@ from scenarios.files.header import Column, Header, find
 from scenarios.files.locales.moments import weekdays_named
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import SECTION, Record, Table
-from scenarios.files.remedies import converted
-from scenarios.files.unused import account_for
-from scenarios.syntax.toml_writer import inline
+from scenarios.files.remedies import convert_records
+from scenarios.files.unused import check_unused_columns
+from scenarios.syntax.toml_writer import to_inline_toml
 
 LONGEST: Final = 60
 """The maximum length of one holiday in days; a longer one is treated as an input error."""
@@ -60,7 +60,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     try:
         header = find(sheets, _COLUMNS, options)
     except FileError as error:
-        bare = _bare_list(sheets, may_be_table=isinstance(error, OptionNeeded))
+        bare = _bare_list_header(sheets, may_be_table=isinstance(error, OptionNeeded))
         if bare is None:
             raise
         header = bare
@@ -73,7 +73,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     for name, index in chosen.items():
         wanted = options.where[name]
         regions.check_choice(name, [record.at(index) for record in records], wanted, options)
-        regions.question_general(name, list(_dated(parsed, records, index)), options)
+        regions.warn_of_dropped_national(name, list(_dated(parsed, records, index)), options)
         records = [record for record in records if regions.applies(record.at(index), wanted)]
     if not records:
         raise FileError("no holiday is left; choose another region in where", remedy=Remedy.STATED)
@@ -85,11 +85,11 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     naming = [header for index, header in parsed.unread.items() if _names_holidays(parsed, index)]
     if len(naming) == 1:  # A second such column may name regions.
         harmless.append(re.escape(words(naming[0])))
-    for index in account_for(parsed, _COLUMNS, options, harmless="|".join(harmless)):
+    for index in check_unused_columns(parsed, _COLUMNS, options, harmless="|".join(harmless)):
         _warn_of_yes_no_column(parsed, index, options)
 
     days_of = partial(_days_of, parsed=parsed, options=options)
-    entries = converted(parsed, days_of, options, records)[0]
+    entries = convert_records(parsed, days_of, options, records)[0]
     # Most holidays last one day. If none does, the end dates are probably exclusive.
     if options.ends is None and all(len(entry) > 1 for entry in entries):
         cause = "no holiday ends on its first day, and each end date is taken to be closed too"
@@ -108,7 +108,7 @@ def _days_of(record: Record, parsed: Table, options: Reading) -> Days:
     """The days of one row's holiday, from its first to its last. Raises ``FileError``."""
     if "date" not in record.cells and record.at(0) and not any(record.row[1:]):
         text = "the date is missing; if this is a heading, select its rows with where = "
-        raise FileError(text + inline({SECTION: record.at(0)}), record.line)
+        raise FileError(text + to_inline_toml({SECTION: record.at(0)}), record.line)
     first = parsed.date(record.required("date"))
     last = parsed.date(record.cells["until"]) if "until" in record.cells else first
     if options.ends == "exclusive" and "until" in record.cells:
@@ -116,7 +116,7 @@ def _days_of(record: Record, parsed: Table, options: Reading) -> Days:
             text = 'with ends = "exclusive", a holiday must end after its first day'
             raise FileError(f"{text}; correct the row or the option", record.line, 0, Remedy.STATED)
         last -= datetime.timedelta(1)
-    return list(span(first, last, record.line))
+    return list(days_in_span(first, last, record.line))
 
 
 def _names_holidays(parsed: Table, index: int) -> bool:
@@ -126,7 +126,7 @@ def _names_holidays(parsed: Table, index: int) -> bool:
     """
     header, rows = parsed.unread[index], list(_dated(parsed, list(parsed.records), index))
     cells = [cell for cell, _ in rows]
-    if _KIND_HEADER.search(words(header)) or regions.names_regions(header, cells):
+    if _KIND_HEADER.search(words(header)) or regions.is_region_column(header, cells):
         return False
     for cell in cells:
         if not any(map(str.isalpha, cell)) or regions.is_code(cell) or regions.is_all(cell):
@@ -150,7 +150,9 @@ def _warn_of_yes_no_column(parsed: Table, index: int, options: Reading) -> None:
         if WEEKDAY_HEADER.fullmatch(header) and all(map(weekdays_named, values)):
             return  # weekday names, which are checked against the dates elsewhere
         cause = f'every row closes the market, whether "{header}" is "{values[0]}" or "{values[1]}"'
-        question = f"select the holidays with where = {inline({header: 'VALUE'})}; if all rows are"
+        question = (
+            f"select the holidays with where = {to_inline_toml({header: 'VALUE'})}; if all rows are"
+        )
         options.warn(cause, f"{question} holidays", parsed.records[0].line, ignore=[header])
 
 
@@ -178,12 +180,12 @@ def _chosen_regions(header: Header, options: Reading) -> dict[str, int]:
         for index in (n for n, cell in enumerate(header.title) if same(cell, name)):
             cells = [str(row.cells[index]) for row in rows if index < len(row.cells)]
             has_general = not _KIND_HEADER.search(words(name)) and any(map(regions.is_all, cells))
-            if has_general or regions.names_regions(name, cells):
+            if has_general or regions.is_region_column(name, cells):
                 chosen[name] = index
     return chosen
 
 
-def _bare_list(sheets: list[Sheet], *, may_be_table: bool) -> Header | None:
+def _bare_list_header(sheets: list[Sheet], *, may_be_table: bool) -> Header | None:
     """Recognise a list of dates without a header row, and make up a ``Header`` for it.
 
     Returns None if there is no such list. A row with two dates raises ``FileError``, unless
@@ -222,7 +224,7 @@ def extent(days: Iterable[datetime.date]) -> str:
     )
 
 
-def span(
+def days_in_span(
     first: datetime.date, last: datetime.date, line: int
 ) -> Iterator[tuple[datetime.date, int]]:
     """Yield (date, line) for each day from ``first`` to ``last``. Raises ``FileError``."""

@@ -27,13 +27,13 @@ from zoneinfo import ZoneInfo
 
 from scenarios.errors import WithRemedy, quoted
 from scenarios.files.calendars import regions
-from scenarios.files.calendars.holidays import Days, closed_weeks, extent, span
-from scenarios.files.calendars.recurrence import Timing, Zones, listed
+from scenarios.files.calendars.holidays import Days, closed_weeks, days_in_span, extent
+from scenarios.files.calendars.recurrence import Timing, Zones, property_values
 from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.options import FileTable, OptionNeeded, Reading
 from scenarios.files.unused import question
-from scenarios.support.short_lists import listed as first_few
-from scenarios.syntax.toml_writer import inline
+from scenarios.support.short_lists import join_capped as first_few
+from scenarios.syntax.toml_writer import to_inline_toml
 
 ICALENDAR: Final = ("begin:vcalendar", "begin:vevent")
 """The prefixes, in lower case, by which an iCalendar file is recognised."""
@@ -57,7 +57,7 @@ _REGIONAL: Final = re.compile(r"(?im)^(?:public )?holiday in:? |regional holiday
 _CODES_IN_TITLE: Final = re.compile(r"\(([A-Z][A-Z-]{1,5}(?:[,/] ?[A-Z][A-Z-]{1,5})*)\)")
 
 
-def from_icalendar(text: str, options: Reading) -> Days:
+def read_icalendar_days(text: str, options: Reading) -> Days:
     """The closed dates, each with the line of its event. Raises ``FileError``."""
     options.refuse_others("iCalendar", "encoding", "timezone", "closed", "open", "where", "ignore")
     events = list(_events(text, options))
@@ -79,12 +79,12 @@ def from_icalendar(text: str, options: Reading) -> Days:
     summary.note(extent(day for day, _ in days))
     for line, cause in closed_weeks(days, options):
         event = next(candidate for candidate, _, start in events if start == line)
-        if not _mentions(event, options.closed):
+        if not _mentions_any(event, options.closed):
             question = "name the events that are no holidays in open; if the market does close"
             options.warn(cause, question, line, closed=[_title(event)])
     _warn_of_midnights(reader.midnights, options)
     if reader.closing:
-        summary.note(f"closed on: {first_few(map(inline, reader.closing), MAX_TITLES)}")
+        summary.note(f"closed on: {first_few(map(to_inline_toml, reader.closing), MAX_TITLES)}")
     for why, names in reader.left_open.items():
         summary.note(f"open on {why}: {first_few(map(quoted, names))}")
     summary.note('to correct an event, add the option open = ["its title"] or closed = [...]')
@@ -154,12 +154,12 @@ def _zone(name: str) -> tzinfo | None:
 
 
 def _title(event: Any) -> str:
-    return " ".join(map(str, listed(event, "SUMMARY"))).strip() or "without a title"
+    return " ".join(map(str, property_values(event, "SUMMARY"))).strip() or "without a title"
 
 
 def _identity(event: Any) -> tuple[str, str]:
     """The UID and RECURRENCE-ID, which all revisions of an event share."""
-    changed = "".join(str(value.to_ical()) for value in listed(event, "RECURRENCE-ID"))
+    changed = "".join(str(value.to_ical()) for value in property_values(event, "RECURRENCE-ID"))
     return str(event.get("UID", "")), changed
 
 
@@ -196,10 +196,10 @@ class _Reader:
         self._recurring_ids: Final[set[str]] = set()
         has_codes = any(regions.is_code(name) for event in events for name in _categories(event))
         self._labels: Final[set[str]] = set()
-        self.places: Final = list(map(_places, events))
+        self.places: Final = list(map(_region_properties, events))
         """For each event, its places and labels by the names of the properties."""
         for event, places in zip(events, self.places, strict=True):
-            labels = _labels(event, places, has_codes)
+            labels = _kind_properties(event, places, has_codes)
             places.update(sorted(labels.items()))
             self._labels.update(labels)
         self._selected: Final[list[dict[str, str]]] = []
@@ -219,7 +219,9 @@ class _Reader:
             if "RRULE" in event:
                 self._recurring_ids.add(key[0])
             if key[1] and not any(name == "RECURRENCE-ID" for name, _ in event.errors):
-                self._replaced[key[0]] += [value.dt for value in listed(event, "RECURRENCE-ID")]
+                self._replaced[key[0]] += [
+                    value.dt for value in property_values(event, "RECURRENCE-ID")
+                ]
 
     def days(self) -> Days:
         """All closed days. If there are one-off events, recurrences are limited to their years, so
@@ -232,7 +234,7 @@ class _Reader:
     def read(self, event: Any, places: dict[str, str], zones: Zones, line: int) -> None:
         """Add the days of an event. Raises ``ValueError`` and ``FileError``."""
         # The user's option ``closed`` overrides the filter and the classification.
-        forced = _mentions(event, self._options.closed)
+        forced = _mentions_any(event, self._options.closed)
         if "CATEGORIES" in self._labels:
             places["CATEGORIES"] = places["CATEGORIES"] or _ABSENT
         chosen = (
@@ -243,7 +245,7 @@ class _Reader:
             if name in _TIMES and is_selected:
                 raise ValueError(f"has an invalid {name}: {problem[:120]}")
         uid, _ = key = _identity(event)
-        if any("RANGE" in value.params for value in listed(event, "RECURRENCE-ID")):
+        if any("RANGE" in value.params for value in property_values(event, "RECURRENCE-ID")):
             raise WithRemedy("changes all later occurrences: end the rule, and start another")
         if uid and _revision(event) < self._latest[key]:
             why = "dates that were revised"
@@ -273,7 +275,7 @@ class _Reader:
         before = len(closed_days)
         timing = Timing(event, zones)
         for start, end, has_two_dates in timing.periods(replaced):
-            days = _covered(start, end, line, partly=forced)
+            days = _covered_days(start, end, line, partly=forced)
             # Warn of midnight UTC only where it matters: not if the event covers business hours.
             if has_two_dates and (forced or start == end):
                 self.midnights.setdefault(line, f"{quoted(_title(event))} on {start.date()}")
@@ -334,9 +336,9 @@ class _Reader:
     def _why_open(self, event: Any, line: int, *, is_selected: bool) -> str:
         """Why an event leaves the market open; "" if it doesn't. Raises ``FileError`` if that is
         unclear, unless ``where`` leaves the event out anyway."""
-        if _mentions(event, self._options.open):
+        if _mentions_any(event, self._options.open):
             return "events listed as open"
-        text = _text(event)
+        text = _event_text(event)
         if _OBSERVANCE.search(text):
             return "observances"
         if _HALF_DAY.search(_title(event)) or _HALF_DAY.match(text):
@@ -348,22 +350,24 @@ class _Reader:
         return ""
 
 
-def _places(event: Any) -> dict[str, str]:
+def _region_properties(event: Any) -> dict[str, str]:
     """The properties that may name an event's regions; for SUMMARY, the codes in its brackets."""
     places = defaultdict(str, SUMMARY=",".join(_CODES_IN_TITLE.findall(_title(event))))
     for name in event:
         is_own = name.startswith("X-") and not name.startswith(("X-APPLE", "X-MICROSOFT"))
-        if name == "LOCATION" or (is_own and regions.names_regions(name, ())):
-            places[name] = ",".join(map(str, listed(event, name))).strip()
+        if name == "LOCATION" or (is_own and regions.is_region_column(name, ())):
+            places[name] = ",".join(map(str, property_values(event, name))).strip()
     places["CATEGORIES"] = ",".join(name for name in _categories(event) if regions.is_code(name))
     return places
 
 
-def _labels(event: Any, places: Iterable[str], has_codes: bool) -> dict[str, str]:
+def _kind_properties(event: Any, places: Iterable[str], has_codes: bool) -> dict[str, str]:
     """Return the properties that may state an event's kind. If the file's categories include region
     codes (``has_codes``), the other categories are filed under "OTHER CATEGORIES"."""
     others = {*event} - {*_TIMES, *_BOOKKEEPING, *places}
-    labels = {name: " ".join(",".join(map(str, listed(event, name))).split()) for name in others}
+    labels = {
+        name: " ".join(",".join(map(str, property_values(event, name))).split()) for name in others
+    }
     kinds = ",".join(name for name in _categories(event) if not regions.is_code(name))
     labels["OTHER CATEGORIES" if has_codes else "CATEGORIES"] = kinds
     return {name: value for name, value in labels.items() if value}
@@ -371,7 +375,9 @@ def _labels(event: Any, places: Iterable[str], has_codes: bool) -> dict[str, str
 
 def _categories(event: Any) -> list[str]:
     return [
-        str(name) for value in listed(event, "CATEGORIES") for name in getattr(value, "cats", ())
+        str(name)
+        for value in property_values(event, "CATEGORIES")
+        for name in getattr(value, "cats", ())
     ]
 
 
@@ -381,21 +387,21 @@ def _unclear(event: Any, problem: str, phrase: str, line: int) -> OptionNeeded:
     return OptionNeeded(message, line, open=[phrase])
 
 
-def _text(event: Any) -> str:
+def _event_text(event: Any) -> str:
     """An event's description, categories and title, each on its own line."""
-    texts = (*listed(event, "DESCRIPTION"), *_categories(event), _title(event))
+    texts = (*property_values(event, "DESCRIPTION"), *_categories(event), _title(event))
     return "\n".join(str(text).strip() for text in texts)
 
 
-def _mentions(event: Any, phrases: Iterable[str]) -> bool:
+def _mentions_any(event: Any, phrases: Iterable[str]) -> bool:
     """Whether an event contains one of the phrases, other than inside a longer Latin word."""
     return any(
-        not phrase or re.search(rf"(?i)(?<![a-z]){re.escape(phrase)}(?![a-z])", _text(event))
+        not phrase or re.search(rf"(?i)(?<![a-z]){re.escape(phrase)}(?![a-z])", _event_text(event))
         for phrase in phrases
     )
 
 
-def _covered(start: datetime, end: datetime, line: int, *, partly: bool) -> Days:
+def _covered_days(start: datetime, end: datetime, line: int, *, partly: bool) -> Days:
     """The days whose business hours lie within a period; with ``partly``, all that it overlaps."""
     if start == end and (partly or start.time() == time()):
         return [(start.date(), line)]
@@ -407,4 +413,4 @@ def _covered(start: datetime, end: datetime, line: int, *, partly: bool) -> Days
         # Drop the first and the last day if the period misses some of their business hours.
         first += timedelta(start.time() > opens)
         last = end.date() - timedelta(end.time() < closes)
-    return list(span(first, last, line)) if first <= last else []
+    return list(days_in_span(first, last, line)) if first <= last else []

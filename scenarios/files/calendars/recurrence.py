@@ -60,7 +60,7 @@ def _is_utc_midnight(value: object) -> bool:
     return value.utcoffset() == timedelta() and value.time() == time()
 
 
-def listed(event: Any, name: str) -> list[Any]:
+def property_values(event: Any, name: str) -> list[Any]:
     """The values of a property that may occur several times."""
     values = event.get(name, [])
     return values if isinstance(values, list) else [values]
@@ -73,7 +73,7 @@ class Timing:
         if "DTSTART" not in event:
             raise ValueError("has no DTSTART")
         for name in ("DTSTART", "DTEND", "DURATION", "RECURRENCE-ID"):
-            if len(listed(event, name)) > 1:
+            if len(property_values(event, name)) > 1:
                 raise ValueError(f"has more than one {name}")
         if "EXRULE" in event:
             raise WithRemedy(f"has EXRULE: {_SEPARATE_EVENTS}")
@@ -82,10 +82,10 @@ class Timing:
         self._event_zone: Final[tzinfo | None] = getattr(start, "tzinfo", None)
         """The zone in which the event's start is written; None if it has none."""
         self._market: Final[tzinfo | None] = zones.chosen or self._zone(start, zones)
-        self._first: Final = self._wall_clock(self._event_zone, start)
+        self._first: Final = self._to_wall_clock(self._event_zone, start)
         self._length = timedelta()
         if "DTEND" in event:
-            self._length = self._wall_clock(self._event_zone, event["DTEND"].dt) - self._first
+            self._length = self._to_wall_clock(self._event_zone, event["DTEND"].dt) - self._first
         elif "DURATION" in event:
             length = event["DURATION"].dt
             if not isinstance(length, timedelta):
@@ -111,7 +111,7 @@ class Timing:
             )
         return zones.declared or self._event_zone
 
-    def _wall_clock(self, zone: tzinfo | None, value: object) -> datetime:
+    def _to_wall_clock(self, zone: tzinfo | None, value: object) -> datetime:
         """Convert a date or time to the wall clock of ``zone``, by default the market's."""
         if isinstance(value, datetime):
             zone = zone or self._market
@@ -129,22 +129,22 @@ class Timing:
         """The time in the market's zone at which an occurrence with this start begins."""
         if self._is_written_day(value):
             return datetime.combine(value, time())
-        return self._wall_clock(self._market, value)
+        return self._to_wall_clock(self._market, value)
 
     def periods(self, replaced: Iterable[date]) -> Iterator[Period]:
         """Yield each occurrence, except those in EXDATE and those that another event replaces."""
         excepted = [*replaced, *self._dates("EXDATE")]
         # A date without a time names the occurrence on that day in the market's zone.
         skipped = {self._local(day).date() for day in excepted}
-        for as_written, length in self._starts():
+        for as_written, length in self._occurrences():
             start = self._local(as_written)
             if start.date() in skipped:
                 continue
             if self._is_written_day(as_written):
                 end = start + length
             else:
-                end = self._wall_clock(self._market, as_written + length)
-            is_earlier = self._wall_clock(self._market, as_written).date() < as_written.date()
+                end = self._to_wall_clock(self._market, as_written + length)
+            is_earlier = self._to_wall_clock(self._market, as_written).date() < as_written.date()
             yield Period(start, end, has_two_dates=is_earlier and _is_utc_midnight(as_written))
 
     def disputed_rules(self) -> Iterator[str]:
@@ -155,8 +155,8 @@ class Timing:
         every day of the week.
         """
         first = self._first
-        for rule in listed(self._event, "RRULE"):
-            if str(listed(rule, "FREQ")[0]).upper() != "YEARLY":
+        for rule in property_values(self._event, "RRULE"):
+            if str(property_values(rule, "FREQ")[0]).upper() != "YEARLY":
                 continue
             day_parts = rule.keys() & {"BYMONTHDAY", "BYYEARDAY", "BYWEEKNO"}
             if day_parts == {"BYMONTHDAY"} and "BYMONTH" not in rule:
@@ -170,14 +170,14 @@ class Timing:
             else:
                 continue
             text = rule.to_ical().decode()
-            if self._differ(rule, rule.from_ical(f"{text};{only}")):
+            if self._rules_differ(rule, rule.from_ical(f"{text};{only}")):
                 yield (
                     f"closes the market {ours}, but some calendar programs repeat it {theirs}; "
                     f"for their reading, change its rule to RRULE:{text};{only} or, to keep "
                     f"these dates, to RRULE:{text};{every}"
                 )
 
-    def _differ(self, rule: Any, other: Any) -> bool:
+    def _rules_differ(self, rule: Any, other: Any) -> bool:
         """Whether two rules give different dates; False if either is invalid or matches no day."""
         with suppress(ValueError):
             pairs = zip_longest(self._repeated(rule), self._repeated(other))
@@ -185,21 +185,21 @@ class Timing:
         return False
 
     def _dates(self, name: str) -> list[Any]:
-        return [item.dt for values in listed(self._event, name) for item in values.dts]
+        return [item.dt for values in property_values(self._event, name) for item in values.dts]
 
-    def _starts(self) -> Iterator[tuple[datetime, timedelta]]:
+    def _occurrences(self) -> Iterator[tuple[datetime, timedelta]]:
         """Yield the start of each occurrence, with its zone if it has one, and its length."""
         yield self._first.replace(tzinfo=self._event_zone), self._length
-        for rule in listed(self._event, "RRULE"):
+        for rule in property_values(self._event, "RRULE"):
             for start in self._repeated(rule):
                 yield start.replace(tzinfo=self._event_zone), self._length
         for extra in self._dates("RDATE"):
             begin, end = extra if isinstance(extra, tuple) else (extra, self._length)
-            start = self._wall_clock(self._event_zone, begin)
+            start = self._to_wall_clock(self._event_zone, begin)
             length = (
                 end
                 if isinstance(end, timedelta)
-                else self._wall_clock(self._event_zone, end) - start
+                else self._to_wall_clock(self._event_zone, end) - start
             )
             yield (
                 begin if self._is_written_day(begin) else start.replace(tzinfo=self._event_zone),
@@ -211,11 +211,11 @@ class Timing:
         from dateutil.rrule import rruleset, rrulestr
 
         shown = f"repeats by {rule.to_ical().decode()[:80]}"
-        parts = {name: ",".join(map(str, listed(rule, name))).upper() for name in rule}
+        parts = {name: ",".join(map(str, property_values(rule, name))).upper() for name in rule}
         count = int(parts.pop("COUNT")) if "COUNT" in parts else None
         last = datetime(max(LAST_YEAR, self._first.year), 12, 31, 23, 59, 59)  # noqa: DTZ001
         if parts.pop("UNTIL", None):
-            last = min(last, self._until(listed(rule, "UNTIL")[0]))
+            last = min(last, self._rule_end(property_values(rule, "UNTIL")[0]))
         # dateutil intersects the weekdays that have a number (1MO) with those that have none (FR),
         # so each kind gets a rule of its own.
         named = parts.pop("BYDAY", "").split(",")
@@ -239,11 +239,11 @@ class Timing:
         later = (start for start in takewhile(last.__ge__, matching) if start != self._first)
         return islice(later, count and count - 1)
 
-    def _until(self, until: date) -> datetime:
+    def _rule_end(self, until: date) -> datetime:
         """The inclusive end of a rule, on the event's own wall clock."""
         if not isinstance(until, datetime):
             return datetime.combine(until, time.max)
-        last = self._wall_clock(self._event_zone, until)
+        last = self._to_wall_clock(self._event_zone, until)
         day_after = last.date() + timedelta(1)
         # Midnight in a zone east of UTC (up to UTC+14) is 10:00 UTC or later on the day before.
         # Without a zone, such an end may or may not include the next day's occurrence.

@@ -20,9 +20,9 @@ from datetime import date
 from typing import Final
 
 from scenarios.errors import did_you_mean
-from scenarios.files.decoding.sheets import FileError, Remedy, folded, words
+from scenarios.files.decoding.sheets import FileError, Remedy, filter_key, words
 from scenarios.files.options import Reading
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _HEADER: Final = re.compile(
     r"\b(zon[ae]|r[eé]gi[oó]n|regione|state|count(y|ies|ry|ries)|[ck]anton|provinc(e|ia)|territor"
@@ -38,7 +38,7 @@ _EVERYWHERE: Final = re.compile(
 _EXCEPT: Final = re.compile(r"(?i)\b(?:except|excluding|außer|sauf|excepto)\b")
 
 
-def names_regions(header: str, cells: Collection[str]) -> bool:
+def is_region_column(header: str, cells: Collection[str]) -> bool:
     """Whether a column has a header such as "State", codes such as DE-BY, or overlapping lists."""
     if _HEADER.search(words(header)) or any(_CODE.search(cell) for cell in cells):
         return True
@@ -67,7 +67,7 @@ def _items(cell: str) -> list[str]:
 def _lists(cell: str, region: str) -> bool:
     """Whether a cell lists ``region``."""
     items = [cell, *_items(cell), *_items(re.sub(" and | & ", ",", cell))]
-    return folded(region) in map(folded, items)
+    return filter_key(region) in map(filter_key, items)
 
 
 def applies(cell: str, wanted: str) -> bool:
@@ -99,10 +99,12 @@ def check_choice(header: str, cells: Collection[str], wanted: str, options: Read
             raise FileError(f'no holiday has {header} = "{region}"{hint}', remedy=Remedy.OPTION)
     others = [cell for cell in cells if not applies(cell, wanted)]
     text = f'{len(cells) - len(others):,} of {len(cells):,} holidays apply in {header} = "{wanted}"'
-    options.summary.note(text + (f"; left out: {listed(regions_in(others))}" if others else ""))
+    options.summary.note(
+        text + (f"; left out: {join_capped(regions_in(others))}" if others else "")
+    )
 
 
-def question_general(header: str, rows: list[tuple[str, date]], options: Reading) -> None:
+def warn_of_dropped_national(header: str, rows: list[tuple[str, date]], options: Reading) -> None:
     """Warn if ``where`` drops both New Year's Day and Christmas. Their label, such as "Germany",
     then probably means the whole country and should be selected too."""
     wanted = options.where[header]

@@ -50,7 +50,7 @@ class Weekends:
         self._closures.append(closures)
         if closures == ClosedDays():
             return
-        text = f"its weekend is {show_days(closures.weekend)}{_changes(closures)}"
+        text = f"its weekend is {show_days(closures.weekend)}{_describe_changes(closures)}"
         if not self._follows_calendar:
             remedy = "to follow the calendar, set schema = 3 or genesis.weekend"
             summary.caution(f"{text}, but the ledger's is {show_days(USUAL_WEEKEND)}; {remedy}")
@@ -83,7 +83,7 @@ class Weekends:
         )
 
 
-def _changes(closures: ClosedDays) -> str:
+def _describe_changes(closures: ClosedDays) -> str:
     """Describe the weekdays that were weekend only for a time: ", with Friday from … to …"."""
     by_weekday: dict[int, list[date]] = {}
     for day in sorted(closures.holidays):

@@ -13,7 +13,7 @@ _MAX_OFFERS: Final = 3
 """The maximum number of other spellings that the warning offers."""
 
 
-def doubt_encoding(data: bytes, pages: list[str], warn: Callable[..., None]) -> None:
+def warn_of_guessed_encoding(data: bytes, pages: list[str], warn: Callable[..., None]) -> None:
     """Warn the user if the guessed code page, ``pages[0]``, may have misspelt a word.
 
     The warning quotes the first word that another of the ``pages`` decodes differently.
@@ -24,12 +24,12 @@ def doubt_encoding(data: bytes, pages: list[str], warn: Callable[..., None]) -> 
             guessed, other = (word[0].decode(page, "replace") for page in (pages[0], rival))
             if guessed != other and "\ufffd" not in other:
                 cause = f'the encoding is guessed as {pages[0]}, which gives "{guessed[:40]}"'
-                question = f"{_other_spellings(word[0], pages)}; if the guess is right"
+                question = f"{_other_spellings_hint(word[0], pages)}; if the guess is right"
                 warn(cause, question, data.count(b"\n", 0, word.start()) + 1, encoding=pages[0])
                 return
 
 
-def _other_spellings(word: bytes, pages: list[str]) -> str:
+def _other_spellings_hint(word: bytes, pages: list[str]) -> str:
     """Return the advice that lists how other code pages spell ``word``, and how to choose each."""
     guess = word.decode(pages[0], "replace")
     offers: dict[str, str] = {}
@@ -45,7 +45,7 @@ _LATIN: Final = ("cp1252", "cp1250", "cp1254", "mac_roman")
 _NON_ASCII: Final = re.compile(rb"[\x80-\xff]+")
 
 
-def guessed_pages(data: bytes) -> list[str]:
+def guess_code_pages(data: bytes) -> list[str]:
     """The legacy code pages that may fit a text, the most likely one first.
 
     Statistical detection is unreliable on short files, and a multi-byte guess may swallow a

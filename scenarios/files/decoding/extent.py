@@ -132,11 +132,11 @@ class Scanner:
         """Scan the part with the sheet ``name``. Raises ``ValueError`` if it is damaged."""
         from xml.parsers import expat
 
-        self._begin(name)
+        self._begin_sheet(name)
         self._sheet_count = 0
         parser = expat.ParserCreate()
         parser.StartElementHandler, parser.EndElementHandler = self._start, self._end
-        parser.CharacterDataHandler = self._text
+        parser.CharacterDataHandler = self._on_text
         try:
             parser.ParseFile(file)
         except expat.ExpatError as error:
@@ -144,11 +144,11 @@ class Scanner:
 
     def scan_binary(self, name: str, data: bytes) -> None:
         """Scan an xlsb sheet: records of type, size and content ([MS-XLSB] 2.1.4)."""
-        self._begin(name)
+        self._begin_sheet(name)
         at = 0
         while at < len(data):
-            kind, at = _varint(data, at)
-            size, at = _varint(data, at)
+            kind, at = _read_varint(data, at)
+            size, at = _read_varint(data, at)
             # Read the record's first three integers, and make them count from 1. For a row or a
             # cell, ``index`` is its position. For a merged range, they are its top row, bottom row
             # and left column.
@@ -169,7 +169,7 @@ class Scanner:
                 self._marks.merged.setdefault(index, []).append((third, second))
             at += size
 
-    def _begin(self, name: str) -> None:
+    def _begin_sheet(self, name: str) -> None:
         self._marks = self.sheets.setdefault(name, Marks(name, self._limits))
         self._row = self._column = 0
 
@@ -230,7 +230,7 @@ class Scanner:
             code = self._codes.get(attributes.get("numFmtId", ""), "")
             self._styles[str(len(self._styles))] = code
 
-    def _text(self, text: str) -> None:
+    def _on_text(self, text: str) -> None:
         if self._value is not None:
             self._value.append(text)
 
@@ -269,7 +269,7 @@ class Scanner:
 
     def _start_open_document(self, name: str, attributes: dict[str, str]) -> None:
         if name == "table":
-            self._begin(attributes.get("table:name", ""))
+            self._begin_sheet(attributes.get("table:name", ""))
         elif name == "table-row":
             self._row_repeats = int(attributes.get("table:number-rows-repeated", 1))
             self._row, self._column = self._row + self._row_repeats, 0
@@ -318,7 +318,7 @@ def _cell_at(reference: str, row: int, column: int) -> tuple[int, int]:
     return row, column
 
 
-def _varint(data: bytes, at: int) -> tuple[int, int]:
+def _read_varint(data: bytes, at: int) -> tuple[int, int]:
     """Decode up to four groups of seven bits; return the number and the next offset."""
     number = 0
     for place, byte in enumerate(data[at : at + 4]):

@@ -16,7 +16,7 @@ _QUOTED: Final = re.compile(r'"[^"]*"')
 _ICALENDAR: Final = re.compile(rb"(?i)BEGIN:V(CALENDAR|EVENT)")
 
 
-def with_line_feeds(text: str) -> str:
+def normalise_line_ends(text: str) -> str:
     """The text with one line feed at each place where a line ends."""
     text = text.replace("\r\n", "\n").replace("\r", "\n")
     others = [mark for mark in _OTHER_BREAKS if mark in text]
@@ -30,7 +30,7 @@ def with_line_feeds(text: str) -> str:
     return re.sub(f"(?m)^[{_OTHER_BREAKS}]+", "", text)
 
 
-def unfolded(data: bytes, max_lines: int) -> bytes:
+def unfold_lines(data: bytes, max_lines: int) -> bytes:
     """Join the *folded* lines of an iCalendar file: a line that begins with a space or tab
     continues the previous one. This works on bytes, because a fold may split a character.
 

@@ -25,10 +25,10 @@ from typing import Final
 import msgspec
 
 from scenarios.errors import WithRemedy
-from scenarios.files.decoding.code_pages import doubt_encoding, guessed_pages
+from scenarios.files.decoding.code_pages import guess_code_pages, warn_of_guessed_encoding
 from scenarios.files.decoding.extent import CURRENCY_SIGNS, Limits, Marks
-from scenarios.files.decoding.line_ends import with_line_feeds
-from scenarios.support.unicode_files import by_mark, by_zeros, unicode_encoding
+from scenarios.files.decoding.line_ends import normalise_line_ends
+from scenarios.support.unicode_files import by_zeros, encoding_from_bom, unicode_encoding
 
 MAX_BYTES: Final = 32_000_000
 """The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""
@@ -163,8 +163,8 @@ def sheets(
     """Parse a file into one candidate table per worksheet or separator. ``size`` multiplies the
     limits on a text file's rows and cells. Raises ``FileError``."""
     if data.startswith(WORKBOOK):
-        return _workbook(data)
-    text = with_line_feeds(decoded(data, encoding, warn).removesuffix(END_OF_FILE))
+        return _read_workbook(data)
+    text = normalise_line_ends(decoded(data, encoding, warn).removesuffix(END_OF_FILE))
     if text.lstrip()[:14].lower().startswith(("<!doctype", "<html", "<table", "<?xml")):
         raise FileError(
             "the file is a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED
@@ -180,9 +180,9 @@ def sheets(
     return [Sheet("", tuple(_rows(text, mark, size)), mark) for mark in _separators(text)]
 
 
-def unicode_text(data: bytes) -> str:
+def decode_unicode(data: bytes) -> str:
     """Decode UTF-8, or UTF-16 or UTF-32 if the first bytes indicate it. Raises ``FileError``."""
-    return _decoded_as(data, unicode_encoding(data))
+    return _decode_as(data, unicode_encoding(data))
 
 
 def decoded(
@@ -190,24 +190,24 @@ def decoded(
 ) -> str:
     """Decode text, and ``warn`` if its encoding is an ambiguous guess. Raises ``FileError``."""
     # A byte order mark overrides the stated encoding. Zero bytes reveal UTF-16 or UTF-32.
-    known = by_mark(data) or encoding or by_zeros(data)
+    known = encoding_from_bom(data) or encoding or by_zeros(data)
     if known:
-        return _decoded_as(data, known)
+        return _decode_as(data, known)
     try:
         return data.decode("utf-8")
     except UnicodeDecodeError:
-        code_pages = guessed_pages(data)
+        code_pages = guess_code_pages(data)
     if not code_pages:
         raise FileError(
             'the file\'s encoding is unknown; set one, like encoding = "cp1252"',
             remedy=Remedy.STATED,
         )
     if warn:
-        doubt_encoding(data, code_pages, warn)
+        warn_of_guessed_encoding(data, code_pages, warn)
     return data.decode(code_pages[0])
 
 
-def _decoded_as(data: bytes, encoding: str) -> str:
+def _decode_as(data: bytes, encoding: str) -> str:
     try:
         return data.decode(encoding)
     except LookupError:
@@ -254,7 +254,7 @@ def _rows(text: str, separator: str, size: int) -> Iterator[SheetRow]:
             row = SheetRow(line, tuple(map(trimmed, cells)), unclosed=reader.line_num > len(lines))
             if cells and indented.search(lines[line - 1]):
                 written = map(add, spaces.findall(lines[line - 1]), cells)
-                row = msgspec.structs.replace(row, indents=tuple(map(_indent, written)))
+                row = msgspec.structs.replace(row, indents=tuple(map(_indent_width, written)))
             line = reader.line_num + 1
             count += len(cells)
             if count > size * MAX_CELLS:
@@ -271,7 +271,7 @@ def _rows(text: str, separator: str, size: int) -> Iterator[SheetRow]:
         ) from None
 
 
-def _indent(cell: object) -> int:
+def _indent_width(cell: object) -> int:
     return len(lead[0]) if (lead := _INDENT.match(str(cell))) else 0
 
 
@@ -301,11 +301,11 @@ def _has_footnote(text: str) -> bool:
 
 def words(header: Cell) -> str:
     """Normalise a header to lower-case words: ``BidAmount`` becomes ``bid amount``."""
-    return _words(str(header))
+    return _normalise_words(str(header))
 
 
 @lru_cache(maxsize=256)  # each header is compared with every known name
-def _words(text: str) -> str:
+def _normalise_words(text: str) -> str:
     apart = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", text)
     return " ".join(re.findall(rf"[^\W_]+|[%#{CURRENCY_SIGNS}]", apart.casefold()))
 
@@ -320,20 +320,20 @@ def same(one: Cell, other: Cell) -> bool:
     return header_key(one) == header_key(other)
 
 
-def folded(cell: Cell) -> str:
+def filter_key(cell: Cell) -> str:
     """A cell without letter case and spaces, as the row filter ``where`` compares it."""
     text = trimmed(str(cell)).upper().replace("İ", "I")  # Turkish has two pairs of the letter i
     return "".join(text.casefold().split())
 
 
-def _workbook(data: bytes) -> list[Sheet]:
-    from scenarios.files.decoding.workbooks import grids
+def _read_workbook(data: bytes) -> list[Sheet]:
+    from scenarios.files.decoding.workbooks import read_worksheets
 
     limits = Limits(2 * MAX_ROWS, MAX_COLUMNS, MAX_CELLS, MAX_SHEETS, EXPANSION * MAX_BYTES)
     try:
         return [
             Sheet(name, tuple(_grid_rows(values, marks)), is_hidden=marks.is_hidden)
-            for name, values, marks in grids(data, limits)
+            for name, values, marks in read_worksheets(data, limits)
         ]
     except ValueError as error:
         text = f"can't be read as a workbook: {error}"
@@ -359,7 +359,7 @@ def _grid_rows(values: list[list[object]], marks: Marks) -> Iterator[SheetRow]:
         if has_content:
             formats = (marks.formats.get((line, n + 1), "") for n in range(len(cells)))
             styled = (marks.indents.get((line, n + 1), 0) for n in range(len(cells)))
-            indents = tuple(map(add, styled, map(_indent, raw)))
+            indents = tuple(map(add, styled, map(_indent_width, raw)))
             yield SheetRow(
                 line,
                 tuple(cells),
@@ -375,7 +375,7 @@ def typed(value: object) -> Cell:
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, int | float):
-        return Decimal(value) if isinstance(value, int) else _without_noise(float(value))
+        return Decimal(value) if isinstance(value, int) else _round_float_noise(float(value))
     if isinstance(value, datetime.datetime):
         is_day = value.time() == datetime.time() and value.tzinfo is None
         return value.date() if is_day else value.isoformat(" ")
@@ -384,7 +384,7 @@ def typed(value: object) -> Cell:
     return trimmed(str(value))
 
 
-def _without_noise(value: float) -> Cell:
+def _round_float_noise(value: float) -> Cell:
     """Remove floating-point noise by rounding to 15 digits, as a spreadsheet shows a number. A
     large amount stays exact if rounding would lose real digits."""
     exact, shown = Decimal(repr(value)), Decimal(format(value, ".15g"))

@@ -35,10 +35,10 @@ Grid = tuple[str, list[list[object]], Marks]
 """A sheet's name, its values from the first row and column on, and its special cells."""
 
 
-def grids(data: bytes, limits: Limits) -> list[Grid]:
+def read_worksheets(data: bytes, limits: Limits) -> list[Grid]:
     """Read all worksheets. Raises ``ValueError`` for a damaged or oversized workbook."""
     try:
-        return list(_zipped(data, limits) if data.startswith(b"PK") else _xls(data, limits))
+        return list(_zipped(data, limits) if data.startswith(b"PK") else _read_xls(data, limits))
     except (ValueError, KeyboardInterrupt, MemoryError):
         raise
     except BaseException as error:  # the readers raise many types, and a panic is no Exception
@@ -61,7 +61,7 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
                     scanner.scan_binary(part, file.read())
                 elif part.lower().endswith(".xml"):
                     scanner.scan(names.get(part, part), file)
-    _check_total(list(scanner.sheets.values()), limits)
+    _check_cell_count(list(scanner.sheets.values()), limits)
     with CalamineWorkbook.from_filelike(BytesIO(data)) as book:
         # A chart has no cells, and doesn't count in the numbers of an xlsb file's worksheets.
         worksheets = (
@@ -77,7 +77,7 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
             sheet = book.get_sheet_by_name(name)
             marks.reach(*(last + 1 for last in sheet.end or (-1, -1)))
             rows: list[list[object]] = [[*row] for row in sheet.to_python(skip_empty_area=False)]
-            yield name, _padded(rows, marks), marks
+            yield name, _pad_rows(rows, marks), marks
 
 
 def _scanned_parts(packed: ZipFile) -> list[str]:
@@ -103,7 +103,7 @@ def _sheet_names(packed: ZipFile) -> dict[str, str]:
     return names
 
 
-def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
+def _read_xls(data: bytes, limits: Limits) -> Iterator[Grid]:
     import xlrd
 
     book = xlrd.open_workbook(
@@ -138,16 +138,16 @@ def _xls(data: bytes, limits: Limits) -> Iterator[Grid]:
         for top, bottom, left, _ in sheet.merged_cells:
             marks.merged.setdefault(top + 1, []).append((left + 1, bottom))
         seen.append(marks)
-        _check_total(seen, limits)
-        yield sheet.name, _padded(rows, marks), marks
+        _check_cell_count(seen, limits)
+        yield sheet.name, _pad_rows(rows, marks), marks
 
 
-def _check_total(sheets: list[Marks], limits: Limits) -> None:
+def _check_cell_count(sheets: list[Marks], limits: Limits) -> None:
     if sum(sheet.height * sheet.width for sheet in sheets) > 4 * limits.cells:
         raise WithRemedy(f"the file has more than {4 * limits.cells:,} cells in total; {ALONE}")
 
 
-def _padded(rows: list[list[object]], marks: Marks) -> list[list[object]]:
+def _pad_rows(rows: list[list[object]], marks: Marks) -> list[list[object]]:
     """Pad the rows with empty cells to cover all of the sheet's values and error cells."""
     rows = [*rows, *[[]] * (marks.height - len(rows))][: marks.height]
     return [[*row, *[""] * (marks.width - len(row))][: marks.width] for row in rows]

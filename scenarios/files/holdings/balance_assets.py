@@ -13,7 +13,7 @@ from typing import Final
 from scenarios.files import names
 from scenarios.files.decoding.sheets import FileError, words
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.quantities.amounts import in_notation
+from scenarios.files.quantities.amounts import parse_scenario_notation
 from scenarios.files.records import SECTION, CellEntry, Record, Table
 from scenarios.values.money import CURRENCIES
 
@@ -56,12 +56,12 @@ class Assets:
         cells = [(key, record.cells[key]) for key in names.ASSET_KEYS if key in record.cells]
         # A cell without a line comes from the option ``defaults``.
         in_file = [(key, cell) for key, cell in cells if cell.line]
-        if not in_file and in_notation(record.required("amount"), self._options):
+        if not in_file and parse_scenario_notation(record.required("amount"), self._options):
             return ""
         series, code = names.series_and_currency(dict(in_file), record.line, self._options)
         has_asset_cell = any(key != "currency" for key, _ in in_file)
         if not series and not has_asset_cell:
-            series = self._from_titles(record)
+            series = self._series_from_titles(record)
         if not series and not has_asset_cell:
             defaults = {key: cell for key, cell in cells if not cell.line}
             series, default = names.series_and_currency(defaults, record.line, self._options)
@@ -72,7 +72,7 @@ class Assets:
             raise FileError(f"the row is in {code}, but {series} is in {currency}", record.line)
         return series or code
 
-    def _from_titles(self, record: Record) -> str:
+    def _series_from_titles(self, record: Record) -> str:
         """The series in a row's heading or, if no heading names one, in the table's titles."""
         named = self._headed.get(record.section, []) if self._headed else self._titled
         series = list(dict.fromkeys(self._options.names.get(name, name) for name in named))

@@ -20,26 +20,26 @@ from typing import Final
 import msgspec
 
 from nodes.ledger.conventions.currencies import Units
-from scenarios.errors import typing_hint
+from scenarios.errors import typo_hint
 from scenarios.files import names, table
-from scenarios.files.absent_values import question_missing_balances
+from scenarios.files.absent_values import ask_about_missing_balances
 from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.header import Column, find
 from scenarios.files.holdings.balance_assets import Assets
-from scenarios.files.holdings.holder_cities import city_column, place_holders
+from scenarios.files.holdings.holder_cities import assign_cities, city_column
 from scenarios.files.holdings.holder_countries import assign_countries, country_column
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import FACE_VALUE, UNIT_COLUMN, money
 from scenarios.files.quantities.money_words import MONEY
 from scenarios.files.records import CellEntry, Record, Table
-from scenarios.files.remedies import converted
+from scenarios.files.remedies import convert_records
 from scenarios.files.row_totals.copied_rows import copied_runs
-from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.support.short_lists import listed
+from scenarios.files.unused import check_unused_columns, refuse_contradictions
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.raw import Raw
 from scenarios.tables.genesis_spec import PARTY_ROLES
 from scenarios.values.derived_ids import account_id
-from scenarios.values.money import CURRENCIES, parse_amount, places_of
+from scenarios.values.money import CURRENCIES, decimal_places_of, parse_amount
 from scenarios.values.units import UnitError
 
 COLUMNS: Final = (
@@ -79,12 +79,12 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     refuse_contradictions(register, options, options.currencies[""], "currency", "asset", "unit")
     assets, directory = Assets(register, options), options.directory
     name_column, bics_and_names = _second_name(register, options)
-    freezes = _exported_freezes(register, options) if is_export else []
+    freezes = _exported_freeze_columns(register, options) if is_export else []
     # Deal with the columns that nothing has read, so that none is silently ignored.
-    account_for(register, columns, options, used=(*assets.used, *name_column, *freezes))
+    check_unused_columns(register, columns, options, used=(*assets.used, *name_column, *freezes))
     holders = _Holders(options, bics_and_names)
     names.refuse_unknown_assets(register, options)
-    question_missing_balances(register, options)
+    ask_about_missing_balances(register, options)
 
     def row(record: Record) -> Raw:
         amount = money(register, record, options, "amount", assets.of(record))
@@ -96,12 +96,12 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
                 f"{text} = [{codes}]", record.line, record.cells["amount"].column, Remedy.STATED
             )
         holder = holders.of(record, "bonds" if asset in directory.series else "cash")
-        return holder | {"amount": amount} | _freeze(record, options)
+        return holder | {"amount": amount} | _frozen_by_field(record, options)
 
-    rows, register = converted(register, row, options)
+    rows, register = convert_records(register, row, options)
     holders.question_conflicts()
     owners = [holders.owner_of(balance["account"]) for balance in rows]
-    place_holders(owners, register, options)
+    assign_cities(owners, register, options)
     created = {*holders.owners, *holders.custodians}
     assign_countries(owners, created, register, options, is_export=is_export)
     check_denominations(rows, register, options)
@@ -110,16 +110,16 @@ def balances(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         for balance in rows
     )
     if added := [f"{key[0]} ({count:,} rows)" for key, count in balances.items() if count > 1]:
-        options.summary.note(f"rows added to one balance: {listed(added)}")
-        _warn_of_copies(rows, register, options)
+        options.summary.note(f"rows added to one balance: {join_capped(added)}")
+        _warn_of_repeated_rows(rows, register, options)
     headers = {key: words(header) for key, header in register.headers.items()}
     options.earlier.add_register(headers, adds_parties=bool(holders.owners or holders.custodians))
-    names.note_created("new holders", holders.owners, options)
-    names.note_created("new custodians", holders.custodians, options)
+    names.note_created_parties("new holders", holders.owners, options)
+    names.note_created_parties("new custodians", holders.custodians, options)
     return rows, register
 
 
-def _exported_freezes(register: Table, options: Reading) -> list[str]:
+def _exported_freeze_columns(register: Table, options: Reading) -> list[str]:
     """Return ``["freeze"]`` if the file has the column of that name from an export, else ``[]``.
 
     A genesis can freeze only amounts, so the user is told if whole parties or accounts were frozen.
@@ -135,12 +135,13 @@ def _exported_freezes(register: Table, options: Reading) -> list[str]:
     return []
 
 
-def _warn_of_copies(rows: list[Raw], register: Table, options: Reading) -> None:
+def _warn_of_repeated_rows(rows: list[Raw], register: Table, options: Reading) -> None:
     """Warn of consecutive rows that repeat earlier ones, as if they had been pasted twice."""
     copies = copied_runs(rows, register, "account")
     if pairs := [f"line {line} repeats line {first}" for _, line, first in copies]:
         options.summary.warn(
-            f"a run of rows repeats earlier rows, and adds to their balances ({listed(pairs, 3)}); "
+            "a run of rows repeats earlier rows, and adds to their balances "
+            f"({join_capped(pairs, 3)}); "
             "delete the copies or, if they are meant, give each balance in one row"
         )
 
@@ -160,7 +161,7 @@ def check_denominations(rows: list[Raw], register: Table, options: Reading) -> N
         if step > 0 and held.minor % step:
             code = options.currencies[held.asset]
             face, bond = (Units(decimals=tokens).text(minor, code) for minor in (held.minor, step))
-            size = Decimal(step).scaleb(-places_of(code, tokens))
+            size = Decimal(step).scaleb(-decimal_places_of(code, tokens))
             text = f"{face} is not a multiple of {bond}, the denomination of "
             text += f"{held.asset}; correct the amounts or the denomination, or, if the column "
             place, unit = (record.line, record.cells["amount"].column), f"{size.normalize():f}"
@@ -202,12 +203,12 @@ class _Holders:
                 holder = name if is_address else name.partition("/")[0]
                 owner = CellEntry(holder, record.line, cells["account"].column)
         if owner is not None:
-            row["owner"] = self._owner(owner, record)
+            row["owner"] = self._find_or_add_owner(owner, record)
             if (role := cells.get("role")) and role.line:
                 self._record(row["owner"], "role", names.renamed(role, self._options), role.line)
         party, firm = directory.parties.get(row.get("owner", ""), {}), ""
         if custodian is not None and custodian.line:
-            firm = names.firm(custodian, self._options, self.custodians)
+            firm = names.resolve_or_add_firm(custodian, self._options, self.custodians)
             is_own = firm == row.get("owner") and firm in directory.created
             row |= {} if is_own else {"custodian": firm}
         elif "custodian" in party and (custodian or row["owner"] in directory.created):
@@ -242,12 +243,12 @@ class _Holders:
     def question_conflicts(self) -> None:
         """Report the rows that disagree with an earlier row of their holder or account."""
         if lines := list(self._conflicts):
-            cause = f"{self._conflicts[lines[0]]} (such rows: line {listed(lines)})"
+            cause = f"{self._conflicts[lines[0]]} (such rows: line {join_capped(lines)})"
             question = "give each holder one role and, in a column account, an account for each "
             question += "of its custodians; or, to leave those rows out"
             self._options.doubt(cause, question, lines[0], skip=lines)
 
-    def _owner(self, cell: CellEntry, record: Record) -> str:
+    def _find_or_add_owner(self, cell: CellEntry, record: Record) -> str:
         """The id of the party in an owner's cell. An unknown party is added to the scenario."""
         directory, options = self._directory, self._options
         name, custodian = names.renamed(cell, options), record.cells.get("custodian")
@@ -262,7 +263,7 @@ class _Holders:
         fields = {}
         if role == "investor" and custodian is None:
             text = f'unknown party "{name}"'
-            if hint := typing_hint(name, directory.parties):
+            if hint := typo_hint(name, directory.parties):
                 text += f" ({hint.removeprefix('; ')})"
             firms = directory.with_role("dealer") or directory.with_role("vasp")
             text += "; a new holder needs a custodian or a role"
@@ -273,7 +274,7 @@ class _Holders:
             remedy = {"custodian": firms[0]} if firms else {"role": "dealer"}
             raise OptionNeeded(text, record.line, cell.column, defaults=remedy)
         if role == "investor" and custodian is not None:
-            fields["custodian"] = names.firm(custodian, options, self.custodians)
+            fields["custodian"] = names.resolve_or_add_firm(custodian, options, self.custodians)
             if party := directory.party(name):  # the custodian's own holding
                 return party
         self.owners.append(directory.add_party(name, role, bic, **fields))
@@ -321,7 +322,7 @@ def _second_name(register: Table, options: Reading) -> tuple[list[str], dict[str
     return [], {}
 
 
-def _freeze(record: Record, options: Reading) -> Raw:
+def _frozen_by_field(record: Record, options: Reading) -> Raw:
     """The ``frozen_by`` field for a row with a frozen balance; empty for a free one."""
     cell = record.cells.get("partition")
     partition = words(names.renamed(cell, options)) if cell else "free"

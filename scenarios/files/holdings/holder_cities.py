@@ -15,7 +15,7 @@ from scenarios.files import names
 from scenarios.files.decoding.sheets import FileError, Remedy, words
 from scenarios.files.options import Reading
 from scenarios.files.records import CellEntry, Column, Record, Table, is_placeholder
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.shorthands import city_key
 
 MAX_CITIES: Final = 50
@@ -33,7 +33,7 @@ def city_column(options: Reading) -> Column:
     return Column("city", () if was_unread else ("city",), required=False)
 
 
-def place_holders(holders: list[str], table: Table, options: Reading) -> None:
+def assign_cities(holders: list[str], table: Table, options: Reading) -> None:
     """Give each holder the city of its row. ``holders`` has one id for each row of ``table``.
     Raises ``FileError`` for a city without latencies, or a holder with two cities."""
     directory = options.directory
@@ -54,13 +54,13 @@ def place_holders(holders: list[str], table: Table, options: Reading) -> None:
         city = spelled.setdefault(city_key(name), name)
         if known_cities and city not in known_cities:
             cause = f"network.latency lacks the city {quoted(city)}"
-            raise _refusal(f"{cause}; correct the name, set your own latencies", cell, table)
+            raise _city_error(f"{cause}; correct the name, set your own latencies", cell, table)
         declared = directory.parties[holder].get("city")
         if cell.line:  # the file states the city; line 0 marks a default from the options
             first = stated.setdefault(holder, str(declared or city))
             if city_key(first) != city_key(city):
                 cause = f'"{holder}" is in {quoted(city)}, but already in {quoted(first)}'
-                raise _refusal(f"{cause}; give each holder one city", cell, table)
+                raise _city_error(f"{cause}; give each holder one city", cell, table)
         elif not directory.city_of(holder):
             defaults[holder] = city
     directory.assign("city", defaults | stated)
@@ -89,12 +89,12 @@ def _note_cities(first_lines: dict[str, int], options: Reading) -> None:
             unplaced.append(f"{holder} (line {line})")
     # Alphabetical order puts most misspellings next to the right name.
     if cities := [f"{city} ({counts[city]:,})" for city in sorted(counts, key=city_key)]:
-        options.summary.note(f"holders by city: {listed(cities, MAX_CITIES)}")
+        options.summary.note(f"holders by city: {join_capped(cities, MAX_CITIES)}")
     if unplaced:
-        options.summary.note(f"holders without a city: {listed(unplaced)}")
+        options.summary.note(f"holders without a city: {join_capped(unplaced)}")
 
 
-def _refusal(text: str, cell: CellEntry, table: Table) -> FileError:
+def _city_error(text: str, cell: CellEntry, table: Table) -> FileError:
     if header := table.headers.get("city"):
         text += f', or leave the column out with meanings = {{ {quoted(header)} = "ignore" }}'
     return FileError(text, cell.line, cell.column, Remedy.STATED)

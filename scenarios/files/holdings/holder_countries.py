@@ -19,7 +19,7 @@ from collections.abc import Collection
 from typing import Final
 
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
-from scenarios.errors import quoted, typing_hint
+from scenarios.errors import quoted, typo_hint
 from scenarios.files import names
 from scenarios.files.decoding.sheets import FileError, Remedy, same, words
 from scenarios.files.locales.country_names import (
@@ -30,7 +30,7 @@ from scenarios.files.locales.country_names import (
 )
 from scenarios.files.options import OPEN, OptionNeeded, Reading
 from scenarios.files.records import ERRORS, CellEntry, Column, Table, is_placeholder
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _HEADERS: Final = (
     "country of residence", "residence country", "country of domicile", "holder country",
@@ -54,11 +54,11 @@ def country_column(options: Reading) -> Column:
     """
     headers: tuple[str, ...] = ()
     if options.is_strict and not options.ignores_rest:
-        headers = tuple(header for header in _HEADERS if not _selects_rows(header, options))
+        headers = tuple(header for header in _HEADERS if not _is_filter_column(header, options))
     return Column("country", headers, required=False, ranked=True)
 
 
-def _selects_rows(header: str, options: Reading) -> bool:
+def _is_filter_column(header: str, options: Reading) -> bool:
     return any(same(header, name) for name in options.where)
 
 
@@ -79,7 +79,7 @@ def assign_countries(
     if not table.column("country"):
         return
     directory = options.directory
-    codes = _codes(table, options, is_export=is_export)
+    codes = _codes_by_text(table, options, is_export=is_export)
     countries = _stated_countries(holders, table, codes, options, is_export=is_export)
     default = codes.get(options.defaults.get("country", ""), UNKNOWN_COUNTRY)
     first_lines: dict[str, int] = {}
@@ -134,12 +134,12 @@ def _stated_countries(
         countries[holder] = code
         lines[holder] = cell.line
     if overruled:
-        conflicts = listed(overruled.values())
+        conflicts = join_capped(overruled.values())
         options.summary.recommend(f"the scenario's countries override this file's: {conflicts}")
     return countries
 
 
-def _codes(table: Table, options: Reading, *, is_export: bool) -> dict[str, str]:
+def _codes_by_text(table: Table, options: Reading, *, is_export: bool) -> dict[str, str]:
     """Map the texts of the column and its default to codes. Raises ``OptionNeeded`` with all
     the texts that are neither a country nor a placeholder."""
     cells = table.column("country")
@@ -170,7 +170,7 @@ def _codes(table: Table, options: Reading, *, is_export: bool) -> dict[str, str]
         else:
             unknown[cell.text] = cell
     if unknown:
-        raise _unknown_countries(list(unknown.values()), options)
+        raise _unknown_countries_error(list(unknown.values()), options)
     if guessed:
         _advise_on_guesses(guessed, codes, options)
     return codes
@@ -184,7 +184,7 @@ def _advise_on_guesses(cells: list[CellEntry], codes: dict[str, str], options: R
         country = f"{english_names()[code]} ({code})"
         place = f"line {cell.line}, column {cell.column}" if cell.line else "defaults.country"
         readings.append(f"{quoted(cell.text)} ({place}) is read as {country}")
-    text = f"{listed(readings, _MAX_COUNTRIES)}; to confirm that, or to put in another code"
+    text = f"{join_capped(readings, _MAX_COUNTRIES)}; to confirm that, or to put in another code"
     setting = {"names": {cell.text: codes[cell.text] for cell in cells[:_MAX_COUNTRIES]}}
     options.summary.recommend(text + options.summary.advice.ending(text, setting))
 
@@ -200,22 +200,22 @@ def _country_text(cell: CellEntry, options: Reading) -> str:
     return names.renamed(cell, options)
 
 
-def _unknown_countries(cells: list[CellEntry], options: Reading) -> FileError:
+def _unknown_countries_error(cells: list[CellEntry], options: Reading) -> FileError:
     """Build one error that lists all unknown countries; ``cells`` has the first cell of each."""
     first, *others = cells
-    text = _problem_of(_country_text(first, options))
+    text = _why_no_country(_country_text(first, options))
     if not first.line:
         return FileError(f"defaults.country is the {text}", remedy=Remedy.OPTION)
     labels = dict.fromkeys((cell.text for cell in cells[:_MAX_COUNTRIES] if cell.line), OPEN)
     question = OptionNeeded(text, first.line, first.column, names=labels)
     if also_unknown := [f"{quoted(cell.text)} (line {cell.line})" for cell in others if cell.line]:
-        question.details.append(f"also unknown: {listed(also_unknown, _MAX_COUNTRIES)}")
+        question.details.append(f"also unknown: {join_capped(also_unknown, _MAX_COUNTRIES)}")
     question.details.append('a country is a name, an ISO 3166 code like "DE", or "unknown"')
     question.examples = [{"names": dict.fromkeys(labels, "unknown")}]
     return question
 
 
-def _problem_of(name: str) -> str:
+def _why_no_country(name: str) -> str:
     """Say why a text gives no country."""
     known = english_names()
     if codes := possible_countries(name):
@@ -223,7 +223,7 @@ def _problem_of(name: str) -> str:
         return f"ambiguous country {quoted(name)}, which may be {meanings}"
     # A text as short as "S/D" would resemble a country's name only by chance, so it gets no hint.
     is_short = sum(map(str.isalpha, name)) <= _LONGEST_CODE
-    return f"unknown country {quoted(name)}{'' if is_short else typing_hint(name, known.values())}"
+    return f"unknown country {quoted(name)}{'' if is_short else typo_hint(name, known.values())}"
 
 
 def _note_countries(first_lines: dict[str, int], options: Reading) -> None:
@@ -240,11 +240,13 @@ def _note_countries(first_lines: dict[str, int], options: Reading) -> None:
         else:
             unstated.append(f"{holder} (line {line})")
     if countries := [f"{country} ({count:,})" for country, count in counts.most_common()]:
-        options.summary.note(f"holders by country: {listed(countries, _MAX_COUNTRIES)}")
+        options.summary.note(f"holders by country: {join_capped(countries, _MAX_COUNTRIES)}")
     if unknown:
-        options.summary.note(f"holders whose country is unknown: {listed(unknown)}")
+        options.summary.note(f"holders whose country is unknown: {join_capped(unknown)}")
     if unstated:
-        options.summary.note(f"holders with the scenario's default country: {listed(unstated)}")
+        options.summary.note(
+            f"holders with the scenario's default country: {join_capped(unstated)}"
+        )
 
 
 def _advise_on_unread(table: Table, options: Reading) -> None:
@@ -255,7 +257,7 @@ def _advise_on_unread(table: Table, options: Reading) -> None:
     header = headers[0]
     text = f"the column {quoted(header)} is not read, so all new holders count as domestic "
     text += "if the genesis has a country; to read it"
-    if _selects_rows(header, options):
+    if _is_filter_column(header, options):
         # The row filter may refer to this header through `meanings`, so suggest another option.
         setting = {"columns": {"country": header}}
     else:

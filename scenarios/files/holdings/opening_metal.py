@@ -11,14 +11,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from scenarios.files.decoding.sheets import FileError, Remedy, Sheet
-from scenarios.files.formats import written
+from scenarios.files.formats import split_number
 from scenarios.files.names import series_in
 from scenarios.files.options import Reading, SkippedLines
 from scenarios.files.quantities.weight_units import header_unit, is_weight
 
 
 @contextmanager
-def refusing_metal(sheets: list[Sheet], options: Reading) -> Iterator[None]:
+def refuse_metal_holdings(sheets: list[Sheet], options: Reading) -> Iterator[None]:
     """Wraps the reading of a balances file, and raises ``FileError`` if the file holds metal.
 
     If the reading itself fails, it is unknown which column holds the asset. A metal or a weight
@@ -30,16 +30,16 @@ def refusing_metal(sheets: list[Sheet], options: Reading) -> Iterator[None]:
         # Keep the original error if a filter may exclude the metal, or if an option is wrong.
         is_filtered = options.where and not options.metals.intersection(options.where.values())
         may_have_metal = options.metals and not is_filtered and error.remedy is not Remedy.OPTION
-        if may_have_metal and (mention := next(_mentions(sheets, options), None)):
-            raise _refusal(*mention) from None
+        if may_have_metal and (mention := next(_metal_mentions(sheets, options), None)):
+            raise _metal_error(*mention) from None
         raise
     if held_metals := options.metals.intersection(options.summary.totals):
         series = min(held_metals)
-        lines = (line for named, line in _mentions(sheets, options) if named == series)
-        raise _refusal(series, next(lines, 0))
+        lines = (line for named, line in _metal_mentions(sheets, options) if named == series)
+        raise _metal_error(series, next(lines, 0))
 
 
-def _mentions(sheets: list[Sheet], options: Reading) -> Iterator[tuple[str, int]]:
+def _metal_mentions(sheets: list[Sheet], options: Reading) -> Iterator[tuple[str, int]]:
     """Yield (metal's id, line) for each cell that names a metal or a weight. Line 0 stands for the
     file's default asset."""
     directory = options.directory
@@ -65,20 +65,20 @@ def _mentions(sheets: list[Sheet], options: Reading) -> Iterator[tuple[str, int]
                 if text == row.text or text[0].isdigit():
                     named = series_in(name, directory)
                 yield from ((series, row.line) for series in named if series in options.metals)
-                if _names_weight(text):
+                if _mentions_weight(text):
                     yield min(options.metals), row.line
 
 
-def _names_weight(text: str) -> bool:
+def _mentions_weight(text: str) -> bool:
     """Whether a cell is like "Grams", "5 kg" or "Holding (oz)", and not like "Meier KG"."""
-    if number := written(text):
+    if number := split_number(text):
         return text[0].isdigit() and is_weight(number.unit)
     if "(" in text:
         return header_unit(text[text.index("(") :]).ounces is not None
     return len(text) > 2 and is_weight(text)
 
 
-def _refusal(series: str, line: int) -> FileError:
+def _metal_error(series: str, line: int) -> FileError:
     text = (
         "a commodity can't be an opening balance, as a vault must attest it first; mint it with a "
         f'workload of kind = "commodity" and series = "{series}", and leave it out of this file '

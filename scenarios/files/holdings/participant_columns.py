@@ -21,15 +21,15 @@ from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files import names
-from scenarios.files.column_questions import meanings_needed
+from scenarios.files.column_questions import column_meanings_error
 from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, same, words
-from scenarios.files.formats import plain_sign, written
+from scenarios.files.formats import normalise_sign, split_number
 from scenarios.files.header import DEEPEST_HEADER, Header, cells_below, find, match
-from scenarios.files.headerless import counts_rows, kind_of, numbered
+from scenarios.files.headerless import are_row_numbers, classify_cell, numbered_column_names
 from scenarios.files.holdings import balances
 from scenarios.files.holdings.balance_assets import CASH
 from scenarios.files.holdings.holder_countries import country_column
-from scenarios.files.locales.cldr import Codes, is_sign
+from scenarios.files.locales.cldr import Codes, is_currency_sign
 from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of, with_codes
 from scenarios.files.records import HARMLESS, NIL, Column, is_placeholder
@@ -76,7 +76,7 @@ def without_series(header: str, options: Reading) -> str:
     return names.ISIN.sub("", header).replace("()", "").strip()
 
 
-def is_list(sheets: list[Sheet], options: Reading) -> bool:
+def is_participant_list(sheets: list[Sheet], options: Reading) -> bool:
     """Whether a file of opening balances is a list of participants, and not a *register*, which has
     a row for each holding."""
     if options.columns.keys() & {"name", *assets_of(options)}:
@@ -120,7 +120,7 @@ def _headers(sheets: list[Sheet], options: Reading) -> list[Header]:
             continue
         widest = max(widths.values())
         index = next(n for n in widths if widths[n] >= min(widest, max(3, widest - 1)))
-        is_text = all(kind_of(cell) == "text" for cell in sheet.rows[index].cells)
+        is_text = all(classify_cell(cell) == "text" for cell in sheet.rows[index].cells)
         # A ";" or tab in the row suggests that the file was split at the wrong separator.
         is_split = not any(mark in sheet.rows[index].text for mark in ";\t")
         ranked.append(((is_split, is_text, widths[index]), Header(sheet, index, {})))
@@ -170,7 +170,7 @@ def _column_indexes(header: Header, options: Reading) -> dict[str, int]:
         }
         known = cells_below(header.sheet, header.index, places.get("name", 0), whole=True)
         names_repeat = "name" in places and len(set(known)) < len(known)
-        question = _question(columns, recognised, options, names_repeat=names_repeat)
+        question = _unknown_columns_error(columns, recognised, options, names_repeat=names_repeat)
         if "name" in recognised and "name" not in options.columns:
             # State the column of names in each example. A trial reads only a sample of the rows, in
             # which the names might repeat too often to be recognised as names.
@@ -198,7 +198,7 @@ def _recognised_columns(
     likely = {index: _meaning(header, index, cells, options) for index, cells in unknown.items()}
     columns_per_key = Counter(likely.values())
     for index, key in likely.items():
-        is_serial = titles[index] == f"column {index + 1}" and counts_rows(unknown[index])
+        is_serial = titles[index] == f"column {index + 1}" and are_row_numbers(unknown[index])
         if key and columns_per_key[key] == 1 and key not in places:
             places[key] = index
             del unknown[index]
@@ -230,9 +230,9 @@ def _only_header(sheets: list[Sheet], options: Reading) -> Header:
     row = header.sheet.rows[header.index]
     if row is header.sheet.rows[-1]:
         raise FileError("the table has a header, but no rows", remedy=Remedy.EXPORT)
-    if any(kind_of(cell) == "number" for cell in row.cells):
+    if any(classify_cell(cell) == "number" for cell in row.cells):
         text = "has a number in place of a header; if the file has no header"
-        raise OptionNeeded(text, row.line, header=numbered(row))
+        raise OptionNeeded(text, row.line, header=numbered_column_names(row))
     return header
 
 
@@ -272,7 +272,7 @@ def _meaning(header: Header, index: int, cells: list[str], options: Reading) -> 
         # Without a column of cities, countries serve as cities if all are like "Singapore".
         has_cities = "city" in map(words, header.title)
         return "city" if not has_cities and cities.issuperset(map(city_key, cells)) else ""
-    return "city" if _mostly(cells, lambda cell: city_key(cell) in cities) else ""
+    return "city" if _at_least_half(cells, lambda cell: city_key(cell) in cities) else ""
 
 
 def _asset_in(title: str, options: Reading) -> str:
@@ -300,22 +300,24 @@ def _currency_in(title: str, options: Reading) -> str:
     return min(codes, key=lambda code: code not in options.currencies, default="")
 
 
-def _mostly(cells: list[str], test: Callable[[str], bool]) -> bool:
+def _at_least_half(cells: list[str], test: Callable[[str], bool]) -> bool:
     return 2 * sum(map(test, cells)) >= len(cells)
 
 
 def _are_figures(cells: list[str], options: Reading) -> bool:
     def is_figure(cell: str) -> bool:
-        number = written(plain_sign(cell))
+        number = split_number(normalise_sign(cell))
         if cell.rpartition(" ")[2] in options.directory.series and " " in cell:
             return cell[0].isdigit()  # scenario notation, like "100.00 USD BOND"
         if number is None:
             return cell in NIL
-        return not number.unit or is_unit(number.unit) or is_sign(number.unit, options.codes)
+        return (
+            not number.unit or is_unit(number.unit) or is_currency_sign(number.unit, options.codes)
+        )
 
     # A placeholder such as "N/A" says nothing about the kind of its column.
     known = [cell for cell in cells if is_figure(cell) or not is_placeholder(cell)]
-    return _mostly(known or cells, is_figure)
+    return _at_least_half(known or cells, is_figure)
 
 
 def _are_names(cells: list[str], options: Reading) -> bool:
@@ -323,7 +325,7 @@ def _are_names(cells: list[str], options: Reading) -> bool:
     return 4 * len(set(cells)) >= 3 * len(cells) and not _are_figures(cells, options)
 
 
-def _question(
+def _unknown_columns_error(
     samples: dict[str, list[str]], places: dict[str, int], options: Reading, *, names_repeat: bool
 ) -> OptionNeeded:
     """Build the question about the unknown columns. ``samples`` maps their titles to their cells,
@@ -333,7 +335,7 @@ def _question(
     fields = [field for field in FIELDS if texts or field.key in ("name", "id")]
     if figures:
         fields[:0] = [Column(asset, ()) for asset in assets_of(options)]
-    question = meanings_needed(
+    question = column_meanings_error(
         "say what these columns of the list of participants hold",
         samples,
         [field for field in fields if field.key not in (*places, SECOND_ID)],

@@ -25,11 +25,11 @@ from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files import names, table
-from scenarios.files.absent_values import question_missing_balances
+from scenarios.files.absent_values import ask_about_missing_balances
 from scenarios.files.decoding.sheets import FileError, Remedy, Sheet
 from scenarios.files.header import Header
 from scenarios.files.holdings.balances import check_denominations
-from scenarios.files.holdings.holder_cities import place_holders
+from scenarios.files.holdings.holder_cities import assign_cities
 from scenarios.files.holdings.holder_countries import assign_countries
 from scenarios.files.holdings.participant_columns import (
     AMOUNT,
@@ -40,15 +40,15 @@ from scenarios.files.holdings.participant_columns import (
     without_series,
 )
 from scenarios.files.options import OPEN, SECOND_ID, OptionNeeded, Reading
-from scenarios.files.quantities.amounts import in_notation, money
+from scenarios.files.quantities.amounts import money, parse_scenario_notation
 from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.quantities.shared_signs import doubt_column_sign
 from scenarios.files.records import SECTION, Record, Table
-from scenarios.files.remedies import converted, skipping
-from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.support.short_lists import listed
+from scenarios.files.remedies import convert_records, skipping
+from scenarios.files.unused import check_unused_columns, refuse_contradictions
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.raw import Raw
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.tables.genesis_spec import PARTY_ROLES
 from scenarios.values.derived_ids import account_id
 
@@ -58,7 +58,7 @@ _ROLES: Final = (
 )
 
 
-def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
+def read_participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
     """Add the listed parties and their accounts to the scenario. Raises ``FileError``.
 
     Return the opening balances, and a table whose records are their source rows, in the same order.
@@ -75,10 +75,10 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
     header = replace(header, places={index: (key, "") for key, index in fields.items()})
     # Read the table once for each asset's column.
     readings = {asset: _column_options(title, options) for asset, title in titles.items()}
-    tables = {asset: _holdings(header, assets[asset], readings[asset]) for asset in assets}
-    _question_scales(tables, titles)
+    tables = {asset: _holdings_table(header, assets[asset], readings[asset]) for asset in assets}
+    _ask_about_scales(tables, titles)
     for holdings in tables.values():
-        question_missing_balances(holdings, options)
+        ask_about_missing_balances(holdings, options)
 
     # A row that any column recognises as a total is not a party.
     listing, *others = tables.values() or [table.read(header, FIELDS, options)]
@@ -92,7 +92,7 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
     )
     refuse_contradictions(listing, options, options.currencies[""], "currency", "asset", "unit")
     _check_skipped(listing, header, fields["owner"], options)
-    owners = _declare(listing, options)
+    owners = _add_parties(listing, options)
 
     rows: list[Raw] = []
     records: list[Record] = []
@@ -100,7 +100,7 @@ def participants(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Tabl
         options.summary.note(f"{quoted(titles[asset])} holds {asset}")
         if asset not in options.columns:
             doubt_column_sign(titles[asset], unit_in(titles[asset], options.codes), asset, options)
-        balances, read = _balances(holdings, asset, owners, readings[asset])
+        balances, read = _column_balances(holdings, asset, owners, readings[asset])
         rows += balances
         records += read.records
     options.summary.rows = len(owners)
@@ -113,12 +113,14 @@ def _check_skipped(listing: Table, header: Header, name_column: int, options: Re
     heading, but may be an institution whose balance is blank, so the user is told of it."""
     rows = (row for row in listing.remarks if row.line > header.sheet.rows[header.index].line)
     name_only = [row for row in rows if len(row.cells) > name_column + 1 and row.cells[name_column]]
-    records = inline(options.lines | {str(row.line): "record" for row in name_only})
+    records = to_inline_toml(options.lines | {str(row.line): "record" for row in name_only})
     verb = "set" if options.lines else "add"
-    advice = f"rows with only a name are skipped: {listed(quoted(row.text) for row in name_only)}; "
+    advice = (
+        f"rows with only a name are skipped: {join_capped(quoted(row.text) for row in name_only)}; "
+    )
     advice += f"if they are institutions with blank balances, {verb} lines = {records} instead"
     try:
-        account_for(listing, (), options)
+        check_unused_columns(listing, (), options)
     except OptionNeeded as question:
         if name_only:
             question.details.append(advice)
@@ -136,8 +138,8 @@ def _check_options(titles: dict[str, str], options: Reading) -> None:
             text = f'{option} has the unknown field "{key}"{did_you_mean(key, keys)}'
             raise FileError(text, remedy=Remedy.OPTION)
     if lacking := [asset for asset in titles if asset not in options.currencies]:
-        codes = inline([*options.directory.currencies, *lacking])
-        text = f"the ledger lacks {listed(lacking)}; set genesis.currencies = {codes}"
+        codes = to_inline_toml([*options.directory.currencies, *lacking])
+        text = f"the ledger lacks {join_capped(lacking)}; set genesis.currencies = {codes}"
         raise FileError(text, remedy=Remedy.STATED)
 
 
@@ -147,7 +149,7 @@ def _column_options(title: str, options: Reading) -> Reading:
     return replace(options, units={"amount": unit} if unit else {})
 
 
-def _holdings(header: Header, index: int, options: Reading) -> Table:
+def _holdings_table(header: Header, index: int, options: Reading) -> Table:
     """The list as a table whose amounts are in the column ``index``."""
     title = without_series(header.names[index], options)
     unit = unit_in(title, options.codes)
@@ -157,7 +159,7 @@ def _holdings(header: Header, index: int, options: Reading) -> Table:
     return holdings
 
 
-def _question_scales(tables: dict[str, Table], titles: dict[str, str]) -> None:
+def _ask_about_scales(tables: dict[str, Table], titles: dict[str, str]) -> None:
     """Ask for the scale of a column without any unit, if another is in thousands or more."""
     units = {titles[asset]: holdings.units.get("amount", "") for asset, holdings in tables.items()}
     scaled = [
@@ -166,11 +168,11 @@ def _question_scales(tables: dict[str, Table], titles: dict[str, str]) -> None:
     bare = [title for title, unit in units.items() if not unit]
     if bare and scaled:
         text = f"{quoted(scaled[0])} has a scale, which may also apply to "
-        text += f'{listed(map(quoted, bare))}; name it, like "million", or, for no scale'
+        text += f'{join_capped(map(quoted, bare))}; name it, like "million", or, for no scale'
         raise OptionNeeded(text, units=dict.fromkeys(bare, "ones"))
 
 
-def _balances(
+def _column_balances(
     holdings: Table, asset: str, owners: dict[int, str], options: Reading
 ) -> tuple[list[Raw], Table]:
     """The opening balances in one column. An empty cell gives none."""
@@ -179,7 +181,7 @@ def _balances(
     def balance(record: Record) -> Raw:
         cell = record.cells["amount"]
         named = cell.text.rpartition(" ")[2]
-        is_notation = named in options.directory.series and in_notation(cell, options)
+        is_notation = named in options.directory.series and parse_scenario_notation(cell, options)
         if is_notation and named != asset:
             text = f"the amount is in {named}, but its column holds {asset}"
             raise FileError(text, cell.line, cell.column)
@@ -189,24 +191,24 @@ def _balances(
     filled = [row for row in holdings.records if row.line in owners and "amount" in row.cells]
     if blank := sorted(owners.keys() - {row.line for row in filled}):
         options.summary.note(
-            f"the balance in {asset} is blank, and so zero, on line {listed(blank)}"
+            f"the balance in {asset} is blank, and so zero, on line {join_capped(blank)}"
         )
-    rows, read = converted(holdings, balance, options, filled)
+    rows, read = convert_records(holdings, balance, options, filled)
     check_denominations(rows, read, options)
     return rows, read
 
 
-def _declare(listing: Table, options: Reading) -> dict[int, str]:
+def _add_parties(listing: Table, options: Reading) -> dict[int, str]:
     """Add the parties, with their cities and accounts; return a map from line number to party."""
     directory = options.directory
-    _question_roles(listing, options)
+    _ask_about_roles(listing, options)
     if nameless := [record.line for record in listing.records if "owner" not in record.cells]:
         raise skipping(FileError("the name is missing", nameless[0]), nameless)
     earlier = set(directory.parties)
     lines: dict[str, int] = {}
     repeats: dict[int, str] = {}
     for record in listing.records:
-        party = _party(record, options)
+        party = _find_or_add_party(record, options)
         if second := record.cells.get(SECOND_ID):
             directory.add_names(party, names.renamed(second, options))
         if lines.setdefault(party, record.line) != record.line:
@@ -215,12 +217,12 @@ def _declare(listing: Table, options: Reading) -> dict[int, str]:
         coded = {record.line for record in listing.records if "id" in record.cells}
         raise _duplicates_error(repeats, has_ids=coded >= repeats.keys())
     created = [party for party in lines if party not in earlier]
-    _question_custodians(dict(zip(lines, listing.records, strict=True)), listing, options)
+    _ask_about_custodians(dict(zip(lines, listing.records, strict=True)), listing, options)
     for party, record in zip(lines, listing.records, strict=True):
         _open_accounts(party, record, created, options)
-    place_holders(list(lines), listing, options)
+    assign_cities(list(lines), listing, options)
     assign_countries(list(lines), set(created), listing, options)
-    names.note_created("new parties", created, options)
+    names.note_created_parties("new parties", created, options)
     options.summary.note("default: the accounts are PARTY/cash and PARTY/bonds")
 
     # A list of banks seldom names the central bank and the ministry, which open the business days
@@ -241,7 +243,7 @@ def _duplicates_error(repeats: dict[int, str], *, has_ids: bool) -> FileError:
     first, *others = repeats
     text = f"{repeats[first]}, but a list of participants has one row for each"
     if others:
-        text += f" (further repeats: line {listed(others)})"
+        text += f" (further repeats: line {join_capped(others)})"
     if has_ids:
         return FileError(text, first)
     # Leaving the row out is no safe advice: two banks may well have the same name.
@@ -252,7 +254,7 @@ def _duplicates_error(repeats: dict[int, str], *, has_ids: bool) -> FileError:
     )
 
 
-def _question_roles(listing: Table, options: Reading) -> None:
+def _ask_about_roles(listing: Table, options: Reading) -> None:
     """Raises ``OptionNeeded`` with all the roles that the ledger doesn't know."""
     cells = listing.column("role")
     unknown = [cell for cell in cells if role_key(names.renamed(cell, options)) not in PARTY_ROLES]
@@ -263,7 +265,7 @@ def _question_roles(listing: Table, options: Reading) -> None:
         raise question
 
 
-def _question_custodians(records: dict[str, Record], listing: Table, options: Reading) -> None:
+def _ask_about_custodians(records: dict[str, Record], listing: Table, options: Reading) -> None:
     """Raises ``OptionNeeded`` with the lines of all the investors that have no custodian."""
     directory = options.directory
     lines = []
@@ -273,7 +275,7 @@ def _question_custodians(records: dict[str, Record], listing: Table, options: Re
             lines.append(record.line)
     if not lines:
         return
-    text = f"an investor needs a custodian (line {listed(lines)}); "
+    text = f"an investor needs a custodian (line {join_capped(lines)}); "
     text += "fill in these cells" if "custodian" in listing.headers else 'add a column "Custodian"'
     firms = directory.with_role("dealer") or directory.with_role("vasp")
     firm = firms[0] if firms else "custodian"
@@ -281,7 +283,7 @@ def _question_custodians(records: dict[str, Record], listing: Table, options: Re
     raise OptionNeeded(text, lines[0], defaults={"custodian": firm})
 
 
-def _party(record: Record, options: Reading) -> str:
+def _find_or_add_party(record: Record, options: Reading) -> str:
     """The id of a row's party, which is added unless the scenario has it."""
     directory, cells = options.directory, record.cells
     name = names.renamed(cells["owner"], options)
@@ -314,7 +316,7 @@ def _open_accounts(party: str, record: Record, created: list[str], options: Read
     fields = {"owner": party}
     if directory.parties.get(party, {}).get("role") == "investor":
         if "custodian" not in directory.parties[party]:
-            custodian = names.firm(record.required("custodian"), options, created)
+            custodian = names.resolve_or_add_firm(record.required("custodian"), options, created)
             directory.declare(party, custodian=custodian)
         fields["custodian"] = directory.parties[party]["custodian"]
     for account in (account_id(party, "cash"), account_id(party, "bonds")):

@@ -95,7 +95,7 @@ def territory_names() -> Iterator[tuple[str, str, str]]:
 
 
 @cache
-def signs_of(code: str) -> frozenset[str]:
+def currency_signs(code: str) -> frozenset[str]:
     """A currency's signs at home and in English, and its English name: "$", "peso", "pesos"."""
     from babel import UnknownLocaleError
     from babel.core import get_global
@@ -132,9 +132,9 @@ def compact_scales(codes: Codes) -> dict[str, set[int]]:
     return scales
 
 
-def is_sign(text: str, codes: Codes) -> bool:
+def is_currency_sign(text: str, codes: Codes) -> bool:
     """Whether a text is exactly a sign of one of these currencies."""
-    return any(text in signs_of(code) for code in codes)
+    return any(text in currency_signs(code) for code in codes)
 
 
 def currencies_with_sign(sign: str) -> list[str]:

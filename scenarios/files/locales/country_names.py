@@ -150,11 +150,11 @@ def english_names() -> dict[str, str]:
     from babel import Locale
 
     names = Locale("en").territories
-    return {code: names[code] for code in _long_codes().values() if code in names}
+    return {code: names[code] for code in _alpha2_by_alpha3().values() if code in names}
 
 
 @cache
-def _long_codes() -> dict[str, str]:
+def _alpha2_by_alpha3() -> dict[str, str]:
     """Map each three-letter code to its two-letter code."""
     from babel.core import get_global
 
@@ -170,7 +170,7 @@ def _long_codes() -> dict[str, str]:
 def _codes() -> dict[str, str]:
     """Map the codes of two and three letters to those of two."""
     codes = {code: code for code in english_names()}
-    return codes | {alias: code for alias, code in _long_codes().items() if code in codes}
+    return codes | {alias: code for alias, code in _alpha2_by_alpha3().items() if code in codes}
 
 
 def _all_english_names() -> Iterator[tuple[str, str]]:

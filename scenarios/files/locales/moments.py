@@ -80,7 +80,7 @@ def _locales(codes: Codes | None) -> list[Locale]:
 
 
 @cache
-def _layouts(codes: Codes | None) -> dict[tuple[str, ...], set[_Layout]]:
+def _layouts_by_shape(codes: Codes | None) -> dict[tuple[str, ...], set[_Layout]]:
     """Map the shape of each sample date to its possible layouts, in the locales of ``codes``."""
     from babel.dates import format_date
 
@@ -120,10 +120,10 @@ def _hours(codes: Codes | None) -> dict[tuple[str, int], set[int]]:
     return dict(hours)
 
 
-def _readings(text: str, codes: Codes | None) -> set[tuple[int, int, int]]:
+def _possible_dates(text: str, codes: Codes | None) -> set[tuple[int, int, int]]:
     """The year, month and day that a text with words may mean."""
     numbers, readings = _NUMBER.findall(text), set()
-    for layout in _layouts(codes).get(_shape(text), ()):
+    for layout in _layouts_by_shape(codes).get(_shape(text), ()):
         parts = dict(zip(layout.fields, numbers, strict=True))
         if len(parts["y"]) in (2, 4) and len(parts["d"]) <= 2 and len(parts.get("m", "")) <= 2:
             year = int(parts["y"]) + (2000 if len(parts["y"]) == 2 else 0)
@@ -132,17 +132,17 @@ def _readings(text: str, codes: Codes | None) -> set[tuple[int, int, int]]:
 
 
 @lru_cache(maxsize=1024)
-def worded_dates(text: str, codes: Codes) -> set[tuple[int, int, int]]:
+def parse_worded_date(text: str, codes: Codes) -> set[tuple[int, int, int]]:
     """Return each (year, month, day) that a date with words may mean; none for any other text."""
     numbers = _NUMBER.findall(text)
     has_year = any(len(number) in (2, 4) for number in numbers)
     if len(numbers) not in (2, 3) or not has_year or ":" in text or not any(_shape(text)):
         return set()
-    return _readings(text, codes) or _readings(text, None)
+    return _possible_dates(text, codes) or _possible_dates(text, None)
 
 
 @cache
-def _weekdays(codes: Codes | None) -> dict[str, set[int]]:
+def _weekdays_by_name(codes: Codes | None) -> dict[str, set[int]]:
     """The days of the week, from 0 for Monday, by the letters of their long and short names."""
     weekdays = defaultdict(set)
     for locale in _locales(codes):
@@ -157,11 +157,11 @@ def _weekdays(codes: Codes | None) -> dict[str, set[int]]:
 def weekdays_named(word: str) -> set[int]:
     """The days that a word may mean in any language. An initial such as "T" means none."""
     is_initial = len(word) == 1 and word.isascii()
-    return set() if is_initial else _weekdays(None).get(_letters(word), set())
+    return set() if is_initial else _weekdays_by_name(None).get(_letters(word), set())
 
 
 @lru_cache(maxsize=1024)
-def without_weekday(text: str, codes: Codes) -> tuple[str, set[int]]:
+def split_off_weekday(text: str, codes: Codes) -> tuple[str, set[int]]:
     """Strip a weekday from the start or end of a date. Return the rest, and the days (0 for Monday)
     that the stripped word may mean. If there is no weekday, return the text and an empty set."""
     before, *others = _NUMBER.split(text)
@@ -170,15 +170,15 @@ def without_weekday(text: str, codes: Codes) -> tuple[str, set[int]]:
     splits = [(text[:cut], text[cut:]) for cut in range(len(before), 0, -1)]
     splits += [(text[-cut:], text[:-cut]) for cut in range(len(others[-1]), 0, -1)]
     for scope in (codes, None):
-        if _readings(text, scope):
+        if _possible_dates(text, scope):
             break  # the words belong to the date, as "mar" does if it is March and not Tuesday
         for word, rest in splits:
-            if (weekdays := _weekdays(scope).get(_letters(word))) and _is_date(rest, scope):
+            if (weekdays := _weekdays_by_name(scope).get(_letters(word))) and _is_date(rest, scope):
                 return rest, weekdays
     return text, set()
 
 
-def plain_moment(text: str, codes: Codes) -> str | None:
+def normalise_local_time(text: str, codes: Codes) -> str | None:
     """Rewrite a time of another language as "14:05:09", after any date that the cell has. Return
     None if it is no such time."""
     clock = next(filter(None, (pattern.search(text) for pattern in _CLOCKS)), None)
@@ -187,17 +187,17 @@ def plain_moment(text: str, codes: Codes) -> str | None:
     # A word is first read as a part of the time, and only then as a weekday: "du." is the
     # afternoon in Hungarian, but Monday in Uzbek.
     for has_weekday, scope in product((False, True), (codes, None)):
-        for day, words in _splits(text, clock):
-            if not _is_date(without_weekday(day, codes)[0] if has_weekday else day, scope):
+        for day, words in _date_time_splits(text, clock):
+            if not _is_date(split_off_weekday(day, codes)[0] if has_weekday else day, scope):
                 continue
-            hours = _hours_meant(int(clock["h"]), words, scope, codes)
+            hours = _possible_hours(int(clock["h"]), words, scope, codes)
             # Without a date or a word, 14.05 may be a number, and 14.05.09 a date.
             if len(hours) == 1 and (day or _letters(words)):
                 return f"{day} {min(hours)}:{clock['m']}:{clock['s'] or '00'}".strip()
     return None
 
 
-def _splits(text: str, clock: re.Match[str]) -> Iterator[tuple[str, str]]:
+def _date_time_splits(text: str, clock: re.Match[str]) -> Iterator[tuple[str, str]]:
     """Yield the ways to divide a cell into (date, time), the longest date first. A word between
     them may belong to either: in "2027年3月10日 下午2:05", "日" ends the date, while "下午"
     means p.m."""
@@ -215,11 +215,11 @@ def _splits(text: str, clock: re.Match[str]) -> Iterator[tuple[str, str]]:
 def _is_date(text: str, scope: Codes | None) -> bool:
     """Whether a text is empty, has the three numbers of a date, or is a date with words."""
     if any(_shape(text)):
-        return bool(_readings(text, scope))
+        return bool(_possible_dates(text, scope))
     return len(_NUMBER.findall(text)) == 3 or not text
 
 
-def _hours_meant(shown: int, words: str, scope: Codes | None, codes: Codes) -> set[int]:
+def _possible_hours(shown: int, words: str, scope: Codes | None, codes: Codes) -> set[int]:
     """Return the hours, 0 to 23, that a time may mean in the locales of ``scope``. ``shown`` is the
     hour as written, and ``words`` is the time's whole text, such as "오후 2:05"."""
     letters = _letters(words)
@@ -229,16 +229,16 @@ def _hours_meant(shown: int, words: str, scope: Codes | None, codes: Codes) -> s
         return set()  # "9:30 CH" is in the evening in Vietnam, but may be Swiss time elsewhere
     hours = _hours(scope).get((letters, shown), set())
     # A word for p.m. is accepted, unless it is also a weekday in the scenario's own languages.
-    if shown + 12 in hours and letters not in _weekdays(codes):
+    if shown + 12 in hours and letters not in _weekdays_by_name(codes):
         return hours
     # Only its capitals tell the German Saturday, "Sa", from the Vietnamese morning, "SA".
-    if hours - {shown} and len(letters) > 1 and letters in _weekdays(scope):
-        return hours if re.sub(r"[\W\d]", "", words) in _day_parts(scope) else set()
+    if hours - {shown} and len(letters) > 1 and letters in _weekdays_by_name(scope):
+        return hours if re.sub(r"[\W\d]", "", words) in _day_period_names(scope) else set()
     return hours
 
 
 @cache
-def _day_parts(scope: Codes | None) -> set[str]:
+def _day_period_names(scope: Codes | None) -> set[str]:
     """The names of the parts of the day, with their capitals but without punctuation."""
     tables = (
         table for locale in _locales(scope) for table in locale.day_periods["format"].values()

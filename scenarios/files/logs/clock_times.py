@@ -23,7 +23,7 @@ from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.errors import quoted
 from scenarios.files.decoding.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.formats import date_and_weekdays
-from scenarios.files.locales.moments import plain_moment
+from scenarios.files.locales.moments import normalise_local_time
 from scenarios.files.logs.header_zones import header_zone, warn_of_unread_zone
 from scenarios.files.logs.log_deadlines import deadline_of
 from scenarios.files.logs.time_settings import (
@@ -31,15 +31,15 @@ from scenarios.files.logs.time_settings import (
     OutOfSeason,
     UnknownZone,
     advised,
-    shift_of,
-    with_colon,
+    with_colon_advice,
+    zone_shift_warning,
 )
 from scenarios.files.logs.zones import abbreviated, is_out_of_season, offsets_on, region_of, zone_of
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import CellEntry, Table
 from scenarios.files.summary import FileSummary
 from scenarios.market.genesis import USUAL_START
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 Moment = tuple[date | None, time]
 """A date, if known, and a time in the market's zone."""
@@ -124,7 +124,7 @@ class ClockTimes:
     def remark(self) -> str:
         """A note on the time zone in which the times were read; empty if none was named."""
         if self._converted:
-            return f"times in {listed(self._converted)} are converted to {self._market}"
+            return f"times in {join_capped(self._converted)} are converted to {self._market}"
         if self._market is not None:
             return f"times are local times in {self._market}"
         zone = self._first and self._first[0]
@@ -139,7 +139,7 @@ class ClockTimes:
         summary = self._options.summary
         for name, use in self._shifted.items():
             assert self._market is not None
-            shift = shift_of(name, use, self._table, self._market, self._is_readable_with)
+            shift = zone_shift_warning(name, use, self._table, self._market, self._is_readable_with)
             summary.shifts.append(shift)
             if shift.setting:
                 summary.advise(shift.text, shift.setting)
@@ -157,7 +157,7 @@ class ClockTimes:
         if not self._converted:
             return
         for zone, lines in self._bare_deadlines.items():
-            text = f"deadlines without a zone are read in {zone} (line {listed(lines)}); "
+            text = f"deadlines without a zone are read in {zone} (line {join_capped(lines)}); "
             self._options.summary.note(f'{text}"(local)" or "(UTC)" in their header sets the zone')
 
     def day(self, cell: CellEntry) -> date:
@@ -197,7 +197,7 @@ class ClockTimes:
     def moment(self, cell: CellEntry, day: date | None, zone_cell: CellEntry | None) -> Moment:
         """A cell's local date and time; ``day`` applies if it has none. Raises ``FileError``."""
         try:
-            own_day, clock, zone = self._as_written(cell, day, zone_cell)
+            own_day, clock, zone = self._read_unconverted(cell, day, zone_cell)
         except UnknownZone as error:
             raise advised(error, self._table, self._market, self._is_readable_with) from None
         except NotATime as error:
@@ -221,9 +221,9 @@ class ClockTimes:
         written = None
         if self._format:
             with suppress(FileError):  # the format describes the times, and may not fit here
-                written = self._formatted(cell)
+                written = self._parse_with_format(cell)
         try:
-            own_day, clock, zone = written or self._parsed(cell, day)
+            own_day, clock, zone = written or self._parse_without_format(cell, day)
         except UnknownZone as error:
             if error.name.isalpha() and not error.name.isupper():  # a word, and no abbreviation
                 raise NotATime(cell.text, cell) from None
@@ -247,18 +247,18 @@ class ClockTimes:
         The advice is left out if the user has asked to skip unreadable rows, because a row whose
         error offers a remedy would not be skipped.
         """
-        return error if self._options.unreadable else with_colon(error)
+        return error if self._options.unreadable else with_colon_advice(error)
 
-    def _as_written(
+    def _read_unconverted(
         self, cell: CellEntry, day: date | None, zone_cell: CellEntry | None
     ) -> _Written:
         """The date, time and zone of a row's time, before any conversion."""
         if self._format:
-            own_day, clock, zone = self._formatted(cell)
+            own_day, clock, zone = self._parse_with_format(cell)
         elif self.has_dates_only or isinstance(cell.value, date):  # or a workbook's midnight
             own_day, clock, zone = self.day(cell), time(), None
         else:
-            own_day, clock, zone = self._parsed(cell, day)
+            own_day, clock, zone = self._parse_without_format(cell, day)
         if zone is None and zone_cell is not None:
             zone = self._zone(str(zone_cell.value), zone_cell, own_day or day)
         return own_day, clock, zone
@@ -283,9 +283,9 @@ class ClockTimes:
             self._converted[str(zone)] = None
         return local.date(), local.time()
 
-    def _parsed(self, cell: CellEntry, day: date | None) -> _Written:
+    def _parse_without_format(self, cell: CellEntry, day: date | None) -> _Written:
         """Parse a cell without a ``time_format``. If that fails, try again after rewriting words of
-        other languages, such as those for "p.m.", with ``plain_moment``."""
+        other languages, such as those for "p.m.", with ``normalise_local_time``."""
         text = cell.value if isinstance(cell.value, str) else f"{cell.value:f}"
         if len(text) > MAX_TEXT:
             raise NotATime(text, cell)
@@ -298,18 +298,18 @@ class ClockTimes:
         worded = _WORD_BEFORE_CLOCK.match(text)
         if worded and date_and_weekdays(worded[1], self._table.codes)[1]:
             # The word that looks like a weekday may be another language's "p.m.".
-            text = plain_moment(text, self._table.codes) or text
+            text = normalise_local_time(text, self._table.codes) or text
         try:
-            return self._clock(text, cell, day)
+            return self._parse_clock_time(text, cell, day)
         except OptionNeeded:
             raise
         except FileError:
-            plain = plain_moment(text, self._table.codes)
+            plain = normalise_local_time(text, self._table.codes)
             if plain is None:
                 raise
-        return self._clock(plain, cell, day)
+        return self._parse_clock_time(plain, cell, day)
 
-    def _clock(self, text: str, cell: CellEntry, day: date | None) -> _Written:
+    def _parse_clock_time(self, text: str, cell: CellEntry, day: date | None) -> _Written:
         """Parse a time with colons, which may have a date, "am" or "pm", and a zone."""
         parts = _CLOCK.fullmatch(text) or _CLOCK.fullmatch(_COMPACT.sub(r"\1T\2:\3:\4\5", text))
         if parts is None:
@@ -332,7 +332,7 @@ class ClockTimes:
             zone = self._zone(parts["zone"], cell, own_day or day)
         return own_day, clock, zone
 
-    def _formatted(self, cell: CellEntry) -> _Written:
+    def _parse_with_format(self, cell: CellEntry) -> _Written:
         assert self._format
         text = str(cell.value)
         try:
@@ -384,7 +384,7 @@ class ClockTimes:
                 with suppress(FileError):  # only its season matters here
                     trial.deadline(deadline, day, zone_cell)
             try:
-                trial._as_written(cell, day, zone_cell)
+                trial._read_unconverted(cell, day, zone_cell)
             except OptionNeeded:
                 continue  # another option, such as the order of day and month, is requested later
             except FileError:

@@ -24,7 +24,7 @@ from scenarios.files.options import Reading
 from scenarios.files.records import Table
 from scenarios.files.summary import Proposal
 from scenarios.market.genesis import USUAL_START
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _UTC_OFFSET: Final = re.compile(r"(?:UTC|GMT) ?[+-][\d:]+", re.IGNORECASE)
 _ZONE_LIKE: Final = re.compile(r"\w+/[\w/]+|[+-]\d\d:?\d\d|(?<![A-Za-z])[A-Z]{2,5}(?![A-Za-z])")
@@ -62,11 +62,11 @@ def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: 
     header = _DASH.sub("-", table.headers.get(key, ""))
     first_day = options.first_day or USUAL_START
     for name in _ZONE_LIKE.findall(header) + _CITY_LIKE.findall(header):
-        meanings = _meanings(name, header, first_day.year)
+        meanings = _possible_zones(name, header, first_day.year)
         if not meanings or meanings == [options.timezone]:
             continue
         cause = f"{quoted(name)} in the header {quoted(header)} has no effect, but may be a time "
-        cause += f"zone ({listed(meanings)})"
+        cause += f"zone ({join_capped(meanings)})"
         condition = f"to convert from {meanings[0]}"
         if key == "deadline":  # the option for a default zone would also shift the column of times
             options.summary.warn(f"{cause}; {condition}, write that after each deadline")
@@ -77,7 +77,7 @@ def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: 
         options.summary.propose(Proposal(cause, condition, {"defaults": defaults}))
 
 
-def _meanings(name: str, header: str, year: int) -> list[str]:
+def _possible_zones(name: str, header: str, year: int) -> list[str]:
     """Return the zones or offsets that the word ``name`` of a header could mean anywhere in the
     world."""
     if name.istitle() and "/" not in name:  # a city, as in "Time (New York)"

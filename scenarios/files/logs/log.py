@@ -27,20 +27,20 @@ from scenarios.files.decoding.sheets import FileError, Remedy, Sheet, words
 from scenarios.files.follow_ups import PRICES
 from scenarios.files.logs.clock_times import ClockTimes
 from scenarios.files.logs.log_columns import COLUMNS, SIDES, read_table
-from scenarios.files.logs.log_deadlines import deadline_of, hint_at_deadlines, question_deadlines
+from scenarios.files.logs.log_deadlines import deadline_of, hint_at_deadlines, refuse_bad_deadlines
 from scenarios.files.logs.log_parties import Sides, resolve_parties
 from scenarios.files.logs.log_priorities import priority_of, urgent_values
 from scenarios.files.logs.repeated_rows import warn_of_repeats
 from scenarios.files.logs.statements import check_signs
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import money
-from scenarios.files.quantities.quotes import PERCENT, factor_of, unknown_word
+from scenarios.files.quantities.quotes import PERCENT, quote_to_percent_factor, unknown_word
 from scenarios.files.quantities.weights import Weights, for_cash, for_securities, without_weights
 from scenarios.files.records import CellEntry, Record, Table
-from scenarios.files.remedies import converted
-from scenarios.files.row_totals.totals import question_timeless
-from scenarios.files.unused import account_for, refuse_contradictions
-from scenarios.support.short_lists import listed
+from scenarios.files.remedies import convert_records
+from scenarios.files.row_totals.totals import refuse_rows_without_time
+from scenarios.files.unused import check_unused_columns, refuse_contradictions
+from scenarios.support.short_lists import join_capped
 from scenarios.values.money import parse_amount
 
 
@@ -48,9 +48,9 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
     """Read the ``rows`` of a ``log`` workload. Raises ``FileError``."""
     table = read_table(sheets, options)
     reader = _Reader(table, options)
-    question_timeless(table, options)
-    rows, table = converted(table, reader.row, options)
-    question_deadlines(reader.deadline_errors, table)
+    refuse_rows_without_time(table, options)
+    rows, table = convert_records(table, reader.row, options)
+    refuse_bad_deadlines(reader.deadline_errors, table)
     if options.rounding:
         rows, table = _without_zeros(rows, table, options)
     reader.summarise(rows)
@@ -83,7 +83,7 @@ def _without_zeros(
     summary = options.summary
     summary.rows = len(rows) - len(zeros)
     summary.totals = {asset: total for asset, total in summary.totals.items() if total}
-    summary.note(f"skipped as zero after rounding: line {listed(sorted(zeros))}")
+    summary.note(f"skipped as zero after rounding: line {join_capped(sorted(zeros))}")
     kept = tuple(record for record in table.records if record.line not in zeros)
     return [row for row, record in pairs if record.line not in zeros], replace(table, records=kept)
 
@@ -109,14 +109,15 @@ class _Reader:
         self._sides: Final = Sides(table, options)
         refuse_contradictions(table, options, options.currencies[""], "currency", "asset", "unit")
         # If the column "side" (the direction of a row) turned out to be unusable, mark it as
-        # unread. ``account_for`` then asks the user about it, like about any other unread column.
+        # unread. ``check_unused_columns`` then asks the user about it, like about any other unread
+        # column.
         if (
             "side" in table.headers
             and not self._sides.has_sides
             and (sides := table.column("side"))
         ):
             table.unread[sides[0].column - 1] = table.headers["side"]
-        account_for(table, COLUMNS, options)
+        check_unused_columns(table, COLUMNS, options)
         names.refuse_unknown_assets(table, options)
         check_signs(table, options)
         self._urgent: Final = urgent_values(table, options)
@@ -125,16 +126,16 @@ class _Reader:
         """The problem with the unit in the price column's header; empty if there is none."""
         # In a scenario with metals, the advice depends on the row's asset, so it is given later.
         if not options.metals:
-            self._doubt_price_of_securities()
+            self._report_unclear_price()
 
-    def _doubt_price_of_securities(self) -> None:
+    def _report_unclear_price(self) -> None:
         if self._price_doubt:
             units = self._weights.for_securities("price", "clean per 100")
             self._options.doubt(self._price_doubt, f"{PRICES}; for example", units=units)
 
     def row(self, record: Record) -> dict[str, Any]:
         """Convert a record to a row of the workload. Raises ``FileError``."""
-        row = self._when(record) | self._what(record)
+        row = self._time_fields(record) | self._amount_fields(record)
         reference = record.cells.get("reference")
         row["reference"] = reference.text if reference else f"line {record.line}"
         row["from"], row["to"] = self._sides.parties(
@@ -165,9 +166,9 @@ class _Reader:
         if day is None:
             return {"deadline": _clock_text(clock)}
         self._options.require_near(day, record.line)
-        return {"deadline": _clock_text(clock), "deadline_date": self._open_day(day)}
+        return {"deadline": _clock_text(clock), "deadline_date": self._roll_to_business_day(day)}
 
-    def _when(self, record: Record) -> dict[str, Any]:
+    def _time_fields(self, record: Record) -> dict[str, Any]:
         """Returns a row's fields ``time`` and, if the log has them, ``date`` and
         ``settlement_date``."""
         # ``stated`` is from the date column, ``due`` from the settlement date column, and ``day``
@@ -182,7 +183,7 @@ class _Reader:
         if day and min(stated or day, due or day) < day:
             key = "settlement_date" if due and due < day else "date"
             self._earlier.setdefault(key, []).append(record.line)
-        if day and (moved := self._open_day(day)) != day:
+        if day and (moved := self._roll_to_business_day(day)) != day:
             kind = "weekends" if day.weekday() in self._closed.weekend else "holidays"
             day = moved
             clock = datetime.time()
@@ -193,18 +194,18 @@ class _Reader:
             # A row that is sent in the evening may state the next business day as its date.
             due = due or (stated if times.had_date else None)
             if due and due > day:
-                when["settlement_date"] = self._open_day(due)
+                when["settlement_date"] = self._roll_to_business_day(due)
                 if when["settlement_date"] != due:
                     self._options.summary.note("settlement dates on closed days are moved forward")
         return when
 
-    def _open_day(self, day: datetime.date) -> datetime.date:
+    def _roll_to_business_day(self, day: datetime.date) -> datetime.date:
         """Moves a closed day to the next business day, if the option ``weekends`` asks for that."""
         if not self._options.weekends or is_business_day(day, self._closed):
             return day
         return next_business_day(day, self._closed)
 
-    def _what(self, record: Record) -> dict[str, Any]:
+    def _amount_fields(self, record: Record) -> dict[str, Any]:
         """Returns a row's fields for its amount, quantity and price, as far as it has them."""
         table, options, cells = self._table, self._options, record.cells
         series, code = self._asset(record)
@@ -226,7 +227,7 @@ class _Reader:
             text = f"no column `asset` names the security of this quantity; if it is {first}"
             raise OptionNeeded(text, record.line, defaults={"asset": first})
         if series in options.metals:
-            return self._metal(record, series, code)
+            return self._metal_fields(record, series, code)
         self._weights.check_security(record)
         record = for_securities(record)
         what: dict[str, Any] = {"quantity": money(table, record, options, "quantity", series)}
@@ -245,7 +246,7 @@ class _Reader:
             what |= self._price(cells["price"], series)
         return what
 
-    def _metal(self, record: Record, series: str, code: str) -> dict[str, Any]:
+    def _metal_fields(self, record: Record, series: str, code: str) -> dict[str, Any]:
         """The quantity of a row of metal, and its cash unless it is free of payment."""
         options = self._options
         quantity, ounces = self._weights.quantity(record, series)
@@ -292,10 +293,10 @@ class _Reader:
     def _price(self, cell: CellEntry, series: str) -> dict[str, Decimal]:
         """A row's clean or dirty price, converted to a price per 100 of face value."""
         table, options = self._table, self._options
-        self._doubt_price_of_securities()
+        self._report_unclear_price()
         unit, header = table.units.get("price", ""), words(table.headers.get("price", ""))
         counted = options.units.get("quantity", "")
-        factor = factor_of(unit, counted) or factor_of(header, counted)
+        factor = quote_to_percent_factor(unit, counted) or quote_to_percent_factor(header, counted)
         kinds = [kind for kind in ("clean", "dirty") if kind in f"{unit} {header}"]
         if not kinds and factor and self._directory.series[series].get("instrument") == "bill":
             kinds = ["dirty"]  # no interest accrues
@@ -329,7 +330,7 @@ class _Reader:
             # Rows sent at night often carry the previous business date, which deserves only a note.
             # But a settlement date in the past can't be met, so that gets a warning.
             report = summary.warn if key == "settlement_date" else summary.note
-            report(f"{text}, and has no effect, on line {listed(lines)}")
+            report(f"{text}, and has no effect, on line {join_capped(lines)}")
         kinds = Counter(map(_kind, rows))
         summary.note(", ".join(f"{kind}: {count:,}" for kind, count in kinds.items()))
         if self._options.urgent:

@@ -33,7 +33,7 @@ def deadline_of(record: Record, options: Reading) -> CellEntry | None:
     return cell
 
 
-def question_deadlines(errors: dict[str, FileError], table: Table) -> None:
+def refuse_bad_deadlines(errors: dict[str, FileError], table: Table) -> None:
     """Raises ``OptionNeeded`` if there are ``errors``, which map unreadable deadlines to the
     reason.
 

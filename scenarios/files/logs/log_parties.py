@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from scenarios.errors import quoted, typing_hint
+from scenarios.errors import quoted, typo_hint
 from scenarios.files import names
 from scenarios.files.column_questions import commonest
 from scenarios.files.decoding.sheets import FileError, Remedy, words
@@ -44,7 +44,7 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
     directory, role = options.directory, options.defaults.get("role")
     before = directory.ledger_names()
     created, ids = [], {}
-    _question_namesakes(named, options)
+    _refuse_ambiguous_names(named, options)
     for name in dict.fromkeys(named):
         is_account = name in directory.accounts and name not in directory.parties
         if id_ := (not is_account and directory.party(name)) or directory.known_account(name):
@@ -58,12 +58,12 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
         elif not directory.is_complete:
             continue  # an earlier file was refused, and it may have declared this party
         elif not before.alike(name) and (options.is_trial or before.nearest(name)):
-            hint = typing_hint(name, directory.parties)
+            hint = typo_hint(name, directory.parties)
             text = f"unknown party {quoted(name)}" + (f"{hint} Otherwise, " if hint else "; ")
             text += "to add all such parties, without funds"
             raise OptionNeeded(text, defaults={"role": "dealer"})
     what = "new parties, without funds (genesis.balances gives some)"
-    names.note_created(what, created, options)
+    names.note_created_parties(what, created, options)
     after = directory.ledger_names() if created else before
     for name in [name for name, id_ in ids.items() if after.alike(name) == [id_]]:
         del ids[name]
@@ -71,7 +71,7 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
     return ids
 
 
-def _question_namesakes(named: list[str], options: Reading) -> None:
+def _refuse_ambiguous_names(named: list[str], options: Reading) -> None:
     """Raises ``OptionNeeded`` with all the names that several parties have."""
     directory = options.directory
     namesakes = {}
@@ -140,23 +140,23 @@ class Sides:
             text += "payment by "
             text += f'"{headers.get(taker, taker)}"'
             sides = {"from": taker, "to": giver, giver: giver, taker: taker}
-            raise OptionNeeded(text, record.line, columns=self._columns(sides))
+            raise OptionNeeded(text, record.line, columns=self._suggested_columns(sides))
         is_clear = giver not in headers or not has_securities or words(headers[giver]) in DELIVERS
         if giver == "from" and has_securities and not is_clear and not self.has_sides:
             text = f'"{headers["from"]}" may be the buyer or the seller of a trade; if it is the '
             text += "seller, swap buyer and seller in this mapping; if it is the buyer, who pays"
             sides = {key: key for key in SIDES if key in self._options.columns}
             sides |= {"buyer": giver, "seller": taker}
-            raise OptionNeeded(text, record.line, columns=self._columns(sides))
+            raise OptionNeeded(text, record.line, columns=self._suggested_columns(sides))
         if has_securities and not self.has_sides and giver in headers and taker in headers:
             self.direction = f'securities go from "{headers[giver]}" to "{headers[taker]}"'
-        if giver == "from" and not self._gives(
+        if giver == "from" and not self._is_from_paying(
             record, has_securities=has_securities, is_trade=is_trade
         ):
             pair = pair[::-1]
         return names.renamed(pair[0], self._options), names.renamed(pair[1], self._options)
 
-    def _gives(self, record: Record, *, has_securities: bool, is_trade: bool) -> bool:
+    def _is_from_paying(self, record: Record, *, has_securities: bool, is_trade: bool) -> bool:
         """Whether a row's ``from`` pays or delivers, by its side and the sign of its amount."""
         options = self._options
         is_signed = options.negative not in (None, IGNORE)
@@ -169,7 +169,7 @@ class Sides:
         known = _OF_TRADES if is_trade else _GIVES if has_securities else self._of_payments
         gives = known.get(self._side(cell, known))
         if gives is None:
-            raise self._sides_needed(cell, known, has_securities=has_securities)
+            raise self._unknown_sides_error(cell, known, has_securities=has_securities)
         if is_signed and gives != is_debit(self._table, record, options):
             text = f"the side {quoted(str(cell.value))} contradicts the amount "
             text += f'{record.cells["amount"].value} under negative = "{options.negative}"; '
@@ -183,7 +183,7 @@ class Sides:
         side = words(names.renamed(cell, self._options))
         return words(cell.value) if side in _GIVES and side not in known else side
 
-    def _sides_needed(
+    def _unknown_sides_error(
         self, cell: CellEntry, known: dict[str, bool], *, has_securities: bool
     ) -> OptionNeeded:
         """Builds the error that asks the user to translate unknown sides. It covers either all rows
@@ -210,7 +210,7 @@ class Sides:
         question.examples = [{"names": dict.fromkeys(unknown, "deliver")}]
         return question
 
-    def _columns(self, sides: dict[str, str]) -> dict[str, str | int]:
+    def _suggested_columns(self, sides: dict[str, str]) -> dict[str, str | int]:
         """A suggested ``columns`` option that reassigns the party columns as ``sides`` says."""
         mapped, headers = self._options.columns, self._table.headers
         return {

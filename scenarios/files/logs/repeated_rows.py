@@ -12,10 +12,10 @@ from collections.abc import Iterator, Sequence
 
 from scenarios.files.options import Reading
 from scenarios.files.records import Table
-from scenarios.files.remedies import MAX_SKIPPED, abridged
+from scenarios.files.remedies import MAX_SKIPPED, collapse_to_ranges
 from scenarios.files.row_totals.copied_rows import Row, copied_runs
 from scenarios.files.summary import Proposal
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.values.money import parse_amount
 
 
@@ -38,9 +38,9 @@ def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None
     for row, _, _ in repeats:
         value = parse_amount(row.get("amount") or row["quantity"], options.decimals)
         totals[value.asset] += value.minor
-    pairs = listed((f"line {line} repeats line {first}" for _, line, first in repeats), 3)
+    pairs = join_capped((f"line {line} repeats line {first}" for _, line, first in repeats), 3)
     cause += f"{len(repeats):,}, worth {summary.amounts(totals)} ({pairs})"
-    lines = abridged(sorted({line for _, line, _ in repeats}))
+    lines = collapse_to_ranges(sorted({line for _, line, _ in repeats}))
     if len(lines) > MAX_SKIPPED:
         summary.warn(f"{cause}; delete the copies, or give each row its own reference")
     elif len(repeats) > MAX_SKIPPED:  # too many for the option lines, which takes no range

@@ -53,7 +53,7 @@ class NotATime(FileError):
         self.text: Final = text[:MAX_TEXT]
 
 
-def with_colon(error: NotATime) -> FileError:
+def with_colon_advice(error: NotATime) -> FileError:
     """If the cell looks like "11.30", return an error that suggests writing "11:30". That is better
     advice than to skip the row. Any other error is returned unchanged."""
     clock = _DOTTED_CLOCK.search(error.text)
@@ -94,7 +94,7 @@ class OutOfSeason(Struct, frozen=True):
     lines: set[int]
 
 
-def shift_of(
+def zone_shift_warning(
     name: str,
     use: OutOfSeason,
     table: Table,

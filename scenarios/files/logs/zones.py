@@ -51,7 +51,7 @@ def abbreviated(name: str, market: tzinfo, year: int) -> tzinfo | None:
     A seasonal one, such as PDT, gives a fixed offset. A generic one, such as PT, gives ``market``.
     """
     name = name.casefold()
-    return _by_season(market, year).get(name) or _in_cldr(market, year).get(name)
+    return _by_season(market, year).get(name) or _cldr_zone_names(market, year).get(name)
 
 
 def _seasons(market: tzinfo, year: int) -> list[datetime]:
@@ -71,7 +71,7 @@ def _by_season(market: tzinfo, year: int) -> dict[str, tzinfo]:
 
 
 @lru_cache(maxsize=16)
-def _in_cldr(market: tzinfo, year: int) -> dict[str, tzinfo]:
+def _cldr_zone_names(market: tzinfo, year: int) -> dict[str, tzinfo]:
     """A zone's names in Unicode's locale data (CLDR), in English and in its country's languages,
     such as COT and MESZ."""
     from babel import Locale

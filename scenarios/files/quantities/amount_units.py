@@ -30,10 +30,10 @@ from typing import Final
 from scenarios.files.decoding.extent import DIVISION
 from scenarios.files.decoding.sheets import MAX_TEXT, FileError, Remedy, words
 from scenarios.files.formats import stray_symbol
-from scenarios.files.locales.cldr import Codes, is_sign
-from scenarios.files.number_formats import are_alike, format_text, format_unit, has_debits
+from scenarios.files.locales.cldr import Codes, is_currency_sign
+from scenarios.files.number_formats import are_alike, has_debits, text_in_format, unit_in_format
 from scenarios.files.options import OPEN, OptionNeeded, Reading
-from scenarios.files.quantities.local_scales import CHILEAN_THOUSANDS, local_meaning
+from scenarios.files.quantities.local_scales import CHILEAN_THOUSANDS, local_scale_meaning
 from scenarios.files.quantities.money_words import (
     MINOR,
     MONEY,
@@ -48,11 +48,11 @@ from scenarios.files.quantities.money_words import (
 )
 from scenarios.files.quantities.shared_signs import (
     currency_of_amount,
-    doubt_last_letter,
-    doubt_scale_or_sign,
     foreign_currency,
     has_ambiguous_scale,
     header_currency,
+    report_scale_or_sign,
+    warn_of_one_letter_sign,
 )
 from scenarios.files.quantities.title_units import title_currency, title_scale
 from scenarios.files.records import CellEntry, Record, Table
@@ -146,7 +146,7 @@ def asset_and_scale(
     currency = row_currency or chosen
     # Warn if the header ends in a letter that may be a currency sign, as in "Amount (K)".
     if not stated:
-        doubt_last_letter(table, key, currency, options)
+        warn_of_one_letter_sign(table, key, currency, options)
     # The scale's abbreviation may mean something else in the currency's country.
     if scale:
         scale = _local_scale(table, key, row_label, currency, sources, options) or scale
@@ -167,11 +167,11 @@ def _cell_unit(table: Table, cell: CellEntry, key: str, label: str, options: Rea
     can_overrule = bool(label) and _is_fully_stated(key, options) and len(table.marks(key)) == 1
     # "K" may mean thousands, or be the sign of Myanmar's kyat. ``table.codes`` are the scenario's
     # currencies, and only their signs count.
-    is_sign_or_scale = label.lower() in SCALES and is_sign(label, table.codes)
+    is_sign_or_scale = label.lower() in SCALES and is_currency_sign(label, table.codes)
     if can_overrule and (is_sign_or_scale or not is_unit(label)):
         return _NO_UNIT
     if is_sign_or_scale:
-        doubt_scale_or_sign(label, "after an amount", key, options)
+        report_scale_or_sign(label, "after an amount", key, options)
     try:
         return unit_of(with_codes(label, table.codes), table.codes)
     except ValueError as error:
@@ -253,7 +253,7 @@ def _local_scale(
     text = label or table.headers.get(key, "")
     if all(source.scale is None for source in sources):
         text = " ".join(row.text for row in table.remarks)
-    local = local_meaning(text, currency)
+    local = local_scale_meaning(text, currency)
     if local is None:
         return None
     in_option = sources[_OPTION].scale if key in options.units else None
@@ -286,7 +286,7 @@ def _format_unit(
         return _NO_UNIT
     formats = table.formats[cell.column]  # all number formats that occur in the column
     try:
-        shown = format_unit(
+        shown = unit_in_format(
             cell.format,
             cell.value,
             has_credits=has_debits(formats),  # if some cells show "Dr", "Cr" is no scale
@@ -294,7 +294,7 @@ def _format_unit(
         )
     except ValueError as error:
         # The format shows unknown text. That text might mean a scale or a negative amount.
-        cause, text = f"the number format has an {error}", format_text(cell.format, cell.value)
+        cause, text = f"the number format has an {error}", text_in_format(cell.format, cell.value)
         # Harmless: "[$…]" declares the text to be a currency sign, and the currency is known.
         if stated and f"[${text}" in cell.format:
             return _NO_UNIT

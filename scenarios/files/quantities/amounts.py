@@ -21,8 +21,8 @@ from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.decoding.extent import DIVISION
 from scenarios.files.decoding.sheets import FileError, Remedy, words
-from scenarios.files.formats import decimal_mark, plain_sign
-from scenarios.files.number_formats import format_text
+from scenarios.files.formats import decimal_mark, normalise_sign
+from scenarios.files.number_formats import text_in_format
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amount_units import PLURALS, asset_and_scale
 from scenarios.files.quantities.money_words import MINOR, MONEY, is_unit, local_sign, titles
@@ -33,13 +33,13 @@ from scenarios.syntax.minor_units import from_minor
 from scenarios.values.money import (
     CURRENCIES,
     FACE_PLACES,
+    amount_from_major,
+    decimal_places_of,
     decimals_advice,
     parse_amount,
     parse_face,
     parse_major,
-    places_of,
     show_amount,
-    whole_amount,
 )
 from scenarios.values.units import UnitError
 
@@ -67,7 +67,7 @@ def money(
     ``default`` is the currency to assume, instead of the scenario's own, if nothing names one.
     """
     cell = record.required(key)
-    text = None if asset else in_notation(cell, options)
+    text = None if asset else parse_scenario_notation(cell, options)
     # "500.00 EUR" is unambiguous. With any other number of decimals, a point may mark thousands.
     if text is not None and str(cell.value).partition(" ")[0][-3:-2] != ".":
         text = text if _keeps_notation(table, cell, options) else None
@@ -103,12 +103,12 @@ def _keeps_notation(table: Table, cell: CellEntry, options: Reading) -> bool:
     return True
 
 
-def in_notation(cell: CellEntry, options: Reading) -> str | None:
+def parse_scenario_notation(cell: CellEntry, options: Reading) -> str | None:
     """Parse a cell in scenario notation, like "50000000000 PIB-3Y-20AUG2023"; else None."""
     if (
         not isinstance(cell.value, str)
         or " " not in cell.value
-        or plain_sign(cell.value) != cell.value
+        or normalise_sign(cell.value) != cell.value
     ):
         return None
     try:
@@ -148,7 +148,7 @@ def states_unit(table: Table, key: str) -> bool:
     in_titles = titles(table.remarks, table.codes)
     in_cells = any(
         re.search(r"[^\d\s.,'eE+-]", str(cell.value))
-        or format_text(cell.format, Decimal(1))
+        or text_in_format(cell.format, Decimal(1))
         or DIVISION.search(cell.format)
         for cell in table.column(key)
     )
@@ -173,11 +173,11 @@ def _convert_cell(
     asset, scale = asset_and_scale(table, record, options, key, cell_unit, asset, default)
     # With `genesis.rules_version = 1`, every asset has two decimals, like PKR.
     currency = "PKR" if options.first_rules else currencies.get(asset)
-    decimals = places_of(currency or asset, token_decimals, 0 if currency else FACE_PLACES)
+    decimals = decimal_places_of(currency or asset, token_decimals, 0 if currency else FACE_PLACES)
     if not options.first_rules:
         decimals = options.series_places.get(asset, decimals)
     if scale in (None, 1) and decimals < 3:
-        _question_decimal_point(table, cell, options)
+        _ask_about_decimal_point(table, cell, options)
     if scale == MINOR:
         number = number.scaleb(-decimals)
     number *= scale or 1
@@ -188,7 +188,7 @@ def _convert_cell(
         options.summary.note(f"{PLURALS[key]} are divided by 10^{options.implied_decimals}")
     if number.scaleb(decimals) > MAX_AMOUNT and not options.implied_decimals:
         _suggest_implied_decimals(cell)
-    is_too_fine = number > 0 and not _is_whole(number, decimals)
+    is_too_fine = number > 0 and not _fits_decimal_places(number, decimals)
     if is_too_fine and options.rounding:
         exact = number
         minor = exact.scaleb(decimals).to_integral_value(ROUNDINGS[options.rounding])
@@ -196,7 +196,7 @@ def _convert_cell(
         count, change = options.summary.rounded.get(asset, (0, Decimal(0)))
         options.summary.rounded[asset] = count + 1, change + (number - exact)
     try:
-        return show_amount(whole_amount(number, asset, decimals), token_decimals)
+        return show_amount(amount_from_major(number, asset, decimals), token_decimals)
     except UnitError as error:
         message = f"{error}, got {quoted(str(cell.value))}"
         if number > 0 and currency == asset and asset not in CURRENCIES and not decimals:
@@ -229,7 +229,7 @@ def _number_unit_and_asset(
     return number, cell_unit, asset
 
 
-def _question_decimal_point(table: Table, cell: CellEntry, options: Reading) -> None:
+def _ask_about_decimal_point(table: Table, cell: CellEntry, options: Reading) -> None:
     """Ask the user whether "500.000" means half a million, unless its column settles that. This is
     called only for assets with fewer than three decimals."""
     if isinstance(cell.value, str) and cell.column and not options.implied_decimals:
@@ -255,7 +255,7 @@ def _suggest_implied_decimals(cell: CellEntry) -> None:
         raise OptionNeeded(text, cell.line, cell.column, implied_decimals=18, rounding="down")
 
 
-def _is_whole(number: Decimal, decimals: int) -> bool:
+def _fits_decimal_places(number: Decimal, decimals: int) -> bool:
     """Whether a number needs at most this many decimal places."""
     _, digits, exponent = number.as_tuple()
     excess = -int(exponent) - decimals

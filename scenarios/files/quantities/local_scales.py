@@ -11,7 +11,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from scenarios.files.decoding.sheets import words
-from scenarios.files.locales.cldr import Codes, compact_scales, countries_of, signs_of
+from scenarios.files.locales.cldr import Codes, compact_scales, countries_of, currency_signs
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, SCALES
 from scenarios.values.money import CURRENCIES
 
@@ -30,7 +30,7 @@ _LARGE_MARKETS: Final = frozenset(("BR", "DE", "ES", "FR", "ID", "IT", "NL", "PL
 
 
 @lru_cache(maxsize=256)
-def local_meaning(text: str, code: str) -> LocalMeaning | None:
+def local_scale_meaning(text: str, code: str) -> LocalMeaning | None:
     """The other meaning, if any, of an English abbreviation of a scale beside a local sign.
     In Indonesia, for example, the M of "Rp M" is a billion."""
     if code == "CLP" and re.search(r"(?i)(?<![a-z])m ?\$", text):
@@ -41,7 +41,7 @@ def local_meaning(text: str, code: str) -> LocalMeaning | None:
     for word in written:
         if word not in SCALES or len(word) > 2:
             continue
-        local_signs = {words(sign) for sign in signs_of(code)} - {word}
+        local_signs = {words(sign) for sign in currency_signs(code)} - {word}
         scales = compact_scales(frozenset([code])).get(word)
         if scales and SCALES[word] not in scales and local_signs.intersection(written):
             return LocalMeaning(word.upper(), min(scales))

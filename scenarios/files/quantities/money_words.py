@@ -8,7 +8,7 @@ A *sign* is a currency's symbol or abbreviation, such as "kr". Its *users* are t
 it may mean, here SEK, NOK and DKK. ``codes`` are the scenario's currencies.
 
 Many regular expressions below match not a title's text but its *letters*: one letter for the class
-of each word, as listed in ``_letter``. "Rs in million" becomes "CiS": currency, "in", scale.
+of each word, as listed in ``_word_class``. "Rs in million" becomes "CiS": currency, "in", scale.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from scenarios.files.locales.cldr import (
     Codes,
     compact_scales,
     currencies_with_sign,
-    signs_of,
+    currency_signs,
 )
 from scenarios.values.commodity_units import unit_named
 from scenarios.values.money import CURRENCIES
@@ -109,7 +109,7 @@ def unit_of(text: str, codes: Codes = frozenset()) -> MoneyUnit:
     Raises ``ValueError`` with the cause."""
     parts = [part for token in words(text).split() for part in _JOINED.get(token, (token,))]
     needs_signs = any(part in _SHARED or part not in MONEY for part in parts)
-    signs = _users_by_sign(codes) if needs_signs else {}
+    signs = _currencies_by_sign(codes) if needs_signs else {}
     # A sign may have several words, as "R$" and "F CFA" do.
     longest_first = sorted(signs, key=len, reverse=True)
     pattern = "".join(rf"{re.escape(sign)}(?!\S)|" for sign in longest_first) + r"\S+"
@@ -140,11 +140,11 @@ def unit_of(text: str, codes: Codes = frozenset()) -> MoneyUnit:
 
 
 @lru_cache(maxsize=8)
-def _users_by_sign(codes: Codes) -> dict[str, list[str]]:
+def _currencies_by_sign(codes: Codes) -> dict[str, list[str]]:
     """The currencies among ``codes`` that use each sign, beyond those in ``CURRENCY_WORDS``."""
     users: dict[str, list[str]] = {}
     for code in sorted(codes):
-        for sign in {words(text) for text in signs_of(code)} - {""}:
+        for sign in {words(text) for text in currency_signs(code)} - {""}:
             is_free = sign in _SHARED or sign not in MONEY
             if is_free and code not in CURRENCY_WORDS.get(sign, ()):
                 users.setdefault(sign, []).append(code)
@@ -177,7 +177,7 @@ _BRACKETED_WORD: Final = re.compile(r"[^\s\d()\[\],'\u2019]+(?=[^(\[]*[)\]])")
 def _signs(text: str, codes: Codes, *, is_title: bool) -> Iterator[tuple[re.Match[str], list[str]]]:
     """Yield each sign in a text that ``CURRENCY_WORDS`` lacks, with the currencies that use it."""
     all_words = words(text).split()
-    has_currency = "C" in _classified(text)[1]
+    has_currency = "C" in _classify_words(text)[1]
     for match in _SIGN.finditer(text):
         sign, key = match[0], words(match[0])
         before, after = text[: match.start()], text[match.end() :]
@@ -188,20 +188,20 @@ def _signs(text: str, codes: Codes, *, is_title: bool) -> Iterator[tuple[re.Matc
             if not after.lstrip()[:1].isalpha() or words(after).split()[0] in MONEY:
                 users = currencies_with_sign(sign)
         elif match["symbol"] and not is_known:  # such as "R$"
-            users = _users_by_sign(codes).get(key) or currencies_with_sign(sign)
+            users = _currencies_by_sign(codes).get(key) or currencies_with_sign(sign)
             if is_title and not users:
-                users = _users_by_sign(frozenset(CURRENCIES)).get(key, [])
+                users = _currencies_by_sign(frozenset(CURRENCIES)).get(key, [])
         elif has_currency or not _is_place_of_unit(before, sign, after, is_title=is_title):
             continue
         elif len(key) == 1 and key in SCALES and sum(word in SCALES for word in all_words) > 1:
-            users = [code for code in sorted(codes) if key.upper() in signs_of(code)]  # K'000
+            users = [code for code in sorted(codes) if key.upper() in currency_signs(code)]  # K'000
         elif not is_known and not (is_title and key in _ALSO_WORDS):  # a plain word, such as "kr"
-            users = _users_by_sign(codes).get(key, [])
+            users = _currencies_by_sign(codes).get(key, [])
             if is_title and not users and len(key) > 1 and not SCALES.keys().isdisjoint(all_words):
                 users = currencies_with_sign(sign)
             is_short_unit = len(key) < 3 and before.endswith("(") and after.startswith(" in ")
             if is_title and not users and is_short_unit:  # "(R in millions)" in another market
-                users = _users_by_sign(frozenset(CURRENCIES)).get(key, [])
+                users = _currencies_by_sign(frozenset(CURRENCIES)).get(key, [])
         if users:
             yield match, users
 
@@ -254,10 +254,10 @@ def local_sign(header: str, codes: Codes) -> tuple[str, tuple[str, ...]]:
         is_last = word == unknown[-1] != unknown[0] and len(word) > 1
         if sign in _ALSO_WORDS or not (is_in_place or is_last):
             continue
-        users = _users_by_sign(codes).get(sign)
+        users = _currencies_by_sign(codes).get(sign)
         # Loading all currencies' signs is slow, and almost any single letter would match one.
         if not users and not re.fullmatch("[a-qs-z%#]", sign) and (is_in_place or len(sign) <= 3):
-            users = _users_by_sign(frozenset(CURRENCIES)).get(sign)
+            users = _currencies_by_sign(frozenset(CURRENCIES)).get(sign)
         if users:
             return "kr" if sign == "kr" else word, tuple(users)
     return "", ()
@@ -314,7 +314,7 @@ def titles(rows: tuple[SheetRow, ...], codes: Codes = frozenset()) -> Titles:
         text = with_codes(text[:_MAX_SEARCHED], codes, is_title=True) + text[_MAX_SEARCHED:]
         for _, sharing in _signs(text[:_MAX_SEARCHED], codes, is_title=True):
             units.currencies.setdefault(tuple(sharing), row)
-        tokens, letters = _classified(text)
+        tokens, letters = _classify_words(text)
         # "US$" must not mean one of the scenario's other dollars, but ``tokens`` omit the "US".
         candidates = frozenset() if re.search(r"(?i)\bu\.?s\b|\bpak", text) else codes
         if _MULTIPLE.search(letters):
@@ -335,7 +335,7 @@ def _add_stated_units(
     units: Titles, row: SheetRow, tokens: list[str], letters: str, codes: Codes
 ) -> None:
     """Add the currencies and scales that one title or note names to ``units``. ``tokens`` and
-    ``letters`` are the row's text, as ``_classified`` returns it."""
+    ``letters`` are the row's text, as ``_classify_words`` returns it."""
     # Blank out each figure with its own unit. Then look for the phrases that state the table's
     # unit: "Rs in million", "millions of EUR", "in millions", "(millions)", "in EUR", or one
     # word.
@@ -367,7 +367,7 @@ def _add_stated_units(
 def suggested_scale(text: str, default: str) -> str:
     """The scale to suggest to the user for an unclear text, with any factor, as in "100 million".
     Return "?" if the factor isn't understood, and ``default`` if the text names no scale."""
-    tokens, letters = _classified(text)
+    tokens, letters = _classify_words(text)
     phrase = re.search(r"(?:[Nn]o?C?)*S(?:o?S)*(?:C?i?N)?|[Nn]s|ioC?N[Ss]*", letters)
     if phrase is None:
         return default
@@ -384,7 +384,7 @@ def header_scale(header: str, codes: Codes) -> str:
     unit = words(bracketed).replace(" ", "")
     if unit_named(unit):  # "t" may be tonnes, thousands or trillions
         return "?"
-    signs = {words(sign) for code in codes for sign in (code, *signs_of(code))}
+    signs = {words(sign) for code in codes for sign in (code, *currency_signs(code))}
     bare = {unit, *map(unit.removesuffix, signs), *map(unit.removeprefix, signs)}
     local = compact_scales(codes)
     scales = {scale for word in bare for scale in local.get(word, ())}
@@ -402,17 +402,17 @@ def scale_word(scale: int) -> str:
     return _SCALE_WORDS[scale].split()[0] if scale in _SCALE_WORDS else str(scale)
 
 
-def _classified(text: str) -> tuple[list[str], str]:
-    """Split a title into words; return them, and a string with the ``_letter`` of each."""
+def _classify_words(text: str) -> tuple[list[str], str]:
+    """Split a title into words; return them, and a string with the ``_word_class`` of each."""
     text = _THOUSANDS.sub(lambda match: match[1] + " 000" * match[2].count("000"), text)
     written = (
         token for token in _TOKEN.findall(_DATE.sub(" the ", text)) if token.lower() not in _FILLERS
     )
     tokens = [part for token in written for part in _JOINED.get(token.lower(), (token,))]
-    return tokens, "".join(map(_letter, tokens))
+    return tokens, "".join(map(_word_class, tokens))
 
 
-def _letter(token: str) -> str:
+def _word_class(token: str) -> str:
     """Classify a word of a title as one letter, for matching phrases by regular expressions.
 
     - C: a currency

@@ -26,7 +26,7 @@ FACTORS: Final = {
 BASES: Final = '"per 100" of face value, "per 1000", or "per unit", as for shares'
 
 
-def factor_of(unit: str, counted: str = "") -> Decimal | None:
+def quote_to_percent_factor(unit: str, counted: str = "") -> Decimal | None:
     """The multiplier that converts quotes in ``unit`` to percent; None if it names no basis.
 
     ``counted`` is the option ``units.quantity``. A number in it is the face value of one bond, to

@@ -15,9 +15,9 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from scenarios.errors import quoted
-from scenarios.files.locales.cldr import Codes, is_sign, signs_of
+from scenarios.files.locales.cldr import Codes, currency_signs, is_currency_sign
 from scenarios.files.options import OPEN, OptionNeeded, Reading
-from scenarios.files.quantities.local_scales import local_meaning
+from scenarios.files.quantities.local_scales import local_scale_meaning
 from scenarios.files.quantities.money_words import (
     SCALES,
     USUAL_CURRENCIES,
@@ -116,7 +116,7 @@ def foreign_currency(
     return code
 
 
-def doubt_last_letter(table: Table, key: str, assumed: str, options: Reading) -> None:
+def warn_of_one_letter_sign(table: Table, key: str, assumed: str, options: Reading) -> None:
     """Warn if a header ends in a sign of one letter that was not read as its currency, as in
     "Monto Q" or "Amount (K)". Such a letter has too many meanings to decide the currency."""
     header = table.headers.get(key, "")
@@ -124,12 +124,12 @@ def doubt_last_letter(table: Table, key: str, assumed: str, options: Reading) ->
     if ending is None:
         return
     sign = ending[1]
-    users = sorted(code for code in table.codes if sign in signs_of(code))
+    users = sorted(code for code in table.codes if sign in currency_signs(code))
     if not users:
         return
     stated = options.units.get(key, "")
     if sign.lower() in SCALES and not stated:
-        doubt_scale_or_sign(sign, f"in {quoted(header)}", key, options)
+        report_scale_or_sign(sign, f"in {quoted(header)}", key, options)
     elif assumed not in users:
         cause = f"the amounts under {quoted(header)} are read as {assumed}, but {quoted(sign)} is"
         cause += f" the sign of {users[0]}"
@@ -140,15 +140,15 @@ def doubt_last_letter(table: Table, key: str, assumed: str, options: Reading) ->
 def has_ambiguous_scale(header: str, codes: Codes) -> bool:
     """Whether a header's scale may mean something else, as "K" may be thousands or kwacha."""
     ending = _LAST_LETTER.search(header)
-    if ending and is_sign(ending[1], codes):
+    if ending and is_currency_sign(ending[1], codes):
         return True
-    return any(local_meaning(header, code) for code in codes)
+    return any(local_scale_meaning(header, code) for code in codes)
 
 
-def doubt_scale_or_sign(letter: str, place: str, key: str, options: Reading) -> None:
+def report_scale_or_sign(letter: str, place: str, key: str, options: Reading) -> None:
     """Warn or ask about a letter such as "K" that is both a scale and a currency's sign. ``place``
     says where it stands, for the message."""
-    code = min(code for code in options.codes if letter in signs_of(code))
+    code = min(code for code in options.codes if letter in currency_signs(code))
     remedy = {key: f"{code} ones"}
     if options.has_strict_signs and key not in options.units:
         scaled = f'for the scale write "{code} {scale_word(SCALES[letter.lower()])}"'

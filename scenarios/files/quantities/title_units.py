@@ -16,7 +16,7 @@ from functools import lru_cache
 from typing import Final
 
 from scenarios.files.decoding.sheets import FileError, Remedy, SheetRow, words
-from scenarios.files.locales.cldr import Codes, compact_scales, is_sign
+from scenarios.files.locales.cldr import Codes, compact_scales, is_currency_sign
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.local_scales import names_scale
 from scenarios.files.quantities.money_words import (
@@ -27,9 +27,9 @@ from scenarios.files.quantities.money_words import (
     suggested_scale,
     titles,
 )
-from scenarios.files.quantities.shared_signs import doubt_scale_or_sign
+from scenarios.files.quantities.shared_signs import report_scale_or_sign
 from scenarios.files.records import Table
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
 
@@ -63,11 +63,11 @@ def title_scale(table: Table, key: str, options: Reading) -> int | None:
     # A word such as "K" may be a currency sign instead of a scale.
     if rows and not in_titles.currencies:
         for word in re.findall(r"\w+", rows[0].text):
-            if SCALES.get(word.lower()) in in_titles.scales and is_sign(word, table.codes):
-                doubt_scale_or_sign(word, f'in "{rows[0].text[:80]}"', key, options)
+            if SCALES.get(word.lower()) in in_titles.scales and is_currency_sign(word, table.codes):
+                report_scale_or_sign(word, f'in "{rows[0].text[:80]}"', key, options)
     header, other = (table.headers.get(field, "") for field in (key, _OTHER_COLUMN.get(key, "")))
     # A title such as "Face value in millions" may be meant for the other column alone.
-    if rows and other and _names_only(rows[0].text, other, header):
+    if rows and other and _refers_only_to(rows[0].text, other, header):
         cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{header}"'
         question = 'name that column\'s scale, like "million"; if it has none'
         options.doubt_unit(cause, question, rows[0].line, units={key: "ones"})
@@ -85,7 +85,7 @@ def doubt_titles(rows: Sequence[SheetRow], key: str, report: Callable[..., None]
     """Tell the user, through ``report``, that the titles ``rows`` were not understood and might
     give a scale for the column ``key``. Does nothing if there are no such titles."""
     if rows:
-        texts = listed((f'"{row.text[:80]}"' for row in rows), 4)
+        texts = join_capped((f'"{row.text[:80]}"' for row in rows), 4)
         verb = "are" if len(rows) > 1 else "is"
         cause = f"{texts} {verb} not understood, and may give a scale for units.{key}"
         example, usual = ("us", "ms") if key == "latency" else ("million", "ones")
@@ -95,7 +95,7 @@ def doubt_titles(rows: Sequence[SheetRow], key: str, report: Callable[..., None]
 
 
 @lru_cache(maxsize=8)
-def _names_only(title: str, header: str, other_header: str) -> bool:
+def _refers_only_to(title: str, header: str, other_header: str) -> bool:
     """Whether a title refers to the column ``header`` alone: it has a word of that header which is
     no unit and doesn't occur in ``other_header``."""
     said, named, other = (set(words(text).split()) for text in (title, header, other_header))

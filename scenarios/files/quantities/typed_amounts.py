@@ -28,7 +28,7 @@ from scenarios.values.money import (
     CURRENCIES,
     Amount,
     Decimals,
-    places_of,
+    decimal_places_of,
     plain_words,
     resolve_amount,
     show_amount,
@@ -105,18 +105,18 @@ class TypedAmounts:
         return series.lower() not in SCALES
 
     def _in_own_unit(self, text: str) -> str:
-        """Rewrite an amount like ``_rewritten``, but first convert a commodity's quantity to the
-        unit of its series: "500 kg WHEAT" becomes 0.500 if WHEAT is counted in tonnes."""
+        """Rewrite an amount like ``_to_plain_notation``, but first convert a commodity's quantity
+        to the unit of its series: "500 kg WHEAT" becomes 0.500 if WHEAT is counted in tonnes."""
         rest, _, series = text.rpartition(" ")
         series_unit = self._series.get(series, "")
         number, typed_unit = split_unit(rest.removesuffix(" of"))
         if series_unit not in COMMODITY_UNITS or series_unit == OUNCES or not typed_unit:
-            return self._rewritten(text)
+            return self._to_plain_notation(text)
         if series_unit == PLAIN_UNITS:
             raise UnitError(f"{series} has no unit; state one as `unit` on the series")
         if (size := size_in(series_unit, typed_unit)) is None:
             raise UnitError(f"expected {series} in {series_unit}")
-        plain = self._rewritten(f"{number} {series_unit} {series}")
+        plain = self._to_plain_notation(f"{number} {series_unit} {series}")
         quantity = plain.removesuffix(f" {series}")
         if typed_unit == series_unit or not re.fullmatch(r"[0-9.]+", quantity):
             return plain
@@ -125,15 +125,15 @@ class TypedAmounts:
             raise UnitError(f"expected at least 0.001 {series_unit}")
         return f"{_in_thousandths(round(thousandths))} {series}"
 
-    def _rewritten(self, text: str) -> str:
+    def _to_plain_notation(self, text: str) -> str:
         """An amount in plain notation; "" if the text has no number or no known asset."""
         from scenarios.files.decoding.sheets import MAX_TEXT
-        from scenarios.files.formats import decimal_mark, plain_sign, written
+        from scenarios.files.formats import decimal_mark, normalise_sign, split_number
 
         # Split the text into a series, a number, and the words that state its scale and currency.
         rest, _, series = text.rpartition(" ")
         series_unit = self._series.get(series, "")
-        number = written(plain_sign(rest.removesuffix(" of") if series_unit else text))
+        number = split_number(normalise_sign(rest.removesuffix(" of") if series_unit else text))
         if number is None:
             return ""
         weight = (
@@ -143,11 +143,13 @@ class TypedAmounts:
         unit = number.unit.removesuffix(weight) if is_weight else number.unit
         if series_unit == OUNCES and not is_weight and (ounces := _ounces(number)) is not None:
             return f"{ounces} {series}"
-        scale, currency = self._unit(unit, text, series_unit)
+        scale, currency = self._scale_and_currency(unit, text, series_unit)
         if not (currency or series_unit):
             return ""
         # Decide whether a lone comma, as in "1,500", separates thousands.
-        has_thousandths = scale == 1 and places_of(currency or series_unit, self._tokens) >= 3
+        has_thousandths = (
+            scale == 1 and decimal_places_of(currency or series_unit, self._tokens) >= 3
+        )
         # Precious metals and the dinar are quoted to three decimals, but wheat is not.
         is_precious = series_unit == OUNCES or series in self._precious
         is_bulk = not currency and self.is_commodity(series) and not is_precious
@@ -172,14 +174,14 @@ class TypedAmounts:
         # A decimal point marks major units; a whole number would be read as minor units.
         return f"{digits} {series}" if "." in digits else f"{digits}.0 {series}"
 
-    def _unit(self, unit: str, text: str, series_currency: str) -> tuple[int, str]:
+    def _scale_and_currency(self, unit: str, text: str, series_currency: str) -> tuple[int, str]:
         """Read the scale and the currency from ``unit``, the words around the number in ``text``.
         "Rs crore" gives (10000000, "PKR"). The currency is "" if none is named. If a sign fits
         several currencies, ``series_currency`` is preferred. Raises ``ValueError``."""
         from scenarios.files.decoding.sheets import words
         from scenarios.files.formats import stray_symbol
-        from scenarios.files.locales.cldr import signs_of
-        from scenarios.files.quantities.local_scales import local_meaning
+        from scenarios.files.locales.cldr import currency_signs
+        from scenarios.files.quantities.local_scales import local_scale_meaning
         from scenarios.files.quantities.money_words import MINOR, SCALES, unit_of, with_codes
 
         meanings: list[set[str]] = []  # for each code or sign, the currencies that it may mean
@@ -189,7 +191,7 @@ class TypedAmounts:
             if word in self._codes:
                 meanings.append({word})
             elif leads and word.lower() in SCALES:  # K5 is five kwacha, and never 5,000
-                meanings.append({code for code in self._codes if word in signs_of(code)})
+                meanings.append({code for code in self._codes if word in currency_signs(code)})
             else:
                 others.append(word)
         rest = " ".join(others)
@@ -214,7 +216,7 @@ class TypedAmounts:
         if len(fitting) != 1:
             meant = " or ".join(fitting) or "several things"
             raise UnitError(f'"{unit}" may mean {meant}; write one currency code')
-        if local := local_meaning(unit, fitting[0]):
+        if local := local_scale_meaning(unit, fitting[0]):
             raise UnitError(f'"{local.abbreviation}" has two meanings; write the scale as a word')
         return stated.scale or 1, fitting[0]
 
@@ -229,13 +231,15 @@ class TypedAmounts:
         asset = assets[0]
         unit = self._series.get(asset, asset)
         if number.isdecimal() and int(number) and (minor := self.explicit(text)) != text:
-            major = self.explicit(f"{int(number) * 10 ** places_of(unit, self._tokens)} {asset}")
+            major = self.explicit(
+                f"{int(number) * 10 ** decimal_places_of(unit, self._tokens)} {asset}"
+            )
             return (
                 "a whole number beside a series counts minor units; "
                 f'write "{minor}" for that, or "{major}"'
             )
         # In "1.500 EUR", the point may have been meant to separate thousands.
-        if decimal_mark(number) == "?" and places_of(unit, self._tokens, default=3) < 3:
+        if decimal_mark(number) == "?" and decimal_places_of(unit, self._tokens, default=3) < 3:
             if not number.endswith("0"):
                 return ""  # it has too many decimals, which is reported as an error elsewhere
             name = " ".join(assets if unit == asset else (unit, asset))
@@ -253,7 +257,7 @@ class TypedAmounts:
             return text
         minor, series = parts
         unit = self._series.get(series, "")
-        if not places_of(unit, self._tokens):
+        if not decimal_places_of(unit, self._tokens):
             return text
         if unit in COMMODITY_UNITS:
             return f"{_in_thousandths(int(minor))} {series}"

@@ -117,7 +117,7 @@ def is_weight(text: str) -> bool:
     return unit.is_clear and unit.ounces is not None
 
 
-def split_option(text: str, rewrite: Callable[[str], str] = str) -> tuple[str, str]:
+def split_units_by_asset(text: str, rewrite: Callable[[str], str] = str) -> tuple[str, str]:
     """Split a unit such as "clean per 100, per g" into its parts for securities and for metal."""
     parts = re.split(r",(?!\d{3})", text)
     of_metal = [part for part in parts if weight_unit(rewrite(part)).ounces]

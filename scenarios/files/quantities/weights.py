@@ -30,7 +30,7 @@ from nodes.ledger.values.records import MAX_AMOUNT
 from scenarios.errors import quoted
 from scenarios.files.decoding.extent import DIVISION
 from scenarios.files.decoding.sheets import FileError, Remedy, words
-from scenarios.files.number_formats import format_text
+from scenarios.files.number_formats import text_in_format
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import FACE_VALUE, ROUNDINGS, money
 from scenarios.files.quantities.money_words import MINOR, is_unit, titles
@@ -41,13 +41,13 @@ from scenarios.files.quantities.weight_units import (
     WeightUnit,
     header_unit,
     is_weight,
-    split_option,
+    split_units_by_asset,
     weight_unit,
 )
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.market.raw_genesis import raw_commodity_unit
-from scenarios.values.commodity_units import UNIT_WORDS, as_ounces, size_in
-from scenarios.values.money import Amount, parse_amount, places_of, show_amount
+from scenarios.values.commodity_units import UNIT_WORDS, replace_units_with_oz, size_in
+from scenarios.values.money import Amount, decimal_places_of, parse_amount, show_amount
 
 _EXAMPLES: Final = {"quantity": "oz", "amount": "oz", "price": "per oz"}
 _MIXED: Final = {"quantity": "ones, g", "price": "clean per 100, per g"}
@@ -61,14 +61,14 @@ def weight_words(options: Reading) -> frozenset[str]:
 
 def names_unit(text: str, options: Reading) -> bool:
     """Whether a text is the unit of a commodity, and nothing else."""
-    return is_weight(as_ounces(text)[0] if options.has_stated_units else text)
+    return is_weight(replace_units_with_oz(text)[0] if options.has_stated_units else text)
 
 
-def _split_option(text: str, options: Reading) -> tuple[str, str]:
+def _split_units_by_asset(text: str, options: Reading) -> tuple[str, str]:
     """Split a value of the option ``units`` into its parts for securities and for metal."""
     if not options.has_stated_units:
-        return split_option(text)
-    return split_option(text, lambda part: as_ounces(part)[0])
+        return split_units_by_asset(text)
+    return split_units_by_asset(text, lambda part: replace_units_with_oz(part)[0])
 
 
 def without_weights(table: Table, options: Reading) -> tuple[Table, Reading]:
@@ -78,7 +78,7 @@ def without_weights(table: Table, options: Reading) -> tuple[Table, Reading]:
     given = dict(options.units)
     units = dict(table.units)
     for key in _MIXED:
-        if of_securities := _split_option(given.pop(key, ""), options)[0]:
+        if of_securities := _split_units_by_asset(given.pop(key, ""), options)[0]:
             given[key] = of_securities
             units[key] = words(of_securities)
         elif key in options.units and not weight_unit(table.own_units.get(key, "")).ounces:
@@ -124,7 +124,7 @@ class Weights:
         """Return a row's quantity twice: as a scenario would write it, and in exact ounces."""
         if weighed := self.weighed(record, series):
             return weighed
-        self._doubt_ounces(record.cells[self._key])
+        self._report_assumed_ounces(record.cells[self._key])
         text = money(self._table, record, self._options, self._key, series)
         return text, Fraction(parse_amount(text).minor, UNITS_PER_OUNCE)
 
@@ -146,11 +146,11 @@ class Weights:
             number = abs(number)
         ounces = Fraction(number) * unit.multiple * unit.ounces / 10**options.implied_decimals
         if ledger_unit == OUNCES:
-            options.summary.note(f"weights are in {_shown(unit)} of fine metal")
+            options.summary.note(f"weights are in {_show_unit(unit)} of fine metal")
         elif ledger_unit == PLAIN_UNITS:
             basis = f"a unit of {series} is a troy ounce"
-            options.summary.note(f"weights are in {_shown(unit)}; {basis}")
-        minor = self._rounded(ounces, cell, series, is_converted=unit.ounces != 1)
+            options.summary.note(f"weights are in {_show_unit(unit)}; {basis}")
+        minor = self._round_to_thousandths(ounces, cell, series, is_converted=unit.ounces != 1)
         options.summary.currencies[series] = ledger_unit
         return self._add_to_totals(Amount(minor, series)), ounces
 
@@ -159,8 +159,8 @@ class Weights:
         after ``quantity``."""
         cell = record.cells["price"]
         options = self._options
-        price, beside = self._table.figure(_with_per(cell))
-        in_cell = self._parsed(beside or _format_text(cell))
+        price, beside = self._table.figure(_with_slash_as_per(cell))
+        in_cell = self._parsed(beside or _text_in_format(cell))
         if not in_cell.is_clear:
             raise FileError(f"the unit of {quoted(cell.text)} is unknown", cell.line, cell.column)
         given, header = self._column_units("price", cell)
@@ -179,14 +179,14 @@ class Weights:
         currency = self._currency((in_cell, given, header), cell, code, options.currencies[series])
         cash = Fraction(price) * ounces / (unit.ounces * unit.factor)
         if scale != MINOR:
-            cash *= scale * 10 ** places_of(currency, options.decimals)
+            cash *= scale * 10 ** decimal_places_of(currency, options.decimals)
         minor = round(cash)
         if not 0 < minor <= MAX_AMOUNT:
             text = "expected a price at which the trade costs from 1 to 10^17 minor units"
             raise FileError(text, cell.line, cell.column)
         self.has_read_prices = True
         basis = (
-            _shown(replace(unit, scale=None))
+            _show_unit(replace(unit, scale=None))
             if not self._series_unit
             else self._shown_in_series_unit(unit)
         )
@@ -202,7 +202,7 @@ class Weights:
             texts += (self._table.headers.get(key, ""), options.units.get(key, ""))
             if key in record.cells:
                 texts.append(record.cells[key].text)
-        _, named = as_ounces(" ".join(texts))
+        _, named = replace_units_with_oz(" ".join(texts))
 
         # Lower is better: the named unit, a convertible unit, a security, any other commodity.
         def rank(series: str) -> int:
@@ -219,7 +219,7 @@ class Weights:
     def check_security(self, record: Record) -> None:
         """Raise if a row of securities has only a scaled unit for metal, such as "million g". It is
         unclear whether "million" is meant for the securities too."""
-        rest, of_metal = self._stated(self._key)
+        rest, of_metal = self._stated_units(self._key)
         if not rest and weight_unit(of_metal).multiple != 1:
             cause = "the log has securities too, but units.quantity is only that of metal"
             raise self._question(self._key, cause, record.cells[self._key])
@@ -227,12 +227,12 @@ class Weights:
     def for_securities(self, key: str, unit: str) -> dict[str, str]:
         """Return a value for the option ``units`` that sets ``unit`` for securities, and keeps the
         user's unit for metal."""
-        of_metal = self._stated(key)[1].strip()
+        of_metal = self._stated_units(key)[1].strip()
         return {key: f"{unit}, {of_metal}" if of_metal else unit}
 
     def doubt_price(self, cause: str) -> None:
         """Ask the user to state the unit of the metal's prices, unless an option already does."""
-        if not self._stated("price")[1]:
+        if not self._stated_units("price")[1]:
             question = f"for {self._series_unit or 'ounces'}"
             self._options.doubt(cause, question, units=self._for_metal("price"))
 
@@ -240,22 +240,22 @@ class Weights:
         """Return the option ``units`` to suggest: the current commodity's own unit, after any unit
         that the user has stated for securities."""
         unit = _EXAMPLES[key].replace("oz", self._series_unit.removesuffix("s") or "oz")
-        rest = self._stated(key)[0].strip()
+        rest = self._stated_units(key)[0].strip()
         return {key: f"{rest}, {unit}" if rest and self._has_securities(key) else unit}
 
     def _has_securities(self, key: str) -> bool:
         """Whether a column may have the quantities or prices of securities too."""
         return key in _MIXED and bool(self._options.directory.series.keys() - self._options.metals)
 
-    def _stated(self, key: str) -> tuple[str, str]:
+    def _stated_units(self, key: str) -> tuple[str, str]:
         """Return (unit for securities, unit for metal) as the option ``units`` states them."""
-        return _split_option(self._options.units.get(key, ""), self._options)
+        return _split_units_by_asset(self._options.units.get(key, ""), self._options)
 
     def _parsed(self, text: str, parse: Callable[[str], WeightUnit] = weight_unit) -> WeightUnit:
         """The unit in a text, as a multiple of the unit of the current row's series."""
         if not self._series_unit:
             return parse(text)
-        in_ounces, named = as_ounces(text)
+        in_ounces, named = replace_units_with_oz(text)
         unit = parse(in_ounces)
         if unit.ounces is None:
             return unit
@@ -300,7 +300,7 @@ class Weights:
     def _row_unit(self, record: Record, beside: str) -> WeightUnit | None:
         """The unit of weight that a row states for its own quantity."""
         cell = record.cells[self._key]
-        text = beside or _format_text(cell)
+        text = beside or _text_in_format(cell)
         is_stated = False
         if "unit" in record.cells:
             stated = record.cells["unit"].text
@@ -323,7 +323,7 @@ class Weights:
         header = self._parsed(name, header_unit)
         if header.ounces is None and self._is_one_unit(below := self._table.own_units.get(key, "")):
             header = self._parsed(below)
-        rest, of_metal = self._stated(key)
+        rest, of_metal = self._stated_units(key)
         if not of_metal:
             return self._parsed(rest), header
         given = self._parsed(of_metal)
@@ -373,7 +373,7 @@ class Weights:
             self._doubt("the scale in the title is also applied to the weights", cell)
         return title_scale(self._table, self._key, self._options)
 
-    def _doubt_ounces(self, cell: CellEntry) -> None:
+    def _report_assumed_ounces(self, cell: CellEntry) -> None:
         """Warn or raise because a weight has no unit, and would be taken for ounces. If a title
         mentions another unit, that is always an error."""
         for row in self._table.remarks:
@@ -401,7 +401,7 @@ class Weights:
             question.details.append(f'for both securities and metal, write like "{_MIXED[key]}"')
         return question
 
-    def _rounded(
+    def _round_to_thousandths(
         self, ounces: Fraction, cell: CellEntry, series: str, *, is_converted: bool
     ) -> int:
         """A weight in thousandths of an ounce. Rounding needs the option ``rounding``, unless the
@@ -431,19 +431,19 @@ class Weights:
         return show_amount(amount, self._options.decimals)
 
 
-def _with_per(cell: CellEntry) -> CellEntry:
+def _with_slash_as_per(cell: CellEntry) -> CellEntry:
     """Spell out the slash of "82.00 EUR/g", which is no valid symbol beside other numbers."""
     if not isinstance(cell.value, str):
         return cell
     return replace(cell, value=re.sub(r"/(?= ?[A-Za-z])", " per ", cell.value))
 
 
-def _format_text(cell: CellEntry) -> str:
+def _text_in_format(cell: CellEntry) -> str:
     """The text that a workbook shows beside a stored number."""
-    return format_text(cell.format, cell.value) if isinstance(cell.value, Decimal) else ""
+    return text_in_format(cell.format, cell.value) if isinstance(cell.value, Decimal) else ""
 
 
-def _shown(unit: WeightUnit) -> str:
+def _show_unit(unit: WeightUnit) -> str:
     if unit.multiple == 1:
         return unit.symbol
     return f"{Decimal(unit.multiple.numerator) / unit.multiple.denominator:,f} {unit.symbol}"

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any, Final
 
-from scenarios.files.headerless import counts_rows
+from scenarios.files.headerless import are_row_numbers
 from scenarios.files.records import Table
 
 Row = dict[str, Any]
@@ -35,7 +35,7 @@ def copied_runs(rows: Sequence[Row], table: Table, owner: str) -> Iterator[tuple
     # Ignore a column of row numbers, which differs even in copies. Other unread columns do count: a
     # date, for example, may be all that distinguishes regular payments.
     serial = next(
-        (n for n in table.unread if counts_rows([record.at(n) for record in records])), None
+        (n for n in table.unread if are_row_numbers([record.at(n) for record in records])), None
     )
     # The indexes of each group of equal rows, in order of first appearance.
     equals: dict[object, list[int]] = {}

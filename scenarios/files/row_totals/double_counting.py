@@ -19,7 +19,7 @@ from scenarios.files.decoding.sheets import words
 from scenarios.files.header import Header
 from scenarios.files.options import Reading
 from scenarios.files.records import Record, Table
-from scenarios.files.remedies import abridged
+from scenarios.files.remedies import collapse_to_ranges
 from scenarios.files.row_totals.sums import (
     Sums,
     agrees,
@@ -29,7 +29,7 @@ from scenarios.files.row_totals.sums import (
     possible_sums,
 )
 from scenarios.files.row_totals.totals import ANSWERS, STATISTIC
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _PARTIES: Final = ("owner", "account", "dealer", "from")
 """The columns that name a party, and whose indentation therefore matters."""
@@ -37,7 +37,7 @@ _GROUPING: Final = ("asset", "isin", "currency", "custodian")
 """The columns by which a file may group its rows, with a subtotal for each group."""
 
 
-def doubt_double_counting(
+def warn_of_double_counting(
     table: Table,
     totals: list[Record],
     skipped: list[Record],
@@ -51,8 +51,8 @@ def doubt_double_counting(
     ``read`` has the line numbers of the rows that were read as data.
     """
     value, rows = partial(amount_of, table, "amount"), list(table.records)
-    parents = dict(_indented(header, read))
-    _doubt_headings(table, parents, options)
+    parents = dict(_indented_lines(header, read))
+    _warn_of_heading_sums(table, parents, options)
     parts = set(parents)  # the lines that may repeat a part of another row
     totals = list(filter(value, totals))
     # A list of timed events is searched for subtotals only if it is known to have totals.
@@ -72,7 +72,8 @@ def doubt_double_counting(
         verified = sums.included(totals)
         if lines := [line for line in sums.subtotals(verified, options) if line in read]:
             cause = (
-                f"a row that equals the sum of rows above it may be a total (line {listed(lines)})"
+                "a row that equals the sum of rows above it may be a total (line "
+                f"{join_capped(lines)})"
             )
             options.warn(cause, ANSWERS, lines[0], lines={str(line): "total" for line in lines})
         # Rows below a total may be notes that break it down, unless a correct total includes them.
@@ -80,7 +81,7 @@ def doubt_double_counting(
         below = [line for line in read if line > max([first, *lines[-1:]])]
         parts |= {*below, *_worded_as_parts(table, options)} - verified - {*lines}
     lines = sorted(line for line in read & parts if str(line) not in options.lines)
-    doubted = abridged(lines)
+    doubted = collapse_to_ranges(lines)
     if answers := {str(line): "record" for line in doubted if str(line) not in options.lines}:
         cause = (
             "a row below a total, or set off from the one above, may repeat a part of other rows"
@@ -90,7 +91,7 @@ def doubt_double_counting(
         options.warn(cause, question, lines[0], skip=doubted)
 
 
-def _doubt_headings(table: Table, parents: dict[int, int], options: Reading) -> None:
+def _warn_of_heading_sums(table: Table, parents: dict[int, int], options: Reading) -> None:
     """Warn of rows that equal the sum of the rows indented under them, if the user has confirmed
     those as records. ``parents`` maps each indented line to the line that it belongs to."""
     sums = defaultdict[int, Decimal](Decimal)
@@ -144,7 +145,7 @@ def _worded_as_parts(table: Table, options: Reading) -> Iterator[int]:
             yield row.line
 
 
-def _indented(header: Header, read: set[int]) -> Iterator[tuple[int, int]]:
+def _indented_lines(header: Header, read: set[int]) -> Iterator[tuple[int, int]]:
     """Yield (line, parent line) for each row whose party is indented under a row that was ``read``.
     If a row has several parents, the nearest comes last."""
     columns = [n for n, (key, _) in header.places.items() if key in _PARTIES]

@@ -19,8 +19,8 @@ from itertools import accumulate, compress
 from typing import Final
 
 from scenarios.files.decoding.sheets import FileError, words
-from scenarios.files.formats import written
-from scenarios.files.headerless import kind_of
+from scenarios.files.formats import split_number
+from scenarios.files.headerless import classify_cell
 from scenarios.files.options import Reading
 from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.records import NIL, Record, Table
@@ -136,7 +136,7 @@ class Sums:
                 for cell in {*row.row}:
                     self._by_cell[words(cell)] += value
         named = (
-            LABEL.sub("", words(cell)).strip() for cell in record.row if not written(str(cell))
+            LABEL.sub("", words(cell)).strip() for cell in record.row if not split_number(str(cell))
         )
         return 2 if any(label and self._by_cell.get(label) == total for label in named) else 0
 
@@ -218,7 +218,7 @@ def unlike_records(lines: Collection[int], rows: Sequence[Record], options: Read
 
 def _is_unknown(text: str, options: Reading) -> bool:
     """Whether a text is neither a figure nor a declared name."""
-    is_figure = kind_of(text) != "text" or (written(text) and not text[0].isalpha())
+    is_figure = classify_cell(text) != "text" or (split_number(text) and not text[0].isalpha())
     return not (is_figure or is_declared(text, options))
 
 

@@ -21,7 +21,7 @@ from functools import partial
 from typing import Final, Literal
 
 from scenarios.errors import quoted
-from scenarios.files.decoding.sheets import folded, words
+from scenarios.files.decoding.sheets import filter_key, words
 from scenarios.files.header import Column
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, SECTION, Record, Table
@@ -37,7 +37,7 @@ from scenarios.files.row_totals.sums import (
     rounding_error,
     unlike_records,
 )
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _OF: Final = r"( (of|all|bids?|amounts?|balances?|offered|price|yield|rate))*"
 _TOTAL: Final = re.compile(f"({SUM}){_OF}")
@@ -75,7 +75,7 @@ class Doubts:
             if line in selected:
                 raise question
         labels = {line: label for line, label in self.likely_totals.items() if line in selected}
-        _doubt_likely_totals(labels, options)
+        _report_likely_totals(labels, options)
 
     def warn_if_total_of_groups(
         self, record: Record, group_columns: list[int], options: Reading
@@ -108,8 +108,8 @@ def without_totals(
     }
     plain = [row for row in table.records if row.line not in labels]
     wanted = options.where.get(SECTION, "")
-    sections = {*map(folded, (wanted, *wanted.split("|")))}
-    chosen = [row for row in table.records if wanted and folded(row.section) in sections]
+    sections = {*map(filter_key, (wanted, *wanted.split("|")))}
+    chosen = [row for row in table.records if wanted and filter_key(row.section) in sections]
     chosen = chosen or list(table.records)
     peers = [row for row in chosen if row.line not in labels] or plain
     if not labels or not plain:
@@ -129,7 +129,7 @@ def without_totals(
             label = labels.pop(record.line)
             try:
                 if record.line in chosen_lines:
-                    _question_complete(record, label, sums, options)
+                    _report_record_like_sum(record, label, sums, options)
             except _TotalOrRecordError as question:
                 doubts.questions[record.line] = question
     # Compare the remaining labelled rows with the sums of the records.
@@ -148,16 +148,16 @@ def without_totals(
     if options.is_strict:
         doubts.likely_totals.update(likely)
     else:  # Version 1 of the scenario format drops them with a warning.
-        _doubt_likely_totals(likely, options)
+        _report_likely_totals(likely, options)
     dropped = {line for line, verdict in verdicts.items() if verdict != "record"} - doubts.lines
     if dropped:
-        options.summary.note(f"skipped as totals: line {listed(sorted(dropped))}")
+        options.summary.note(f"skipped as totals: line {join_capped(sorted(dropped))}")
     return [row for row in table.records if row.line not in dropped], doubts
 
 
-def _doubt_likely_totals(labels: dict[int, str], options: Reading) -> None:
+def _report_likely_totals(labels: dict[int, str], options: Reading) -> None:
     if labels:
-        text = f"taken for totals or averages: {listed(map(quoted, labels.values()))}"
+        text = f"taken for totals or averages: {join_capped(map(quoted, labels.values()))}"
         options.doubt(text, ANSWERS, min(labels), lines={str(line): "total" for line in labels})
 
 
@@ -179,13 +179,13 @@ def _classify(
     if not total or not re.search(f"(?i){SUM}", label):
         return "record"
     if not count:
-        _question_difference(record, label, all_sums[0], options)
+        _report_total_mismatch(record, label, all_sums[0], options)
     elif count == 1 and not (has_gap or all_sums[0].closes_group(record)):  # likely a coincidence
         raise _TotalOrRecordError(f"{quoted(label)} may be a total", record)
     return "total" if has_gap or is_plain or not count else "likely total"
 
 
-def _question_complete(record: Record, label: str, sums: Sums, options: Reading) -> None:
+def _report_record_like_sum(record: Record, label: str, sums: Sums, options: Reading) -> None:
     """Report a row that looks like a complete record, but equals the sum of other rows."""
     count = sums.rows_of(record)
     if count and _TOTAL.fullmatch(words(label)):
@@ -195,19 +195,19 @@ def _question_complete(record: Record, label: str, sums: Sums, options: Reading)
         options.summary.warn(f"{quoted(label)} is read as a row, but equals the sum of other rows")
 
 
-def _question_difference(record: Record, label: str, sums: Sums, options: Reading) -> None:
+def _report_total_mismatch(record: Record, label: str, sums: Sums, options: Reading) -> None:
     """Raises ``OptionNeeded`` for a total that differs from the sum of its rows. Unless reading is
     strict, a difference that rounding can explain only gives a warning."""
     total, expected, count = sums.difference(record)
     text = f"{quoted(label)} may be a total, but {mismatch(total, expected)}"
     if options.is_strict or abs(total - expected) > rounding_error(total, count):
         lines = sums.subtotals(set(), options) if expected > total else []
-        text += f"; subtotals may be on line {listed(lines)}" if lines else ""
+        text += f"; subtotals may be on line {join_capped(lines)}" if lines else ""
         raise _TotalOrRecordError(f"{text}; look for missing or wrong rows", record, *lines)
     options.summary.warn(text)
 
 
-def question_sum(table: Table, rows: list[Record], options: Reading) -> bool:
+def report_sum_row(table: Table, rows: list[Record], options: Reading) -> bool:
     """Report a last or first row that equals the sum of the others; return whether there is one."""
     if "time" in table.headers or len(rows) < 3:
         return False
@@ -222,7 +222,7 @@ def question_sum(table: Table, rows: list[Record], options: Reading) -> bool:
     return False
 
 
-def question_timeless(log: Table, options: Reading) -> None:
+def refuse_rows_without_time(log: Table, options: Reading) -> None:
     """Raises ``OptionNeeded`` for rows of a payment log that have only a label and amounts, but no
     time. They are probably totals, with a label in a language that ``LABEL`` doesn't cover."""
     if options.unreadable:
@@ -240,7 +240,9 @@ def question_timeless(log: Table, options: Reading) -> None:
         if figures and len(texts) == 1 and not is_declared(texts[0], options):
             labels[record.line] = texts[0]
     if labels:
-        text = f"{listed(map(quoted, dict.fromkeys(labels.values())))} has an amount but no time"
+        text = (
+            f"{join_capped(map(quoted, dict.fromkeys(labels.values())))} has an amount but no time"
+        )
         text += "; complete the row or, if it is a total"
         raise OptionNeeded(text, min(labels), lines={str(line): "total" for line in labels})
 

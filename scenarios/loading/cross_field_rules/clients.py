@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from consensus.types import quorum_size, weak_quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.genesis import Genesis
-from scenarios.derived_facts import declared, seats
+from scenarios.derived_facts import protocol_declaration, seats
 from scenarios.errors import ScenarioError
 from scenarios.plan.clients import active_parties, room_for_clients, room_problem
 from scenarios.plan.submissions import submissions
@@ -27,7 +27,7 @@ def reply_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     clients, n = scenario.clients, len(seats(scenario))
     if not (n and isinstance(clients, Clients) and isinstance(clients.replies, int)):
         return
-    model, got = declared(scenario).fault_bound, clients.replies
+    model, got = protocol_declaration(scenario).fault_bound, clients.replies
     if got < (low := weak_quorum_size(n, model)):
         why = "Byzantine validators alone could make a client accept a wrong result"
         wanted = f"expected at least f+1 = {low} of {n} validators"

@@ -2,8 +2,8 @@
 
 The section can set limits on *figures* (measurements such as ``finality_p99``), on receipts and on
 final balances, and can restrict where validators are placed. The ``…_problems`` functions yield
-errors, and the ``…_warnings`` functions advice. ``whole(value)`` says that a value was converted
-without errors; other values are skipped, since their errors are reported already.
+errors, and the ``…_warnings`` functions advice. ``is_fully_converted(value)`` says that a value was
+converted without errors; other values are skipped, since their errors are reported already.
 """
 
 from __future__ import annotations
@@ -12,22 +12,22 @@ from collections.abc import Iterator
 from contextlib import suppress
 from math import inf
 
-from consensus.declaring.lookup import follows_own_order, is_withheld
+from consensus.declaring.lookup import follows_own_leader_rule, is_withheld
 from consensus.errors import ConfigurationError
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import BODIES
 from nodes.ledger.values.receipts import SYSTEM_TYPES
-from scenarios.derived_facts import declared, ledger_nodes, seats
+from scenarios.derived_facts import ledger_nodes, protocol_declaration, seats
 from scenarios.errors import Advisory, ScenarioError, did_you_mean, quoted, unknown
 from scenarios.faults import FAULTS
-from scenarios.market.exchange_rates import stated_rates
+from scenarios.market.exchange_rates import stated_usd_rates
 from scenarios.market.genesis import decimals_of
 from scenarios.market.node_groups import owner_of
 from scenarios.plan.context import planned_names
 from scenarios.plan.owners import named_owners
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.expect_spec import (
     MILESTONES,
     SOMETIMES,
@@ -36,7 +36,7 @@ from scenarios.tables.expect_spec import (
     ExpectMetric,
     ExpectReceipts,
 )
-from scenarios.tables.metric_text import comparable, unknown_figure
+from scenarios.tables.metric_text import parse_limit_value, unknown_figure_message
 from scenarios.tables.metrics import LOAD_FIGURES, METRICS, OPERATORS
 from scenarios.user_code.users_checks import reads_consensus
 from scenarios.values.money import parse_amount
@@ -50,42 +50,42 @@ from scenarios.workload.steady import Steady
 
 def expect_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[ScenarioError]:
     """Report unknown names and inconsistent bounds in ``[expect]``."""
-    yield from _names(scenario)
-    yield from _checks(scenario)
-    yield from _placement(scenario)
-    yield from _receipts(scenario.expect)
+    yield from _name_problems(scenario)
+    yield from _check_name_problems(scenario)
+    yield from _placement_problems(scenario)
+    yield from _receipt_problems(scenario.expect)
     if scenario.expect.advisory is not None and scenario.expect.set_aside is None:
         yield ScenarioError("expect.advisory", "this table needs expect.set_aside = []")
     if genesis is not None:
-        yield from _balances(scenario, genesis)
+        yield from _balance_problems(scenario, genesis)
     for path, metric in entries("expect.metric", scenario.expect.metric, ExpectMetric):
-        if whole(metric):
+        if is_fully_converted(metric):
             yield from limit_problems(path, metric, scenario, genesis)
 
 
-def _names(scenario: Scenario) -> Iterator[ScenarioError]:
+def _name_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     expect = scenario.expect
     ids = [validator.id for validator in seats(scenario)]
     for path, culprit in entries("expect.culprits", expect.culprits, str):
         yield from unknown(path, "validator", culprit, ids)
-    events = (*SOMETIMES, *MILESTONES, *declared(scenario).milestones, *FAULTS)
+    events = (*SOMETIMES, *MILESTONES, *protocol_declaration(scenario).milestones, *FAULTS)
     for path, event in entries("expect.sometimes", expect.sometimes, str):
         yield from unknown(path, "event", event, events)
 
 
-def _checks(scenario: Scenario) -> Iterator[ScenarioError]:
+def _check_name_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     for path, name in entries("expect.checks", scenario.expect.checks, str):
         if is_withheld(name):
             continue
         try:
-            if reads_consensus(name) and declared(scenario).opaque:
+            if reads_consensus(name) and protocol_declaration(scenario).opaque:
                 problem = f"{name} reads votes or view changes, which this protocol doesn't show"
                 yield ScenarioError(path, f"{problem}; only on_block works with it")
         except ConfigurationError as error:
             yield ScenarioError(path, str(error))
 
 
-def _placement(scenario: Scenario) -> Iterator[ScenarioError]:
+def _placement_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     expect, nodes = scenario.expect, ledger_nodes(scenario)
     roles = sorted({node.role for node in nodes})
     for field in ("halt_alone_never", "fork_alone_never"):
@@ -100,7 +100,7 @@ def _placement(scenario: Scenario) -> Iterator[ScenarioError]:
         message = f"this limit needs failure and repair times, like {example}"
         yield ScenarioError("expect.max_downtime_per_year", message)
     limit = expect.with_advisory().max_downtime_per_year
-    if limit is not None and follows_own_order(declared(scenario)):
+    if limit is not None and follows_own_leader_rule(protocol_declaration(scenario)):
         yield ScenarioError(
             "expect.max_downtime_per_year",
             "this limit assumes that leaders take turns, but the protocol has its own order "
@@ -130,7 +130,7 @@ def placement_warnings(scenario: Scenario) -> Iterator[str]:
             )
 
 
-def _receipts(expect: Expect) -> Iterator[ScenarioError]:
+def _receipt_problems(expect: Expect) -> Iterator[ScenarioError]:
     types = tuple(dict.fromkeys((*BODIES, *SYSTEM_TYPES)))
     for path, row in entries("expect.receipts", expect.receipts, ExpectReceipts):
         yield from unknown(f"{path}.tx", "transaction", row.tx, types)
@@ -147,7 +147,7 @@ def limit_problems(
 ) -> Iterator[ScenarioError]:
     """Report a limit on an unknown figure, or one whose value doesn't suit the figure."""
     if metric.name not in METRICS:
-        yield ScenarioError(f"{path}.name", unknown_figure(metric.name))
+        yield ScenarioError(f"{path}.name", unknown_figure_message(metric.name))
     elif METRICS[metric.name].needs_baseline and scenario.expect.beside is None:
         message = 'this metric needs a baseline run; set expect.beside = "undisturbed"'
         yield ScenarioError(f"{path}.name", message)
@@ -160,8 +160,8 @@ def limit_problems(
         yield ScenarioError(f"{path}.name", message)
     elif METRICS[metric.name].unit == "money":
         if genesis is not None:
-            yield from _amount(f"{path}.value", metric.value, scenario, genesis)
-    elif comparable(metric.name, metric.value) is None:
+            yield from _amount_problems(f"{path}.value", metric.value, scenario, genesis)
+    elif parse_limit_value(metric.name, metric.value) is None:
         message = f"expected {METRICS[metric.name].value}, got {quoted(metric.value)}"
         yield ScenarioError(f"{path}.value", message)
 
@@ -176,7 +176,7 @@ def limit_warnings(scenario: Scenario) -> Iterator[Advisory]:
             with suppress(UnitError):
                 amount = parse_amount(limit.value, dict(decimals_of(scenario)))
                 by_figure.setdefault((limit.name, amount.asset), {})[limit] = amount.minor
-        elif (bound := comparable(limit.name, limit.value)) is not None:
+        elif (bound := parse_limit_value(limit.name, limit.value)) is not None:
             by_figure.setdefault((limit.name, ""), {})[limit] = bound
     for (name, _), bounds in by_figure.items():
         highest, possible = _range_of(name, scenario)
@@ -204,7 +204,7 @@ def _range_of(name: str, scenario: Scenario) -> tuple[float, str]:
     return inf, "never negative"
 
 
-def _amount(
+def _amount_problems(
     path: str, bound: int | str, scenario: Scenario, genesis: Genesis
 ) -> Iterator[ScenarioError]:
     """Report a bound on money that is no amount, or that could never fail because no figure is
@@ -219,29 +219,31 @@ def _amount(
         return
     if currency not in genesis.currencies:
         yield from unknown(path, "currency", currency, genesis.currencies)
-    elif _is_converted(currency, scenario, genesis):
+    elif _has_exchange_rate(currency, scenario, genesis):
         message = f"{currency} is converted to {home} at the stated rate; give the bound in {home}"
         yield ScenarioError(path, message)
 
 
-def _is_converted(currency: str, scenario: Scenario, genesis: Genesis) -> bool:
+def _has_exchange_rate(currency: str, scenario: Scenario, genesis: Genesis) -> bool:
     try:
-        return whole(scenario.workload) and currency in stated_rates(scenario.workload, genesis)
+        return is_fully_converted(scenario.workload) and currency in stated_usd_rates(
+            scenario.workload, genesis
+        )
     except UnitError:  # the workload reports its wrong rate
         return False
 
 
-def _balances(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
+def _balance_problems(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
     if not scenario.expect.balance:
         return
     names = planned_names(scenario, genesis)
     known = account_names(scenario, names)
     series = (item.id for item in genesis.series)
-    assets = [*(genesis.currencies or ("PKR",)), *series, *_created(scenario)]
+    assets = [*(genesis.currencies or ("PKR",)), *series, *_script_created_ids(scenario)]
     for path, row in entries("expect.balance", scenario.expect.balance, ExpectBalance):
         try:
             yield from unknown(f"{path}.account", "account", names.id_of(str(row.account)), known)
-            if whole(row.amount):
+            if is_fully_converted(row.amount):
                 asset = parse_amount(row.amount).asset
                 yield from unknown(f"{path}.amount", "currency or series", asset, assets)
                 names.balance_account(str(row.account), asset, scenario.duration)
@@ -251,10 +253,10 @@ def _balances(scenario: Scenario, genesis: Genesis) -> Iterator[ScenarioError]:
 
 def account_names(scenario: Scenario, names: Names) -> set[str]:
     """The ids of all parties and accounts, even those that a script fails to open."""
-    return {*names.roles, *names.account_ids, *_created(scenario)}
+    return {*names.roles, *names.account_ids, *_script_created_ids(scenario)}
 
 
-def _created(scenario: Scenario) -> list[str]:
+def _script_created_ids(scenario: Scenario) -> list[str]:
     """The ids of accounts and series that scripts create during the run."""
     scripts = entries("workload", scenario.workload, Script)
     steps = [step for _, script in scripts for _, step in entries("steps", script.steps, Step)]

@@ -6,7 +6,8 @@ misbehaving, a validator counts as Byzantine if it loses synced data, or if its 
 more than the *drift bound*, ``CLOCK_DRIFT_US``. The fault model ``crash`` allows no Byzantine node.
 
 A fault names its nodes by *selectors*: ids, or words such as ``primary`` and ``random:2`` that pick
-nodes during the run. ``whole(x)`` is False if a part of x failed to parse; such values are skipped.
+nodes during the run. ``is_fully_converted(x)`` is False if a part of x failed to parse; such values
+are skipped.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from msgspec.structs import replace
 
 from consensus.protocol import CLOCK_DRIFT_US
 from consensus.types import max_faulty
-from scenarios.derived_facts import conduct, declared, seats
+from scenarios.derived_facts import conduct, protocol_declaration, seats
 from scenarios.errors import ScenarioError
 from scenarios.faults import Fault
 from scenarios.faults.base import is_picked_in_run
@@ -25,10 +26,10 @@ from scenarios.faults.clock import ClockFault
 from scenarios.faults.primitives import Pace, Step
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.plan.seats import planned_committees
-from scenarios.plan.selectors import selected
+from scenarios.plan.selectors import selected_node_ids
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 
 _CONTROL_RUN = 'if this is intended, set expect.safety = "violated" or "ignore"'
 
@@ -39,9 +40,9 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     # change may exceed the budget; the run then fails if safety really is violated.
     if scenario.expect.safety != "holds" or scenario.expect.set_aside is not None:
         return
-    if declared(scenario).fault_model == "crash":
+    if protocol_declaration(scenario).fault_model == "crash":
         for path, fault in entries("faults", scenario.faults, Fault):
-            if whole(fault) and fault.exceeds_crash_model():
+            if is_fully_converted(fault) and fault.exceeds_crash_model():
                 message = "a validator that misbehaves or forgets synced data is outside the "
                 message += "protocol's fault model, which has only crashes"
                 yield ScenarioError(path, f"{message}; {_CONTROL_RUN}")
@@ -49,7 +50,7 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     if not scenario.faults:
         return
     for members, change in committees(scenario):
-        n, f = len(members), max_faulty(len(members), declared(scenario).fault_bound)
+        n, f = len(members), max_faulty(len(members), protocol_declaration(scenario).fault_bound)
         count, path = hostile_count(scenario, members)
         if count > f:
             allowed = f"{n} validators tolerate {f}"
@@ -61,7 +62,7 @@ def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             return
 
 
-def within_fault_budget(scenario: Scenario) -> Scenario:
+def relax_safety_if_over_f(scenario: Scenario) -> Scenario:
     """Stop expecting safety if too many validators are Byzantine, as the loader requires."""
     if any(budget_problems(scenario)):
         return replace(scenario, expect=replace(scenario.expect, safety="ignore"))
@@ -96,19 +97,21 @@ def hostile_count(scenario: Scenario, members: Collection[str] | None = None) ->
     validators = seats(scenario)
     committee = {v.id for v in validators} if members is None else set(members)
     drifted = committee.intersection(clocks_apart(scenario))
-    f = max_faulty(len(validators), declared(scenario).fault_bound)
+    f = max_faulty(len(validators), protocol_declaration(scenario).fault_bound)
     named: set[str] = set()
     unnamed = highest = 0
     path = "faults"
     for fault_path, fault in entries("faults", scenario.faults, Fault):
-        if not whole(fault) or not (is_foreseen(fault) or fault.makes_hostile()):
+        if not is_fully_converted(fault) or not (
+            is_planned_clock_fault(fault) or fault.makes_hostile()
+        ):
             continue
         for selector in fault.selectors():
-            ids = selected(scenario, selector)
+            ids = selected_node_ids(scenario, selector)
             if ids is None:
                 unnamed += _picked_count(selector, f) * _occurrences(fault, scenario)
             else:
-                named |= (drifted if is_foreseen(fault) else committee).intersection(ids)
+                named |= (drifted if is_planned_clock_fault(fault) else committee).intersection(ids)
         count = min(len(named) + unnamed, len(committee))
         if count > highest:
             highest, path = count, fault_path
@@ -117,9 +120,9 @@ def hostile_count(scenario: Scenario, members: Collection[str] | None = None) ->
 
 def selected_count(scenario: Scenario, selector: str) -> int:
     """The number of ledger nodes that a selector picks at one time."""
-    if (ids := selected(scenario, selector)) is not None:
+    if (ids := selected_node_ids(scenario, selector)) is not None:
         return len(ids)
-    f = max_faulty(len(seats(scenario)), declared(scenario).fault_bound)
+    f = max_faulty(len(seats(scenario)), protocol_declaration(scenario).fault_bound)
     return _picked_count(selector, f)
 
 
@@ -139,7 +142,7 @@ def _occurrences(fault: Fault, scenario: Scenario) -> int:
     return max(0, last - fault.at) // fault.every + 1
 
 
-def is_foreseen(fault: Fault) -> bool:
+def is_planned_clock_fault(fault: Fault) -> bool:
     """Whether a fault is a clock error whose targets and timing are known before the run."""
     return (
         isinstance(fault, ClockFault)
@@ -157,9 +160,13 @@ def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
     faults = [
         fault
         for _, fault in entries("faults", scenario.faults, Fault)
-        if whole(fault) and is_foreseen(fault)
+        if is_fully_converted(fault) and is_planned_clock_fault(fault)
     ]
-    if not faults or not whole(scenario.duration) or declared(scenario).fault_model == "crash":
+    if (
+        not faults
+        or not is_fully_converted(scenario.duration)
+        or protocol_declaration(scenario).fault_model == "crash"
+    ):
         return ()
     nodes = all_ledger_nodes(scenario)
     spans = [(_begins_us(fault), _ends_us(fault, scenario.duration), fault) for fault in faults]
@@ -172,9 +179,9 @@ def clocks_apart(scenario: Scenario) -> tuple[str, ...]:
             if begins_us <= at_us <= ends_us:
                 error_us = _error_us(fault, at_us - begins_us)
                 for selector in fault.selectors():
-                    for node in selected(scenario, selector) or ():
+                    for node in selected_node_ids(scenario, selector) or ():
                         errors[node] += error_us
-        drifted.update(dict.fromkeys(_outliers(errors)))
+        drifted.update(dict.fromkeys(_nodes_beyond_drift(errors)))
     return tuple(drifted)
 
 
@@ -187,7 +194,7 @@ def total_clock_error_us(scenario: Scenario) -> int:
     )
 
 
-def _outliers(errors: dict[str, int]) -> list[str]:
+def _nodes_beyond_drift(errors: dict[str, int]) -> list[str]:
     """The nodes whose clocks are beyond the drift bound from the time that most clocks show."""
 
     def clocks_near(clock_us: int) -> int:

@@ -5,8 +5,8 @@ by *selectors*, such as an id or ``primary``. Each function yields one ``Scenari
 problem.
 
 These rules also run on a scenario that was only partly parsed, so that the user sees all errors at
-once. ``whole(value)`` is true if a value was parsed without errors. The rules skip other values,
-whose errors have been reported already.
+once. ``is_fully_converted(value)`` is true if a value was parsed without errors. The rules skip
+other values, whose errors have been reported already.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ from collections.abc import Iterator
 
 from consensus.declaring.lookup import PROTOCOLS, is_withheld
 from consensus.errors import ConfigurationError
-from nodes.byzantine import is_users
+from nodes.byzantine import is_user_attack
 from nodes.ledger.transactions import ValidatorUpdate
-from scenarios.derived_facts import declared, followers, light_observers, seats
-from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint, unknown
+from scenarios.derived_facts import full_observers, light_observers, protocol_declaration, seats
+from scenarios.errors import ScenarioError, did_you_mean, quoted, typo_hint, unknown
 from scenarios.faults import Fault, When
 from scenarios.faults.base import EVENTS
 from scenarios.faults.byzantine import ByzantineFault
@@ -27,42 +27,42 @@ from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Diverge
 from scenarios.loading.cross_field_rules.fault_budget import budget_problems, selected_count
 from scenarios.market.genesis import has_assets
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.plan.seats import has_seat_verbs, register_for_faults
-from scenarios.plan.selectors import corruptible
+from scenarios.plan.selectors import corruptible_nodes
 from scenarios.schema import Scenario
 from scenarios.support.users_classes import find_attack
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 
 
 def fault_problems(scenario: Scenario, *, has_genesis: bool = True) -> Iterator[ScenarioError]:
     """Report faults that conflict with the protocol, the participants or the fault budget."""
-    yield from _protocol(scenario)
-    yield from _opaque(scenario)
-    yield from _users_attacks(scenario)
-    yield from _byzantine_targets(scenario)
-    yield from _divergences(scenario)
-    yield from _outsiders(scenario)
-    yield from _known_clients(scenario)
+    yield from _protocol_problems(scenario)
+    yield from _opaque_protocol_problems(scenario)
+    yield from _users_attack_problems(scenario)
+    yield from _byzantine_target_problems(scenario)
+    yield from _divergence_problems(scenario)
+    yield from _outsider_problems(scenario)
+    yield from _client_name_problems(scenario)
     # Planned actions (*verbs*) that change the validator set can be followed only with a genesis.
     if has_genesis or not has_seat_verbs(scenario):
         yield from budget_problems(scenario)
-        yield from _membership(scenario)
-    yield from _recovery(scenario)
+        yield from _membership_problems(scenario)
+    yield from _recovery_problems(scenario)
 
 
-def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
+def _protocol_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report faults that name message types or trigger events that the protocol doesn't have."""
-    protocol = declared(scenario)
+    protocol = protocol_declaration(scenario)
     events = (*EVENTS, *protocol.milestones)
     for path, fault in entries("faults", scenario.faults, Fault):
         when = fault.when
-        if isinstance(when, When) and whole(when.event) and when.event not in events:
+        if isinstance(when, When) and is_fully_converted(when.event) and when.event not in events:
             known = f"expected one of {', '.join(events)}, got {quoted(when.event)}"
-            yield ScenarioError(f"{path}.when.event", known + typing_hint(when.event, events))
-        if whole(fault):
+            yield ScenarioError(f"{path}.when.event", known + typo_hint(when.event, events))
+        if is_fully_converted(fault):
             try:
                 fault.meant_for(protocol).check_messages(protocol)
                 protocol.check_types([when.type] if when and when.type else [])
@@ -70,10 +70,10 @@ def _protocol(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(path, str(error))
 
 
-def _opaque(scenario: Scenario) -> Iterator[ScenarioError]:
+def _opaque_protocol_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report observers and membership changes under an *opaque* protocol, such as Raft, whose
     messages chainsim can't read and which has no certified checkpoints."""
-    if not declared(scenario).opaque:
+    if not protocol_declaration(scenario).opaque:
         return
     reason = "needs certified checkpoints, which this protocol lacks; remove it"
     if scenario.observers:
@@ -83,21 +83,25 @@ def _opaque(scenario: Scenario) -> Iterator[ScenarioError]:
             yield ScenarioError(path, f"{fault.kind} {reason}")
 
 
-def _users_attacks(scenario: Scenario) -> Iterator[ScenarioError]:
+def _users_attack_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report Byzantine behaviours from the user's own code that can't be loaded."""
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
-        if whole(fault) and is_users(fault.behaviour) and not is_withheld(fault.behaviour):
+        if (
+            is_fully_converted(fault)
+            and is_user_attack(fault.behaviour)
+            and not is_withheld(fault.behaviour)
+        ):
             try:
                 find_attack(fault.behaviour)
             except ConfigurationError as error:
                 yield ScenarioError(f"{path}.behaviour", str(error))
 
 
-def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
+def _byzantine_target_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report Byzantine faults that name a non-validator, or too few validators."""
-    ids = corruptible(scenario)
+    ids = corruptible_nodes(scenario)
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
-        if not whole(fault) or not fault.selectors():  # other rules report these
+        if not is_fully_converted(fault) or not fault.selectors():  # other rules report these
             continue
         first, *others = fault.selectors()
         if fault.traits.NEEDS_PARTNER and not others and selected_count(scenario, first) < 2:
@@ -111,13 +115,13 @@ def _byzantine_targets(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(f"{path}.{field}", message)
 
 
-def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
+def _divergence_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report ``diverge`` faults, which corrupt a balance in one node's ledger, if there is no such
     balance or their effect can't be judged."""
     for path, fault in entries("faults", scenario.faults, Diverge):
-        if not whole(fault):
+        if not is_fully_converted(fault):
             continue
-        if not declared(scenario).family:
+        if not protocol_declaration(scenario).family:
             needed = f"one of {', '.join(PROTOCOLS)}, or a subclass of its replica"
             yield ScenarioError(path, f"diverge needs {needed}; remove it")
         elif len(seats(scenario)) == 1:
@@ -134,21 +138,21 @@ def _divergences(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(path, message)
 
 
-def _outsiders(scenario: Scenario) -> Iterator[ScenarioError]:
+def _outsider_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report ``outsider`` faults (attacks by a node that is no validator) that can't forge the
     protocol's messages, or that impersonate an unknown validator."""
     for path, fault in entries("faults", scenario.faults, Outsider):
-        if not declared(scenario).speaks_pbft_or_qbft:
+        if not protocol_declaration(scenario).speaks_pbft_or_qbft:
             problem = "an outsider can forge only the messages of pbft and qbft"
             yield ScenarioError(path, f"{problem}; choose one of them, or remove the fault")
-        if whole(fault) and fault.impersonates is not None:
+        if is_fully_converted(fault) and fault.impersonates is not None:
             names = ["primary", FORMER_KEYS, *(node.id for node in all_ledger_nodes(scenario))]
             yield from unknown(f"{path}.impersonates", "validator", fault.impersonates, names)
 
 
-def _known_clients(scenario: Scenario) -> Iterator[ScenarioError]:
+def _client_name_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report names in a Byzantine fault's ``clients`` that are not parties of the scenario."""
-    parties = [party.id for party in merged(scenario).parties]
+    parties = [party.id for party in merged_genesis(scenario).parties]
     parties += newcomers(scenario).parties
     for path, fault in entries("faults", scenario.faults, ByzantineFault):
         for place, party in entries(f"{path}.clients", fault.clients, str):
@@ -167,7 +171,7 @@ def _non_member(
         yield from unknown(path, "validator", name, members)
 
 
-def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
+def _membership_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Replay the planned changes of the validator set, and report faults that add a node other than
     a full observer, or that remove a non-member or rotate its key."""
     register, changes = register_for_faults(scenario)
@@ -187,7 +191,7 @@ def _membership(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def _addition_problem(scenario: Scenario, node: str, members: list[str]) -> str:
     """The reason why ``add-validator`` can't add a node; empty if it can."""
-    observers = [observer.id for observer in followers(scenario)]
+    observers = [observer.id for observer in full_observers(scenario)]
     if node in members:
         return f'"{node}" is already a validator'
     if any(observer.id == node for observer in light_observers(scenario)):
@@ -198,12 +202,12 @@ def _addition_problem(scenario: Scenario, node: str, members: list[str]) -> str:
     return ""
 
 
-def _recovery(scenario: Scenario) -> Iterator[ScenarioError]:
+def _recovery_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report ``rotate-key`` combined with proactive recovery, which manages keys itself."""
     recoveries = entries("faults", scenario.faults, ProactiveRecovery)
-    recovering = [path for path, fault in recoveries if whole(fault)]
+    recovering = [path for path, fault in recoveries if is_fully_converted(fault)]
     rotations = entries("faults", scenario.faults, RotateKey)
-    rotating = [path for path, fault in rotations if whole(fault)]
+    rotating = [path for path, fault in rotations if is_fully_converted(fault)]
     if recovering and rotating:
         message = f"{recovering[0]} already rotates keys; remove one of the two faults"
         yield ScenarioError(rotating[0], message)

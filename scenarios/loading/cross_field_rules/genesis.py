@@ -6,7 +6,8 @@ included genesis, and let the ledger validate that result. Each error names a fi
 
 A *series* is one issue of a bond or commodity, and a *crowd* is a generated group of accounts or
 investors. These checks also run if some fields failed to parse and hold a placeholder. That is why
-they test types, and call ``whole(value)``, which is true if a value contains no placeholder.
+they test types, and call ``is_fully_converted(value)``, which is true if a value contains no
+placeholder.
 """
 
 from __future__ import annotations
@@ -24,12 +25,18 @@ from scenarios.calendar.weekdays import WEEKDAYS
 from scenarios.errors import ScenarioError, join, quoted, unknown
 from scenarios.market.cash_scale import with_scaled_cash
 from scenarios.market.genesis import POLICY_AMOUNTS, home_currency, stated_genesis
-from scenarios.market.genesis_merge import KEYS, NOTHING, merged, shipped_geneses, unlisted
+from scenarios.market.genesis_merge import (
+    KEYS,
+    NOTHING,
+    merged_genesis,
+    shipped_geneses,
+    unlisted_crowd_accounts,
+)
 from scenarios.market.genesis_series import RULE_AMOUNTS, series_currency
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped_calendars
 from scenarios.support.keys import Keys
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.genesis_spec import (
     PARTY_ROLES,
     AccountSpec,
@@ -46,7 +53,7 @@ from scenarios.tables.genesis_spec import (
 )
 from scenarios.tables.table import REGULATORS, means_regulator
 from scenarios.values.commodity_units import unit_named
-from scenarios.values.money import as_written, parse_amount
+from scenarios.values.money import parse_amount, tokens_in_major_units
 from scenarios.values.units import UnitError, ten_thousandths
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE
 
@@ -62,12 +69,12 @@ def checked_genesis(
 ) -> tuple[Genesis | None, list[ScenarioError]]:
     """Build and validate the genesis; return it (None if invalid or incomplete) and the errors."""
     errors = list(_own_problems(scenario.genesis))
-    if errors or not is_complete or not whole(scenario.genesis):
+    if errors or not is_complete or not is_fully_converted(scenario.genesis):
         return None, errors
     if errors := list(_merged_problems(scenario)):
         return None, errors
     genesis = stated_genesis(scenario, keys)
-    places = _Places(scenario.genesis, merged(scenario))
+    places = _Places(scenario.genesis, merged_genesis(scenario))
     for path, message in genesis.problems_by_path():
         if path == "first_business_day":
             errors.append(ScenarioError("calendar.start", message))
@@ -95,7 +102,7 @@ def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
         seen: dict[Any, int] = {}
         for index, item in enumerate(getattr(spec, field)):
             name = getattr(item, key, None)
-            if name in seen and whole(name):
+            if name in seen and is_fully_converted(name):
                 place = f"genesis.{field}[{index}].{key}"
                 yield ScenarioError(
                     place, f'duplicate id "{name}"; genesis.{field}[{seen[name]}] also has it'
@@ -104,7 +111,7 @@ def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
     for path, series in entries("genesis.series", spec.series, SeriesSpec):
         if series.first_coupon_date and getattr(series.terms, "first_coupon_date", None):
             yield ScenarioError(f"{path}.first_coupon_date", "terms also has it; remove one")
-    if whole(spec.weekend) and set(spec.weekend or ()) == set(WEEKDAYS):
+    if is_fully_converted(spec.weekend) and set(spec.weekend or ()) == set(WEEKDAYS):
         yield ScenarioError("genesis.weekend", "expected at most six days, so that one is open")
     yield from _number_problems(spec)
 
@@ -136,7 +143,7 @@ def _number_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
     for path, number in numbers:
         if isinstance(number, int | Decimal):
             yield from _fixed_point_problems(path, number)
-    if not whole(spec.currencies):
+    if not is_fully_converted(spec.currencies):
         return
     for name, currency in POLICY_AMOUNTS.items():
         value, asset = getattr(spec.policies, name), currency or home_currency(spec)
@@ -227,14 +234,14 @@ def _unit_problems(
     amounts = {f"rules.{name}": getattr(series.rules, name, None) for name in RULE_AMOUNTS}
     for name, value in {"denomination": series.denomination, **amounts}.items():
         if value is not None and parse_amount(value).asset not in allowed:
-            got = as_written(value, spec.decimals or {})
+            got = tokens_in_major_units(value, spec.decimals or {})
             message = f"expected an amount in {' or '.join(allowed)}, got {quoted(got)}"
             yield ScenarioError(f"{path}.{name}", message)
 
 
 def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report required genesis fields that are still missing after merging."""
-    spec = merged(scenario)
+    spec = merged_genesis(scenario)
     yield from _currency_problems(scenario.genesis, spec)
     places = {
         (field, item.id): f"genesis.{field}[{index}]"
@@ -289,7 +296,9 @@ class _Places:
         self._own = own
         accounts: list[tuple[str, AccountSpec | CrowdSpec]]
         accounts = [("accounts", account) for account in spec.accounts]
-        accounts += [("crowds", crowd) for crowd in spec.crowds for _ in unlisted(crowd, spec)]
+        accounts += [
+            ("crowds", crowd) for crowd in spec.crowds for _ in unlisted_crowd_accounts(crowd, spec)
+        ]
         parsed = cache(parse_amount)  # a crowd repeats its balances
         amounts = [
             (field, item, parsed(text)) for field, item in accounts for text in item.balance or ()

@@ -3,8 +3,8 @@
 The latency is one distribution for all links, or a *matrix* with a value for each pair of cities. A
 matrix must cover every city in which a node or a party is placed.
 
-The scenario may have other errors already. ``whole(value)`` says that a value was parsed without
-any, and ``entries`` yields the (path, item) pairs of a list.
+The scenario may have other errors already. ``is_fully_converted(value)`` says that a value was
+parsed without any, and ``entries`` yields the (path, item) pairs of a list.
 """
 
 from __future__ import annotations
@@ -14,23 +14,23 @@ from itertools import product
 from typing import Any, Final
 
 from scenarios.derived_facts import light_observers
-from scenarios.errors import ScenarioError, printable, quoted, typing_hint
+from scenarios.errors import ScenarioError, escape_unprintable, quoted, typo_hint
 from scenarios.places.cities import (
     CityMatrix,
     city_matrix,
     client_cities,
     investor_cities,
-    matrix_lines,
+    latency_matrix_advice,
     matrix_names,
     own_matrix,
 )
 from scenarios.places.sites import standby_cities, stated_standbys
 from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.schema import MatrixLatency, Scenario, Validator
-from scenarios.support.short_lists import listed
-from scenarios.syntax.conversion import entries, whole
+from scenarios.support.short_lists import join_capped
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.tables.genesis_spec import CrowdSpec, PartySpec
 from scenarios.values.units import PPM, UnitError
 
@@ -41,14 +41,18 @@ MAX_CITIES: Final = 50
 def latency_problems(scenario: Scenario, *, has_clients: bool) -> Iterator[ScenarioError]:
     """Report an invalid ``network.latency``, and the cities in use that it doesn't cover."""
     yield from _city_problems(scenario)
-    yield from _bad_values(scenario)
-    yield from _missing_pairs(scenario, has_clients=has_clients)
+    yield from _value_problems(scenario)
+    yield from _missing_pair_problems(scenario, has_clients=has_clients)
 
 
 def valid_matrix(scenario: Scenario) -> CityMatrix | None:
     """The latencies between cities; None if ``network.latency`` is invalid or no matrix."""
     latency = scenario.network.latency
-    if isinstance(latency, MatrixLatency) and whole(latency) and not list(_bad_values(scenario)):
+    if (
+        isinstance(latency, MatrixLatency)
+        and is_fully_converted(latency)
+        and not list(_value_problems(scenario))
+    ):
         return own_matrix(latency)[0]
     return city_matrix(latency) if isinstance(latency, str) and latency in matrix_names() else None
 
@@ -59,7 +63,7 @@ def _city_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     if isinstance(latency, str) and latency not in matrix_names():
         others = 'write a duration like "50ms", a table with a kind, or the name of a data file'
         known = ", ".join(matrix_names())
-        hint = typing_hint(latency, matrix_names()) or f"; name one of {known}, or {others}"
+        hint = typo_hint(latency, matrix_names()) or f"; name one of {known}, or {others}"
         yield ScenarioError("network.latency", f"unknown city matrix {quoted(latency)}{hint}")
     matrix = valid_matrix(scenario)
     if matrix is None:
@@ -84,24 +88,24 @@ def _city_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     if scenario.meanings.stated_cities:  # from schema 4 on, groups of investors are checked too
         for path, crowd in entries("genesis.crowds", scenario.genesis.crowds, CrowdSpec):
             placed[f"{path}.city"] = crowd.city
-    yield from _unknown_cities(
+    yield from _unknown_city_problems(
         {path: city for path, city in placed.items() if isinstance(city, str)}, matrix
     )
 
 
-def _unknown_cities(placed: dict[str, str], matrix: CityMatrix) -> Iterator[ScenarioError]:
+def _unknown_city_problems(placed: dict[str, str], matrix: CityMatrix) -> Iterator[ScenarioError]:
     """Report each city in ``placed`` (path -> city) that the matrix lacks. The first error that is
     no likely typo also shows the TOML lines of a matrix with all these cities."""
     remedy = "; for other cities, set network.latency to a constant or to your own matrix"
-    lines = matrix_lines(list(dict.fromkeys(placed.values())), matrix)
+    lines = latency_matrix_advice(list(dict.fromkeys(placed.values())), matrix)
     for path, city in placed.items():
         if city in matrix.cities:
             continue
-        hint = typing_hint(city, matrix.cities)
+        hint = typo_hint(city, matrix.cities)
         if not hint:
-            hint = f"; known: {listed(sorted(matrix.cities), MAX_CITIES)}{remedy}{lines}"
+            hint = f"; known: {join_capped(sorted(matrix.cities), MAX_CITIES)}{remedy}{lines}"
             lines = ""
-        message = f"unknown city {printable(quoted(city))}{hint}"
+        message = f"unknown city {escape_unprintable(quoted(city))}{hint}"
         yield ScenarioError(path, message, has_lines="\n" in hint)
 
 
@@ -110,11 +114,11 @@ def _no_city_message(field: str, matrix: CityMatrix) -> str:
     pair = next(
         (cities for cities in matrix.one_ways_us if cities[0] != cities[1]), matrix.cities[:1]
     )
-    remedy = f"give each a city, like city = {inline(pair[0])}"
+    remedy = f"give each a city, like city = {to_inline_toml(pair[0])}"
     if field == "validators":
-        remedy += f", or add at the top of the scenario cities = {inline(list(pair))}"
+        remedy += f", or add at the top of the scenario cities = {to_inline_toml(list(pair))}"
     text = f"{field} without a city are in {DEFAULT_NODE_CITY}, which network.latency lacks"
-    return f"{text}; {remedy}; its cities are {listed(matrix.cities, MAX_CITIES)}"
+    return f"{text}; {remedy}; its cities are {join_capped(matrix.cities, MAX_CITIES)}"
 
 
 def _furthest_pair(scenario: Scenario, matrix: CityMatrix) -> tuple[str, str] | None:
@@ -137,7 +141,7 @@ def largest_round_trip_us(scenario: Scenario) -> int:
         pair = _furthest_pair(scenario, matrix)
         return matrix.round_trip_us(*pair) if pair else 0
     latency: Any = scenario.network.latency
-    if isinstance(latency, str | MatrixLatency) or not whole(latency):
+    if isinstance(latency, str | MatrixLatency) or not is_fully_converted(latency):
         return 0
     one_way = {
         "constant": lambda: latency.value,
@@ -164,10 +168,10 @@ def status_interval_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         yield ScenarioError("consensus.status_interval", f"{expected}, {got}")
 
 
-def _bad_values(scenario: Scenario) -> Iterator[ScenarioError]:
+def _value_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report an invalid custom matrix, or a distribution whose parameters contradict each other."""
     latency: Any = scenario.network.latency
-    if isinstance(latency, MatrixLatency) and whole(latency):
+    if isinstance(latency, MatrixLatency) and is_fully_converted(latency):
         try:
             own_matrix(latency)
         except UnitError as error:
@@ -176,14 +180,14 @@ def _bad_values(scenario: Scenario) -> Iterator[ScenarioError]:
             if not latency.pairs:
                 yield ScenarioError("network.latency.pairs", "expected at least one pair of cities")
     for low, high in (("low", "high"), ("median", "p99")):
-        if hasattr(latency, low) and whole(latency):
+        if hasattr(latency, low) and is_fully_converted(latency):
             if getattr(latency, low) > getattr(latency, high):
                 yield ScenarioError(f"network.latency.{high}", f"must not be less than {low}")
             elif low == "median" and not latency.median:
                 yield ScenarioError("network.latency.median", "expected a duration above zero")
 
 
-def _missing_pairs(scenario: Scenario, *, has_clients: bool) -> Iterator[ScenarioError]:
+def _missing_pair_problems(scenario: Scenario, *, has_clients: bool) -> Iterator[ScenarioError]:
     """Report the pairs of cities in use for which the scenario's own matrix has no latency."""
     latency = scenario.network.latency
     if not isinstance(latency, MatrixLatency) or valid_matrix(scenario) is None:
@@ -192,9 +196,9 @@ def _missing_pairs(scenario: Scenario, *, has_clients: bool) -> Iterator[Scenari
     used = {node.city for node in (*all_ledger_nodes(scenario), *light_observers(scenario))}
     used.update(party.city for party in newcomers(scenario).parties.values())
     used.update(scenario.cities, standby_cities(scenario))
-    if missing and has_clients and scenario.validators and whole(scenario.validators):
+    if missing and has_clients and scenario.validators and is_fully_converted(scenario.validators):
         used.update(client_cities(scenario).values(), investor_cities(scenario).values())
     if needed := [pair for pair in missing if used.issuperset(pair)]:
         remedy = "in a file, 0 and blank mean not measured; add the latency or use another city"
-        pairs = listed((f"{one} - {other}" for one, other in needed), 5)
+        pairs = join_capped((f"{one} - {other}" for one, other in needed), 5)
         yield ScenarioError("network.latency", f"no latency for {pairs}; {remedy}")

@@ -4,7 +4,7 @@
 subclass of PBFT or QBFT, may also declare its own function for the leader of each view. That
 function is called here on the initial validator set, so that its mistakes show before the run.
 
-The checks skip values that are not ``whole``, meaning that a field in them already has an error.
+The checks skip values in which a field already has an error.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from typing import Final
 from consensus.common.replica import Replica
 from consensus.declaring.lookup import find_protocol, has_own_leader_rule, is_external
 from consensus.errors import ConfigurationError
-from scenarios.derived_facts import declared, seats
+from scenarios.derived_facts import protocol_declaration, seats
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.market.committee import keyless_committee, leaders_picked
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.market.node_groups import ALL_VALIDATORS, group_selectors
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 
 PATH: Final = "consensus.leaders"
 SELECTORS: Final = ("role:", "city:", "owner:", ALL_VALIDATORS)
@@ -32,7 +32,11 @@ def leader_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Yield the errors in the list of leaders, or else in a variant's leader function."""
     problems = list(_list_problems(scenario))
     yield from problems
-    if problems or not scenario.validators or not whole((scenario.consensus, scenario.validators)):
+    if (
+        problems
+        or not scenario.validators
+        or not is_fully_converted((scenario.consensus, scenario.validators))
+    ):
         return
     if reason := _leader_function_flaw(scenario):
         yield ScenarioError("consensus.protocol", f"its DECLARATION.leader {reason}")
@@ -40,7 +44,9 @@ def leader_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def _list_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     entries = scenario.consensus.leaders
-    if entries is None or not whole((entries, scenario.validators, scenario.observers)):
+    if entries is None or not is_fully_converted(
+        (entries, scenario.validators, scenario.observers)
+    ):
         return
     if reason := _why_protocol_ignores_list(scenario):
         yield ScenarioError(PATH, f'{reason}; remove the list, or set protocol = "pbft" or "qbft"')
@@ -49,7 +55,7 @@ def _list_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         yield ScenarioError(PATH, "expected at least one validator; without the list, all may lead")
     # Any party may be admitted later, also by a command that is typed into a running network.
     candidates = [node.id for node in all_ledger_nodes(scenario)]
-    candidates += [party.id for party in merged(scenario).parties]
+    candidates += [party.id for party in merged_genesis(scenario).parties]
     for index, entry in enumerate(entries):
         path = f"{PATH}[{index}]"
         if entry.startswith(SELECTORS):
@@ -75,7 +81,7 @@ def _no_match_message(scenario: Scenario, entry: str) -> str:
 
 def _leader_function_flaw(scenario: Scenario) -> str:
     """Call a variant's leader function for two rotations; return its flaw, or "" if none shows."""
-    protocol = declared(scenario)
+    protocol = protocol_declaration(scenario)
     # With ``follows_leader``, the replicas call the function, so it must work. Otherwise it only
     # describes the variant's own code, and is tried only to see that it respects the list.
     must_honour_list = has_own_leader_rule(protocol) and scenario.consensus.leaders
@@ -102,7 +108,7 @@ def _leader_function_flaw(scenario: Scenario) -> str:
 
 def _why_protocol_ignores_list(scenario: Scenario) -> str:
     """The reason why the scenario's protocol would not follow the list; empty if it does."""
-    name, declaration = scenario.consensus.protocol, declared(scenario)
+    name, declaration = scenario.consensus.protocol, protocol_declaration(scenario)
     if name == "raft":
         return "Raft must be free to elect any validator whose log is up to date"
     if not is_external(name):

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from nodes.ledger.genesis import Genesis
 from scenarios.errors import ScenarioError, unknown
 from scenarios.loading.cross_field_rules.expect import account_names
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan.context import planned_names
 from scenarios.schema import Observer, Scenario
 from scenarios.syntax.conversion import entries
@@ -21,7 +21,7 @@ def observer_problems(scenario: Scenario, genesis: Genesis | None) -> Iterator[S
     known: set[str] = set()
     parties: list[str] = []
     if genesis is not None and scenario.observers:
-        parties = [party.id for party in merged(scenario).parties]
+        parties = [party.id for party in merged_genesis(scenario).parties]
         known = account_names(scenario, planned_names(scenario, genesis))
     for path, observer in entries("observers", scenario.observers, Observer):
         if observer.light is not True:

@@ -18,8 +18,8 @@ from scenarios.plan.clients import fault_selectors, sending_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
-from scenarios.support.short_lists import listed
-from scenarios.syntax.conversion import whole
+from scenarios.support.short_lists import join_capped
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 
 _NODE_REMEDY = 'give each a city, like city = "NAME", or place all validators with cities = [...]'
@@ -40,25 +40,27 @@ def occupied_cities(scenario: Scenario) -> list[str]:
     cities = dict.fromkeys(node.city for node in seats(scenario))
     if len(cities) > 1:
         cities |= dict.fromkeys(client_cities(scenario).values())
-    return list(filter(whole, cities))  # ``whole`` drops the values that failed to parse
+    return list(filter(is_fully_converted, cities))
 
 
-def missing_cities(scenario: Scenario) -> Iterator[str]:
+def city_fault_obstacles(scenario: Scenario) -> Iterator[str]:
     """Yield the reasons why no fault of an otherwise valid scenario can select a city."""
     if not scenario.meanings.stated_cities:
         return
     nodes = unplaced_nodes(scenario)
     if nodes:
-        yield f"these nodes have no city: {listed(nodes)}; {_NODE_REMEDY}"
+        yield f"these nodes have no city: {join_capped(nodes)}; {_NODE_REMEDY}"
     # Don't report a node's party as well: it will inherit the city that the node gets.
     if parties := [party for party in _unplaced_senders(scenario) if party not in nodes]:
-        yield f"these active parties have no city: {listed(parties)}; {_party_remedy(scenario)}"
+        yield (
+            f"these active parties have no city: {join_capped(parties)}; {_party_remedy(scenario)}"
+        )
 
 
 def placement_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report, at the first fault that selects a city, the nodes and parties that have no city."""
     if path := _first_city_fault(scenario):
-        for reason in missing_cities(scenario):
+        for reason in city_fault_obstacles(scenario):
             yield ScenarioError(path, f"can't select a city, because {reason}", only_new_runs=True)
 
 
@@ -66,12 +68,12 @@ def city_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield warnings that a fault of a city may hit other nodes than the user expects."""
     if not _first_city_fault(scenario):
         return
-    yield from _similar_cities(scenario)
+    yield from _similar_city_warnings(scenario)
     if not scenario.meanings.stated_cities:
-        yield from _assumptions(scenario)
+        yield from _assumed_city_warnings(scenario)
 
 
-def _similar_cities(scenario: Scenario) -> Iterator[str]:
+def _similar_city_warnings(scenario: Scenario) -> Iterator[str]:
     """Warn of cities whose names are so alike that one may be a misspelling of the other."""
     # Names that differ only in case or the like share a ``city_key``, and have their own warning.
     cities = {city_key(city): city for city in occupied_cities(scenario)}
@@ -79,22 +81,22 @@ def _similar_cities(scenario: Scenario) -> Iterator[str]:
     if pairs:
         yield (
             "similar names count as different cities, so a fault of one spares the other: "
-            f"{listed(pairs)}; if they are one city, use one spelling"
+            f"{join_capped(pairs)}; if they are one city, use one spelling"
         )
 
 
-def _assumptions(scenario: Scenario) -> Iterator[str]:
+def _assumed_city_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield a warning for each city that is assumed or ambiguous in a scenario before schema 4."""
     nodes = unplaced_nodes(scenario)
     if nodes:
-        yield _assumed(nodes, DEFAULT_NODE_CITY, _NODE_REMEDY)
+        yield _default_city_message(nodes, DEFAULT_NODE_CITY, _NODE_REMEDY)
     clients = investor_cities(scenario) | client_cities(scenario)
     by_city: dict[str, list[str]] = {}
     for party in _unplaced_senders(scenario):
         if party not in nodes:
             by_city.setdefault(clients[party], []).append(party)
     for city, parties in by_city.items():
-        yield _assumed(parties, city, _party_remedy(scenario))
+        yield _default_city_message(parties, city, _party_remedy(scenario))
     with_stated_city = {party.id for party in scenario.genesis.parties if party.city}
     for party, city in node_cities(scenario).items():
         if party not in with_stated_city and city_key(clients.get(party, city)) != city_key(city):
@@ -139,7 +141,8 @@ def _first_city_fault(scenario: Scenario) -> str:
     return next((path for path, name in fault_selectors(scenario) if name.startswith("city:")), "")
 
 
-def _assumed(ids: list[str], city: str, remedy: str) -> str:
+def _default_city_message(ids: list[str], city: str, remedy: str) -> str:
     return (
-        f"a fault selects a city, and these are in {city} only by default: {listed(ids)}; {remedy}"
+        f"a fault selects a city, and these are in {city} only by default: {join_capped(ids)}; "
+        f"{remedy}"
     )

@@ -67,7 +67,7 @@ def outline(context: Context, types: tuple[str, ...] = FOLLOWED) -> Iterator[tup
             yield index, transaction.body
 
 
-def issues(context: Context) -> Iterator[Issue]:
+def issues_in_plan(context: Context) -> Iterator[Issue]:
     """Yield the planned issues in time order."""
     home, today = context.genesis.currency, None
     fixes = sorted(context.genesis.fx_fixes, key=lambda fix: fix.date)

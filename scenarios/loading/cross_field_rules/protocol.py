@@ -2,7 +2,8 @@
 
 The name is that of a shipped protocol, the import path of a user's replica factory, or the command
 of an *external* protocol that runs in another process. A user's factory is tested by creating one
-replica. Fields that failed to parse hold a placeholder; ``whole(value)`` is true if there is none.
+replica. Fields that failed to parse hold a placeholder; ``is_fully_converted(value)`` is true if
+there is none.
 """
 
 from __future__ import annotations
@@ -22,13 +23,13 @@ from consensus.errors import ConfigurationError
 from consensus.protocol import Environment, Parameters, QbftOptions
 from nodes.ledger.genesis import Genesis
 from nodes.mempool import Mempool
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.errors import ScenarioError, unknown
 from scenarios.faults.membership import MembershipFault
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.support.keys import Keys
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.syntax.tuning import tuning
 from scenarios.tables.qbft_spec import PRESET
 from scenarios.tables.settings import settings_of
@@ -68,9 +69,9 @@ def protocol_problems(
 
 def _qbft_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     rules, timeout_us = scenario.consensus.qbft, scenario.consensus.request_timeout
-    if rules is None or not whole((rules, timeout_us)):
+    if rules is None or not is_fully_converted((rules, timeout_us)):
         return
-    if not declared(scenario).qbft_rules:
+    if not protocol_declaration(scenario).qbft_rules:
         yield ScenarioError(
             "consensus.qbft", 'these options require protocol = "qbft"; set that, or remove them'
         )
@@ -82,7 +83,7 @@ def _qbft_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def _quorum_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     quorum = scenario.consensus.quorum
-    n = len(scenario.validators) if whole(scenario.validators) else 0
+    n = len(scenario.validators) if is_fully_converted(scenario.validators) else 0
     path = "consensus.quorum"
     if quorum is not None and is_external(scenario.consensus.protocol):
         yield ScenarioError(
@@ -101,9 +102,9 @@ def _cap_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     settings, path = scenario.consensus, "consensus.max_view_timeout"
     cap_us = settings.max_view_timeout
     timeouts_us = settings.request_timeout, settings.view_change_timeout
-    if cap_us is None or not whole((cap_us, *timeouts_us)):
+    if cap_us is None or not is_fully_converted((cap_us, *timeouts_us)):
         return
-    if declared(scenario).opaque:
+    if protocol_declaration(scenario).opaque:
         yield ScenarioError(path, "this protocol does not use the cap; remove it")
     elif cap_us < max(timeouts_us):
         wanted = "expected no less than request_timeout and view_change_timeout"

@@ -12,7 +12,7 @@ from scenarios.derived_facts import ledger_nodes
 from scenarios.errors import ScenarioError, join, unknown
 from scenarios.market.node_groups import owner_of
 from scenarios.schema import Scenario
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, FailureTimes, Kind
 
 
@@ -25,7 +25,8 @@ def reliability_problems(
     that are already reported.
     """
     table = scenario.reliability
-    if table is None or not whole(table):  # values that failed to parse are reported elsewhere
+    # Values that failed to parse are reported elsewhere.
+    if table is None or not is_fully_converted(table):
         return
     nodes = ledger_nodes(scenario)
     known: dict[Kind, Collection[str] | None] = {

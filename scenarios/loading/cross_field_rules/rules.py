@@ -1,8 +1,8 @@
 """Runs all checks that involve several fields of a scenario; ``problems`` is the entry point.
 
 The loader calls it after converting each field by itself. A value that failed conversion is
-``FAILED``, and ``whole(value)`` is false for anything that contains one. Such values are skipped
-and the rest is still checked, so that the author sees all errors at once.
+``FAILED``, and ``is_fully_converted(value)`` is false for anything that contains one. Such values
+are skipped and the rest is still checked, so that the author sees all errors at once.
 
 A *selector* is the way a fault names its nodes: an id, ``primary``, ``random:2`` or
 ``city:Lahore``.
@@ -22,8 +22,8 @@ from consensus.declaring.lookup import is_withheld
 from consensus.types import Bound, max_faulty
 from nodes.ledger.genesis import Genesis
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.derived_facts import declared, last_planned_us, ledger_nodes, seats
-from scenarios.errors import ScenarioError, did_you_mean, quoted, typing_hint
+from scenarios.derived_facts import last_planned_us, ledger_nodes, protocol_declaration, seats
+from scenarios.errors import ScenarioError, did_you_mean, quoted, typo_hint
 from scenarios.faults import Fault
 from scenarios.faults.membership import ProactiveRecovery
 from scenarios.loading.cross_field_rules.clients import client_count_problems, reply_problems
@@ -38,7 +38,7 @@ from scenarios.loading.cross_field_rules.latencies import (
 from scenarios.loading.cross_field_rules.leaders import leader_problems
 from scenarios.loading.cross_field_rules.observers import observer_problems
 from scenarios.loading.cross_field_rules.placement import (
-    missing_cities,
+    city_fault_obstacles,
     occupied_cities,
     placement_problems,
     unplaced_nodes,
@@ -56,11 +56,11 @@ from scenarios.plan.membership import council_secretary
 from scenarios.plan.newcomers import governance_verbs, newcomers
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import owners
-from scenarios.plan.refusal_causes import names_of
+from scenarios.plan.refusal_causes import ids_named_by
 from scenarios.plan.submissions import context_of, revocation_problems, submissions
 from scenarios.schema import Scenario, Validator
 from scenarios.support.keys import Keys
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.table import SELECTOR_WORDS
 from scenarios.values.units import CLOCK_DAY_US, parse_hours, show_duration
 from scenarios.workload import Workload
@@ -77,36 +77,36 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
 
     ``invalid`` are the paths of the values that failed conversion; they get no second error.
     """
-    has_duration = whole(scenario.duration)
+    has_duration = is_fully_converted(scenario.duration)
     scenario = _with_stand_ins(scenario)
     keys = cheap_keys(scenario)
     # If a data file of balances or parties was refused, some accounts and cities may be missing.
     files = ("genesis.balances.", "genesis.parties.")
     is_complete = not any(f"{path}.".startswith(files) for path in invalid)
     genesis, genesis_problems = checked_genesis(scenario, keys, is_complete=is_complete)
-    if whole(scenario.consensus) and is_withheld(scenario.consensus.protocol):
+    if is_fully_converted(scenario.consensus) and is_withheld(scenario.consensus.protocol):
         # The protocol is a user's own code, which is not imported just to read a stored run. Most
         # rules need that protocol, but reading needs only the validators and the genesis.
-        needed = (*_validators(scenario), *genesis_problems)
+        needed = (*_validator_problems(scenario), *genesis_problems)
         return [error for error in needed if error.path not in invalid]
     matrix = valid_matrix(scenario)
     errors = [
-        *_validators(scenario),
+        *_validator_problems(scenario),
         *latency_problems(scenario, has_clients=genesis is not None),
         *protocol_problems(scenario, genesis, keys),
         *leader_problems(scenario),
-        *_consensus(scenario),
+        *_consensus_problems(scenario),
         *schedule_problems(scenario),
         *reply_problems(scenario),
         *entry_problems(scenario),
         *standby_problems(scenario, has_clients=genesis is not None and bool(seats(scenario))),
-        *_times(scenario),
+        *_time_problems(scenario),
         *genesis_problems,
         *observer_problems(scenario, genesis),
-        *(_fault_nodes(scenario) if is_complete else ()),
+        *(_fault_node_problems(scenario) if is_complete else ()),
         *fault_problems(scenario, has_genesis=genesis is not None),
         *(
-            _workloads(scenario, genesis, keys, has_duration=has_duration)
+            _workload_problems(scenario, genesis, keys, has_duration=has_duration)
             if genesis is not None
             else ()
         ),
@@ -128,21 +128,21 @@ def problems(scenario: Scenario, invalid: Collection[str] = ()) -> list[Scenario
 
 def outage_problems(scenario: Scenario) -> list[ScenarioError]:
     """Checks only the faults, for a valid scenario whose outages were given new nodes or times."""
-    errors = [*_times(scenario), *_fault_nodes(scenario), *fault_problems(scenario)]
+    errors = [*_time_problems(scenario), *_fault_node_problems(scenario), *fault_problems(scenario)]
     return errors or list(placement_problems(scenario))
 
 
 def _with_stand_ins(scenario: Scenario) -> Scenario:
     """Replace an invalid name or duration with a placeholder, so that validation can continue."""
     changes: dict[str, Any] = {}
-    if not whole(scenario.name):
+    if not is_fully_converted(scenario.name):
         changes["name"] = "unnamed"
-    if not whole(scenario.duration):
+    if not is_fully_converted(scenario.duration):
         changes["duration"] = _ENDLESS_US
     return msgspec.structs.replace(scenario, **changes)
 
 
-def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
+def _validator_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     if scenario.validators == ():
         yield ScenarioError(
             "validators", "expected at least one validator; four tolerate one fault"
@@ -153,7 +153,7 @@ def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
         entries("observers", scenario.observers, Validator),
     )
     for path, validator in nodes:
-        if not whole(validator.id):
+        if not is_fully_converted(validator.id):
             continue
         if validator.id in seen:
             yield ScenarioError(
@@ -164,7 +164,7 @@ def _validators(scenario: Scenario) -> Iterator[ScenarioError]:
         seen.setdefault(validator.id, path)
 
 
-def _consensus(scenario: Scenario) -> Iterator[ScenarioError]:
+def _consensus_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     settings = scenario.consensus
     if settings.window < 2 * settings.checkpoint_interval:
         need = 2 * settings.checkpoint_interval
@@ -176,7 +176,7 @@ def _consensus(scenario: Scenario) -> Iterator[ScenarioError]:
     yield from status_interval_problems(scenario)
 
 
-def _extension(scenario: Scenario) -> Iterator[ScenarioError]:
+def _day_extension_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Checks ``calendar.extension``, the time by which a business day may close late."""
     hours, extension_us = scenario.calendar.hours, scenario.calendar.extension
     if not extension_us:
@@ -189,7 +189,7 @@ def _extension(scenario: Scenario) -> Iterator[ScenarioError]:
         yield ScenarioError("calendar.extension", f"a day can't cross midnight; {remedy}")
 
 
-def _times(scenario: Scenario) -> Iterator[ScenarioError]:
+def _time_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     if scenario.duration == 0:
         yield ScenarioError("duration", "expected a duration above zero")
     if scenario.calendar.day == 0:
@@ -198,7 +198,7 @@ def _times(scenario: Scenario) -> Iterator[ScenarioError]:
         opens_us, closes_us = OpeningHours(text, scenario.calendar.day).of_day(0)
         if opens_us == closes_us:
             yield ScenarioError("calendar.day", "the day is too short to contain calendar.hours")
-    yield from _extension(scenario)
+    yield from _day_extension_problems(scenario)
     for path, fault in entries("faults", scenario.faults, Fault):
         for name in ("at", "until"):
             value = getattr(fault, name)
@@ -221,7 +221,7 @@ def _selector_problem(selector: str, scenario: Scenario, names: NodeNames) -> st
     if any(selector in group_selectors(node) for node in newcomers(scenario).nodes.values()):
         return ""
     if kind == "random" and (rest == "f" or rest.isdecimal()):
-        return _random_problem(rest, len(validators), declared(scenario).fault_bound)
+        return _random_problem(rest, len(validators), protocol_declaration(scenario).fault_bound)
     if kind == "city" and scenario.meanings.stated_cities:
         known = occupied_cities(scenario)
         if rest in known or unplaced_nodes(scenario):  # ``placement_problems`` reports those
@@ -247,15 +247,15 @@ def _unknown_selector_problem(selector: str, scenario: Scenario, names: NodeName
         for node in validators
     }
     with_id = ".".join(map(names.selector, selector.rsplit(".", 1)))  # as in "East Bank.desk"
-    hint = typing_hint(selector, () if "." in selector else [*known, *groups])
-    hint = hint or typing_hint(with_id, names.ids)
+    hint = typo_hint(selector, () if "." in selector else [*known, *groups])
+    hint = hint or typo_hint(with_id, names.ids)
     for name, group in groups.items():
         hint = hint if name in known else hint.replace(f'"{name}"', f'"{group}"')
     for full_name in dict(names.named).values():
         # A typed fault ends a name at its first space.
         if not hint and selector.lower() in full_name.lower().split():
             hint = f'; a name with spaces is written like "{full_name}", in quotes'
-    hint = hint or typing_hint(selector, dict(names.named).values())
+    hint = hint or typo_hint(selector, dict(names.named).values())
     hint = hint or did_you_mean(selector, names.ids if what == "node" else known)
     if "," in selector or selector.isdecimal():  # as in a typed fault
         hint = '; for several, write nodes = ["a", "b"] or node = "random:2"'
@@ -271,7 +271,7 @@ def _random_problem(count: str, n: int, fault_model: Bound) -> str:
     return ""
 
 
-def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
+def _fault_node_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Checks the selectors of all faults."""
     names, owned = NodeNames.of(scenario), owners(scenario)
     for path, selector in fault_selectors(scenario):
@@ -290,10 +290,10 @@ def _fault_nodes(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def selectable_cities(scenario: Scenario) -> list[str]:
     """The cities that a new fault of a valid scenario can select."""
-    return [] if any(missing_cities(scenario)) else occupied_cities(scenario)
+    return [] if any(city_fault_obstacles(scenario)) else occupied_cities(scenario)
 
 
-def _workloads(
+def _workload_problems(
     scenario: Scenario, genesis: Genesis, keys: Keys, *, has_duration: bool
 ) -> Iterator[ScenarioError]:
     """Checks each workload and, if all are valid, the transactions that they plan together."""
@@ -303,13 +303,18 @@ def _workloads(
     is_valid = has_duration and not revoked
     context = replace(context_of(scenario, genesis, keys), has_duration=has_duration)
     for path, workload in entries("workload", scenario.workload, Workload):
-        if not _readable(workload):
+        if not _can_be_validated(workload):
             is_valid = False
             continue
         for problem in workload.problems(context):
             is_valid = False
             yield replace(problem, path=f"{path}.{problem.path}" if problem.path else path)
-    if is_valid and genesis.validators and whole(scenario.workload) and whole(scenario.faults):
+    if (
+        is_valid
+        and genesis.validators
+        and is_fully_converted(scenario.workload)
+        and is_fully_converted(scenario.faults)
+    ):
         yield from _recovery_proposer(scenario, genesis, keys)
         yield from _evidence_senders(scenario, genesis, keys)
         yield from client_count_problems(scenario, genesis, keys)
@@ -331,17 +336,17 @@ def _emptied_accounts(scenario: Scenario, genesis: Genesis, keys: Keys) -> Itera
             emptied.update(step.lane.accounts[:-1])
         if step.workload is None or isinstance(scenario.workload[step.workload], Verbs | Script):
             continue
-        if accounts := emptied.intersection(names_of(step, None)):
+        if accounts := emptied.intersection(ids_named_by(step, None)):
             problem = f"its {step.type} uses {min(accounts)}, which a `move` has emptied"
             remedy = "end the workload before the move, or leave that investor out"
             yield ScenarioError(f"workload[{step.workload}]", f"{problem}; {remedy}")
             return
 
 
-def _readable(workload: Workload) -> bool:
+def _can_be_validated(workload: Workload) -> bool:
     """Whether a workload is complete enough to validate: only arrays of tables may have errors."""
     values = [getattr(workload, name) for name in workload.__struct_fields__]
-    return all(whole(value) or _holds_tables(value) for value in values)
+    return all(is_fully_converted(value) or _holds_tables(value) for value in values)
 
 
 def _holds_tables(value: Any) -> bool:
@@ -351,7 +356,9 @@ def _holds_tables(value: Any) -> bool:
 def _recovery_proposer(scenario: Scenario, genesis: Genesis, keys: Keys) -> Iterator[ScenarioError]:
     """Report a proactive recovery for which no validator's party is free to propose new keys."""
     for path, fault in entries("faults", scenario.faults, ProactiveRecovery):
-        if whole(fault) and not council_secretary(scenario, submissions(scenario, genesis, keys)):
+        if is_fully_converted(fault) and not council_secretary(
+            scenario, submissions(scenario, genesis, keys)
+        ):
             remedy = "add a validator, or remove one validator's party from [[workload]]"
             problem = (
                 "proactive recovery needs a validator whose party sends nothing else, "

@@ -13,10 +13,10 @@ from msgspec.structs import replace
 
 from consensus.declaring.lookup import is_external
 from consensus.types import max_byzantine
-from scenarios.derived_facts import declared, seats
+from scenarios.derived_facts import protocol_declaration, seats
 from scenarios.errors import ScenarioError, unknown
 from scenarios.schema import Scenario
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.schedule_spec import TWIN, Deliver, Lie, Reboot, Reset, Step
 
@@ -24,8 +24,10 @@ from scenarios.tables.schedule_spec import TWIN, Deliver, Lie, Reboot, Reset, St
 def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report settings that can't be combined with a schedule, and steps with invalid nodes."""
     schedule = scenario.schedule
-    # ``whole`` is false for values that failed to parse, which are reported elsewhere.
-    if schedule is None or not whole((schedule, scenario.consensus.protocol, scenario.expect)):
+    # Values that failed to parse are reported elsewhere.
+    if schedule is None or not is_fully_converted(
+        (schedule, scenario.consensus.protocol, scenario.expect)
+    ):
         return
     if not is_external(scenario.consensus.protocol):
         yield ScenarioError(
@@ -44,7 +46,7 @@ def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     ids = [validator.id for validator in seats(scenario)]
     for id_ in schedule.byzantine:
         yield from unknown("schedule.byzantine", "validator", id_, ids)
-    tolerated = max_byzantine(max(1, len(ids)), declared(scenario).fault_bound)
+    tolerated = max_byzantine(max(1, len(ids)), protocol_declaration(scenario).fault_bound)
     if len(set(schedule.byzantine)) > tolerated:
         limit = f"with {len(ids)} validators, the protocol tolerates {tolerated} Byzantine"
         yield ScenarioError("schedule.byzantine", f"{limit}; remove the others")

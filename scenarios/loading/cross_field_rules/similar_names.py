@@ -17,17 +17,17 @@ _TYPO_LENGTHS: Final = range(4, 40)
 def similar_pairs(names: Iterable[str]) -> Iterator[tuple[str, str]]:
     """Yield (earlier name, name) for each name that resembles an earlier one."""
     # There may be thousands of names, too many to compare each pair. So two names count as similar
-    # if they share one of their ``_patterns``.
+    # if they share one of their ``_typo_patterns``.
     seen: dict[str, str] = {}
     for name in dict.fromkeys(names):
-        patterns = list(_patterns(name))
+        patterns = list(_typo_patterns(name))
         if earlier := next((seen[pattern] for pattern in patterns if pattern in seen), None):
             yield earlier, name
         for pattern in patterns:
             seen.setdefault(pattern, name)
 
 
-def _patterns(name: str) -> Iterator[str]:
+def _typo_patterns(name: str) -> Iterator[str]:
     """Yield the name without case, accents and punctuation, and then its variants with one mistake.
     "?" stands for any letter."""
     decomposed = unicodedata.normalize("NFKD", name.casefold())

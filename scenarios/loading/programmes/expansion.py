@@ -17,13 +17,13 @@ from msgspec.structs import replace
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from scenarios.errors import ScenarioError
 from scenarios.loading.cross_field_rules.genesis import checked_genesis
-from scenarios.loading.programmes.schedule import TIMES, AuctionSchedule, copy_of, numbered
+from scenarios.loading.programmes.schedule import TIMES, AuctionSchedule, copy_of, numbered_id
 from scenarios.market.genesis import cheap_keys
-from scenarios.market.genesis_merge import merged, overlay
+from scenarios.market.genesis_merge import merged_genesis, overlay
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.timetable import timetable_of
 from scenarios.schema import Scenario
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.syntax.raw import Raw, table_at, tables
 from scenarios.tables.genesis_spec import GenesisSpec, SeriesSpec
 from scenarios.workload.auction import MAX_ID, MAX_REPEATS, Auction
@@ -71,7 +71,7 @@ class Programmes:
             shared = {key: first[key] for key in ("instrument",) if key in first}
             shared["currency"] = genesis.currency_of(first)
             for number in range(2, count + 1):
-                id_ = numbered(first["id"], number)
+                id_ = numbered_id(first["id"], number)
                 self.declared[id_] = first["id"]
                 if id_ in indexes:
                     listed[indexes[id_]] = shared | listed[indexes[id_]]
@@ -92,9 +92,9 @@ class Programmes:
             for path, auction in auctions
             if auction.repeat is not None
         ]
-        if not (repeated or self.declared) or not whole(scenario.genesis):
+        if not (repeated or self.declared) or not is_fully_converted(scenario.genesis):
             return scenario
-        known = {spec.id: spec for spec in merged(scenario).series}
+        known = {spec.id: spec for spec in merged_genesis(scenario).series}
         if not known.keys() >= self.declared.keys() | set(self.declared.values()):
             return scenario  # the conversion has reported why they are missing
         series = {id_: copy_of(known[first], id_) for id_, first in self.declared.items()}
@@ -108,7 +108,7 @@ class Programmes:
             if is_after_run or first.series not in RawGenesis(self._document).series_units():
                 continue  # validation reports it
             schedule = AuctionSchedule(first, repeat, timetable)
-            if error := self._refusal(path, schedule, known, scenario):
+            if error := self._repeat_problem(path, schedule, known, scenario):
                 self.errors.append(error)
                 continue
             self.auctions[path] = [first]
@@ -150,7 +150,7 @@ class Programmes:
             return replace(workload, series=tuple(dict.fromkeys((*workload.series, *later))))
         return replace(workload, repeat=None) if isinstance(workload, Auction) else workload
 
-    def _refusal(
+    def _repeat_problem(
         self, path: str, schedule: AuctionSchedule, known: Collection[str], scenario: Scenario
     ) -> ScenarioError | None:
         """The reason why an auction can't be repeated, if there is one."""
@@ -164,13 +164,13 @@ class Programmes:
         ):
             message = f"{first.series} belongs to another programme; give each its own series"
             return ScenarioError(f"{path}.series", message)
-        ids = {numbered(first.id, number) for number in range(2, count + 1)}
+        ids = {numbered_id(first.id, number) for number in range(2, count + 1)}
         for other_path, other in entries("workload", scenario.workload, Auction):
             if other_path != path and (other.id in ids or other.id == first.id):
                 message = f'duplicate auction id "{other.id}"; {other_path} also has it'
                 return ScenarioError(f"{path}.id", message)
         for field, name in (("id", first.id), ("series", first.series)):
-            if len(last := numbered(name, count)) > MAX_ID:
+            if len(last := numbered_id(name, count)) > MAX_ID:
                 message = f'the id "{last}" would have more than {MAX_ID} characters'
                 return ScenarioError(f"{path}.{field}", message)
         if (

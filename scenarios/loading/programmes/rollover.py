@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from nodes.ledger.transactions import Redeem
 from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.plan.order import body_of
-from scenarios.plan.submissions import of_workload
+from scenarios.plan.submissions import workload_submissions
 from scenarios.plan.timetable import timetable_of
 from scenarios.schema import Scenario
 from scenarios.workload.auction import Auction
@@ -46,7 +46,7 @@ def _redemptions_us(scenario: Scenario) -> dict[str, int]:
     genesis = make_genesis(scenario, keys)
     for index, workload in enumerate(scenario.workload):
         if isinstance(workload, Coupons):
-            for step in of_workload(scenario, genesis, keys, index):
+            for step in workload_submissions(scenario, genesis, keys, index):
                 if isinstance(body := body_of(step), Redeem):
                     times_us.setdefault(body.series, step.at_us)
     return times_us

@@ -31,7 +31,7 @@ TIMES: Final = ("opens", "first_bid", "closes", "allots", "settles")
 S = TypeVar("S", bound=msgspec.Struct)
 
 
-def numbered(name: str, number: int) -> str:
+def numbered_id(name: str, number: int) -> str:
     """The id of a programme's auction or series with this number, from 1."""
     return name if number == 1 else f"{name}-{number:02d}"
 
@@ -53,12 +53,12 @@ def copy_of(first: SeriesSpec, id_: str) -> SeriesSpec:
 def settlement_day(auction: Auction, timetable: Timetable) -> date:
     """The day T+n on which an auction is due to settle."""
     day = timetable.date_at(auction.opens)
-    for _ in range(_lag(auction)):
+    for _ in range(_settlement_lag_days(auction)):
         day = next_business_day(day, timetable.closed)
     return day
 
 
-def _lag(auction: Auction) -> int:
+def _settlement_lag_days(auction: Auction) -> int:
     """The business days from an auction to its settlement."""
     return 1 if auction.settlement_days is None else auction.settlement_days
 
@@ -74,7 +74,7 @@ class AuctionSchedule(msgspec.Struct, frozen=True):
         """The auction with this number. Each of its ``TIMES`` has the same time of day as in the
         first auction, and lies the same number of business days after the opening."""
         first, timetable, closed = self.first, self.timetable, self.timetable.closed
-        opens = business_days_before(self._settlement(number), _lag(first), closed)
+        opens = business_days_before(self._settlement(number), _settlement_lag_days(first), closed)
         times_us = {}
         for name in TIMES:
             moment = timetable.moment_at(getattr(first, name))
@@ -82,7 +82,7 @@ class AuctionSchedule(msgspec.Struct, frozen=True):
             while old < moment.date():
                 old, new = next_business_day(old, closed), next_business_day(new, closed)
             times_us[name] = timetable.time_of(datetime.combine(new, moment.time()))
-        id_, series = numbered(first.id, number), numbered(first.series, number)
+        id_, series = numbered_id(first.id, number), numbered_id(first.series, number)
         return replace(first, id=id_, series=series, repeat=None, copy_of=first.id, **times_us)
 
     def dated(self, series: SeriesSpec, number: int) -> SeriesSpec:

@@ -23,11 +23,11 @@ from scenarios.plan.clients import fault_selectors
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
 from scenarios.support import shell
-from scenarios.support.short_lists import listed
-from scenarios.syntax.overrides import Setting, for_shell, parse_setting
+from scenarios.support.short_lists import join_capped
+from scenarios.syntax.overrides import Setting, parse_setting, quote_override
 from scenarios.syntax.raw import array_at, table_at, tables
 from scenarios.syntax.shorthands import node_ids
-from scenarios.tables.expect_spec import LISTS, ExpectAdvisory, stated
+from scenarios.tables.expect_spec import LISTS, ExpectAdvisory, stated_expectations
 
 SANDBOX: Final = "sandbox"
 """The shipped market for runs that name no scenario."""
@@ -51,7 +51,7 @@ class Note(str):
     """A message that tells the user what an option did. Unlike other messages, it is no warning."""
 
 
-def changed_by_hand(scenario: Scenario) -> Scenario:
+def with_advisory_expectations(scenario: Scenario) -> Scenario:
     """The scenario with its expectations set aside: only the checks of safety, money and liveness,
     and the user's own checks, can fail its run.
 
@@ -61,7 +61,7 @@ def changed_by_hand(scenario: Scenario) -> Scenario:
     in the summary's row ``set aside``. ``--verbose`` also lists those that were met.
     """
     expect = scenario.expect
-    moved = stated(expect.with_advisory())
+    moved = stated_expectations(expect.with_advisory())
     names = tuple(dict.fromkeys((*(expect.set_aside or ()), *moved)))
     advisory = ExpectAdvisory(**moved) if moved else None
     expect = replace(expect, set_aside=names, advisory=advisory, **asdict(ExpectAdvisory()))
@@ -80,7 +80,7 @@ def as_option(override: str) -> str:
     setting = parse_setting(override)
     if setting.path in (VALIDATORS, FAULT, RATE, DURATION):
         return shell.join((setting.path, setting.value))
-    return f"--set {for_shell(override)}"
+    return f"--set {quote_override(override)}"
 
 
 def example(kind: str) -> str:
@@ -125,7 +125,7 @@ class HandChanges:
         if option == FAULT:
             self._add_fault(value)
         elif option == VALIDATORS and value.isdecimal():
-            self._resize(int(value))
+            self._resize_validators(int(value))
         elif option in (RATE, DURATION):
             self.load[option] = value
         else:
@@ -189,7 +189,7 @@ class HandChanges:
             self._document["observers"] = [*observers, *self._placed([{"id": table["node"]}])]
         return table
 
-    def _resize(self, size: int) -> None:
+    def _resize_validators(self, size: int) -> None:
         """Drop the last validators, or add some. New ones get no role, such as exchange, because
         that would change how many validators the holders of that role control."""
         validators = tables(self._document, "validators")
@@ -201,7 +201,7 @@ class HandChanges:
         self._removed = [node.get("id") for node in validators[size:]]
         for verb, nodes in (("adds", added), ("removes", validators[size:])):
             if nodes:
-                names = listed([str(node.get("id")) for node in nodes], 8)
+                names = join_capped([str(node.get("id")) for node in nodes], 8)
                 self.notes.append(f"{VALIDATORS} {size} {verb} {names}.")
 
     def _placed(self, nodes: list[dict[str, Any]]) -> list[dict[str, Any]]:

@@ -14,13 +14,13 @@ import msgspec
 from msgspec.structs import replace
 
 from nodes.byzantine import BEHAVIOURS
-from scenarios.derived_facts import declared
-from scenarios.errors import ScenarioError, ScenarioErrors, by_group, quoted, typing_hint
+from scenarios.derived_facts import protocol_declaration
+from scenarios.errors import ScenarioError, ScenarioErrors, lines_by_group, quoted, typo_hint
 from scenarios.faults import FAULTS, Fault, client
 from scenarios.loading.cross_field_rules.placement import occupied_cities
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.loading.user_notation.notation import Notation
-from scenarios.loading.user_notation.scenario_toml import written
+from scenarios.loading.user_notation.scenario_toml import scenario_to_document
 from scenarios.market.node_groups import ALL_VALIDATORS
 from scenarios.plan.newcomers import without_business
 from scenarios.plan.node_names import KEYWORDS, SELECTING, NodeNames
@@ -68,9 +68,9 @@ def read_fault_line(text: str, scenario: Scenario, now_us: int) -> Fault:
     """
     validators = [validator.id for validator in scenario.validators]
     table = fault_table(text, f"{now_us}us", validators)
-    fault = read_fault(table, scenario, Notation(written(scenario), {}, ()).plain)
+    fault = read_fault(table, scenario, Notation(scenario_to_document(scenario), {}, ()).plain)
     expect = replace(scenario.expect, safety="ignore")
-    if errors := problems_alone(fault, replace(scenario, expect=expect)):
+    if errors := single_fault_problems(fault, replace(scenario, expect=expect)):
         raise ScenarioErrors(text, errors)
     return fault
 
@@ -83,11 +83,11 @@ def read_fault(table: dict[str, Any], scenario: Scenario, plain: Plain) -> Fault
     fault = converter.struct(Fault, table, table["kind"])
     if converter.errors:
         raise ScenarioErrors(table["kind"], converter.errors)
-    fault = fault.meant_for(declared(scenario))
+    fault = fault.meant_for(protocol_declaration(scenario))
     return with_owners_resolved(replace(scenario, faults=(fault,))).faults[0]
 
 
-def problems_alone(fault: Fault, scenario: Scenario) -> list[ScenarioError]:
+def single_fault_problems(fault: Fault, scenario: Scenario) -> list[ScenarioError]:
     """The errors that a fault has as the only fault of a scenario. Messages name it by its kind."""
     errors = []
     for error in problems(replace(without_business(scenario), faults=(fault,))):
@@ -97,17 +97,17 @@ def problems_alone(fault: Fault, scenario: Scenario) -> list[ScenarioError]:
     return errors
 
 
-def unknown_kind(kind: str, also_valid: Iterable[str] = ()) -> str:
+def unknown_fault_message(kind: str, also_valid: Iterable[str] = ()) -> str:
     """The message for an unknown kind of fault, which lists the kinds by family."""
     families: dict[str, list[str]] = {}
     for name, fault in FAULTS.items():
         families.setdefault(fault.__module__.rpartition(".")[2], []).append(name)
-    hint = for_kind(kind, FAULTS) or typing_hint(kind, [*FAULTS, *also_valid]) or "."
-    listed = "; ".join(by_group(families))
+    hint = for_kind(kind, FAULTS) or typo_hint(kind, [*FAULTS, *also_valid]) or "."
+    listed = "; ".join(lines_by_group(families))
     return f"unknown kind of fault {quoted(kind)}{hint} The kinds by family are {listed}"
 
 
-def stated_table(text: str) -> dict[str, Any]:
+def stated_fault_table(text: str) -> dict[str, Any]:
     """The raw table of the fields that a line states. Raises ``ScenarioErrors`` for an unknown
     kind, or a word that belongs to no field."""
     kind, *words = split_line(_SPACED.sub(r"\1\2", text)) or [""]
@@ -116,29 +116,29 @@ def stated_table(text: str) -> dict[str, Any]:
     if kind not in FAULTS and kind in BEHAVIOURS:
         kind, words = "byzantine", [kind, *words]
     if kind not in FAULTS:
-        raise _mistake(text, unknown_kind(kind, BEHAVIOURS))
+        raise _fault_line_error(text, unknown_fault_message(kind, BEHAVIOURS))
     types = {field.encode_name: field.type for field in msgspec.structs.fields(FAULTS[kind])}
     table: dict[str, Any] = {"kind": kind}
-    for key, value in _fields(text, words, types).items():
+    for key, value in _split_fields(text, words, types).items():
         outer, _, inner = key.partition(".")
         if key == "when" and not value.startswith("{"):
             inner = "event"
         if inner and isinstance(table.setdefault(outer, {}), dict):
-            table[outer][inner] = _value(inner, value, 0)
+            table[outer][inner] = _parse_value(inner, value, 0)
         elif key == "node" and "nodes" in types and ("," in value or value.startswith("[")):
-            table["nodes"] = _value(key, value, 1)
+            table["nodes"] = _parse_value(key, value, 1)
         else:
-            table[key] = _value(key, value, _list_depth(types.get(key)))
+            table[key] = _parse_value(key, value, _list_depth(types.get(key)))
     return table
 
 
 def fault_table(text: str, default_at: str, validators: list[str]) -> dict[str, Any]:
-    """The ``stated_table`` of a line, with defaults for its targets and its time."""
-    table = stated_table(text)
+    """The ``stated_fault_table`` of a line, with defaults for its targets and its time."""
+    table = stated_fault_table(text)
     kind = table["kind"]
     if kind == "byzantine" and "behaviour" not in table:
         remedy = "such as behaviour=equivocate; `chainsim run --fault help` lists them"
-        raise _mistake(text, f"byzantine needs a behaviour, {remedy}")
+        raise _fault_line_error(text, f"byzantine needs a behaviour, {remedy}")
     add_default_targets(table, validators)
     # A fault of the kind "stage" needs no time, since it begins when the previous stage ends.
     if "when" not in table and kind != "stage":
@@ -159,7 +159,7 @@ def add_default_targets(table: dict[str, Any], validators: list[str]) -> None:
         table.setdefault("from", validators)
 
 
-def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str]:
+def _split_fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str]:
     """Return the text of each field by its name. Nodes, groups and a behaviour may be given without
     ``key=``: ``crash v1 v2`` means ``crash node=v1,v2``."""
     fields: dict[str, str] = {}
@@ -174,14 +174,14 @@ def _fields(text: str, words: list[str], types: dict[str, Any]) -> dict[str, str
         elif "node" in types or "groups" in types:
             key, value = "node" if "node" in types else "groups", word
         else:
-            raise _mistake(text, f"expected FIELD=VALUE, got {quoted(word)}")
+            raise _fault_line_error(text, f"expected FIELD=VALUE, got {quoted(word)}")
         key = _KEYS.get(key, key)
         if key == "node" and key in fields:
             value = f"{fields[key]},{value}"
         elif key == "groups" and key in fields and value == word:  # as in "a,b c,d"
             value = f"{fields[key]}/{value}"
         elif key in fields or key == "kind":
-            raise _mistake(text, f"the field `{key}` is given twice")
+            raise _fault_line_error(text, f"the field `{key}` is given twice")
         fields[key] = value
     return fields
 
@@ -192,7 +192,7 @@ def _list_depth(type_: Any) -> int:
     return inner + 1 if get_origin(type_) is tuple else inner
 
 
-def _value(key: str, text: str, depth: int) -> Any:
+def _parse_value(key: str, text: str, depth: int) -> Any:
     """Read a value as ``--set`` does, but also ``a,b`` as a list, ``a,b/c,d`` as groups, and
     tables and arrays whose strings lack quotes."""
     value = parse_value(text)
@@ -200,16 +200,16 @@ def _value(key: str, text: str, depth: int) -> Any:
         return value
     if text.startswith("{") and text.endswith("}"):
         pairs = (item.partition("=") for item in split_line(text[1:-1], ", "))
-        return {name: _value(name, item, 0) for name, _, item in pairs}
+        return {name: _parse_value(name, item, 0) for name, _, item in pairs}
     if depth:
         is_array = text.startswith("[") and text.endswith("]")
         separators = "/|" if depth > 1 and not is_array else ", "
         items = split_line(text[1:-1] if is_array else text, separators)
-        return [_value(key, item, depth - 1) for item in items]
+        return [_parse_value(key, item, depth - 1) for item in items]
     if key in SELECTING:  # The field selects nodes; a bare number means that many random ones.
         return f"random:{text}" if text.isdigit() else KEYWORDS.get(text, value)
     return value
 
 
-def _mistake(text: str, message: str) -> ScenarioErrors:
+def _fault_line_error(text: str, message: str) -> ScenarioErrors:
     return ScenarioErrors(f"fault {quoted(text)}", [ScenarioError("", message)])

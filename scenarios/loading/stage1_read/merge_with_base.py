@@ -10,9 +10,9 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from scenarios.errors import ScenarioError, did_you_mean, join, typing_hint
+from scenarios.errors import ScenarioError, did_you_mean, join, typo_hint
 from scenarios.support import shell
-from scenarios.support.paths import is_file
+from scenarios.support.paths import is_file_path
 from scenarios.syntax.toml_remedies import WHOLE_ARRAY
 
 BY_ID: Final = (
@@ -86,7 +86,7 @@ class Extension:
         return table
 
     def _merge_values(self, base: Any, own: Any, path: str) -> Any:
-        if is_file(base) and isinstance(own, dict) and "file" not in own:
+        if is_file_path(base) and isinstance(own, dict) and "file" not in own:
             base = {"file": base}  # the variant gives options for the base's data file
         if isinstance(base, dict) and isinstance(own, dict):
             # Tables of different kinds, or for different files, have nothing in common to merge.
@@ -142,7 +142,7 @@ def _spelling_hint(new: str, ids: list[str]) -> str:
     # v5 next to v4 is a new member of a numbered group, and no typo.
     if any(_SERIAL.sub("#", id_) == _SERIAL.sub("#", new) for id_ in ids):
         return ""
-    return typing_hint(new, ids)
+    return typo_hint(new, ids)
 
 
 def _has_ids(value: Any) -> bool:

@@ -32,7 +32,7 @@ _BRIEF_START: Final = re.compile(r'\s*schema = \d\nname = ".*"\nseed = \d+\n')
 _RESOLVED_TABLES: Final = ("consensus", "network", "calendar", "genesis", "expect")
 
 
-def is_saved(text: str) -> bool:
+def looks_saved_by_chainsim(text: str) -> bool:
     """Whether a scenario's text looks as if chainsim wrote it, in full (``resolved_toml``) or
     briefly (``brief_toml``). Most saved files have no marker, so this is only a guess. Callers must
     not choose a setting's value by it alone."""
@@ -50,7 +50,7 @@ def states_defaults(text: str) -> bool:
     return "\ntags = " in text and "\nreorder = " in text
 
 
-def with_header(text: str, release: str) -> str:
+def with_release_header(text: str, release: str) -> str:
     """The text of a find, with the header that names the release that found it."""
     return f"# Violated checks, version {release}.\n{text}"
 
@@ -60,7 +60,7 @@ def repeats_finds_of(release: str) -> bool:
     return re.match(r"0\.[0-8]\.", release) is None
 
 
-def keep_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
+def pin_release_behaviour(document: dict[str, Any], text: str, path: Path) -> None:
     """Add the settings with which a file runs as it did in the release that saved it. Its generated
     header names that release, or else its run folder does."""
     comments = _COMMENTS.match(text)

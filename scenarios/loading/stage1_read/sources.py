@@ -18,18 +18,18 @@ from typing import Any, Final, NoReturn
 import msgspec
 
 from scenarios.errors import ScenarioError, ScenarioErrors, did_you_mean
-from scenarios.files.references import data_file_advice, move_files
+from scenarios.files.references import data_file_advice, prefix_file_paths
 from scenarios.loading.stage1_read.merge_with_base import Extension
 from scenarios.loading.stage1_read.saved_by import (
-    is_saved,
-    keep_behaviour,
+    looks_saved_by_chainsim,
+    pin_release_behaviour,
     release_of_run,
     states_defaults,
 )
 from scenarios.support.data_files import data_text, shipped, shipped_text
 from scenarios.support.paths import has_folder, with_slashes
 from scenarios.syntax import shorthands
-from scenarios.syntax.toml_remedies import explained
+from scenarios.syntax.toml_remedies import explain_toml_error
 from scenarios.tables.meanings import Meanings
 
 MAX_BYTES: Final = 25_000_000
@@ -78,9 +78,9 @@ class Source:
         """The keys that this file itself sets at the top level, other than tables."""
         self._path: Final = folder / Path(name).name
         # A file that an older release saved gets the settings with which it ran then.
-        keep_behaviour(self.document, self.text, self._path)
+        pin_release_behaviour(self.document, self.text, self._path)
         if "extends" in self.document:
-            self._extend(folder, (*variants, self._path.resolve()))
+            self._merge_over_base(folder, (*variants, self._path.resolve()))
         elif "replace" in self.document:
             self._refuse(ScenarioError("replace", "there is no base; add extends, or remove this"))
         self.meanings: Final = Meanings.of(self.document)
@@ -90,7 +90,7 @@ class Source:
         self.node_ids: Final = shorthands.node_ids(self.document)
         """The ids of the validators and observers, before a variant or override changes them."""
 
-    def _extend(self, folder: Path, chain: tuple[Path, ...]) -> None:
+    def _merge_over_base(self, folder: Path, chain: tuple[Path, ...]) -> None:
         """Load the base and merge this file over it. ``chain`` has this file and its variants."""
         named, replaced = self.document.pop("extends"), self.document.pop("replace", [])
         if not isinstance(named, str):
@@ -120,7 +120,7 @@ class Source:
             self._base.document["schema"] = 2
         elif named in RELEASED_WITH_SCHEMA_3:
             self._base.document["schema"] = 3
-        move_files(self._base.document, Path(named).parent)
+        prefix_file_paths(self._base.document, Path(named).parent)
         self._extension = extension = Extension(replaced)
         self.document = extension.merged(self._base.document, self.document)
         if extension.errors:
@@ -144,7 +144,7 @@ class Source:
     @cached_property
     def is_by_user(self) -> bool:
         """Whether the file is neither shipped with chainsim nor saved by it."""
-        return not (is_saved(self.text) or self.is_shipped)
+        return not (looks_saved_by_chainsim(self.text) or self.is_shipped)
 
     @cached_property
     def _lines(self) -> dict[str, int]:
@@ -218,10 +218,10 @@ def read_text(argument: str) -> str:
     if max(size, len(data)) > limit:
         problem = f"the file is too large for a scenario (at most {limit:,} bytes)"
         _fail(argument, f"{problem}; move its long lists into data files")
-    from scenarios.files.decoding.sheets import FileError, unicode_text
+    from scenarios.files.decoding.sheets import FileError, decode_unicode
 
     try:
-        return unicode_text(data)
+        return decode_unicode(data)
     except FileError as error:
         _fail(argument, f"{error.message}; save the scenario as UTF-8", error.line)
 
@@ -229,7 +229,7 @@ def read_text(argument: str) -> str:
 def _may_be_saved(start: bytes) -> bool:
     """Whether the beginning of a file looks as if chainsim saved it, which allows a larger size."""
     text = start.decode(errors="replace")
-    return "\n[[workload.rows]]\n" in text or states_defaults(text) or is_saved(text)
+    return "\n[[workload.rows]]\n" in text or states_defaults(text) or looks_saved_by_chainsim(text)
 
 
 def _fail(source: str, message: str, line: int | None = None) -> NoReturn:
@@ -244,7 +244,7 @@ def _parse(text: str, source: str) -> dict[str, Any]:
         # TOML allows CRLF; a lone CR is an error that tomllib reports.
         return tomllib.loads(text, parse_float=Decimal)
     except tomllib.TOMLDecodeError as error:
-        _fail(source, *explained(text, error))
+        _fail(source, *explain_toml_error(text, error))
     except RecursionError:
         _fail(source, _TOO_DEEP)
     except (ValueError, ArithmeticError):  # thousands of digits, or a huge exponent

@@ -26,7 +26,7 @@ _LOAD_MARGIN_US: Final = 5_000_000
 """An open-ended market has load for this long before and after each start and end of a fault."""
 
 
-def fit(
+def lengthen_run(
     scenario: Scenario,
     changes: HandChanges,
     load_end_us: int,
@@ -43,7 +43,7 @@ def fit(
     moments: list[int] = []
     needed_us = 0
     if load_end_us and may_extend:
-        scenario = covering(scenario, load_end_us)
+        scenario = lengthened_to(scenario, load_end_us)
         needed_us = load_end_us + _RECOVERY_US
     for index, fault in enumerate(scenario.faults):
         if f"faults[{index}]" in changes.lines:
@@ -66,7 +66,7 @@ def fit(
     return scenario
 
 
-def covering(scenario: Scenario, load_end_us: int) -> Scenario:
+def lengthened_to(scenario: Scenario, load_end_us: int) -> Scenario:
     """Raise the duration, and ``plan_until`` and ``lengthened_from`` if set, to ``load_end_us``."""
     plan_until, stated_us = scenario.plan_until, scenario.lengthened_from
     return replace(

@@ -30,10 +30,10 @@ def read_limit(text: str) -> dict[str, Any]:
         raise ValueError(f"{problem}; equality is ==, and checks such as safety always run")
     figure, op, value = match.groups()
     bound = int(value.replace(",", "")) if _WHOLE_NUMBER.fullmatch(value) else value
-    return _resolved({"name": figure.rstrip(), "op": op, "value": bound})
+    return _with_figure_name({"name": figure.rstrip(), "op": op, "value": bound})
 
 
-def _resolved(limit: dict[str, Any]) -> dict[str, Any]:
+def _with_figure_name(limit: dict[str, Any]) -> dict[str, Any]:
     """A limit with the name of its figure in place of a label. Raises ``ValueError``."""
     name, value = figure_named(limit["name"]), limit.get("value")
     if METRICS[name].unit == "share" and name != limit["name"] and isinstance(value, int):
@@ -59,5 +59,5 @@ def _expand(document: dict[str, Any], path: str) -> list[ScenarioError]:
                 errors.append(ScenarioError(f"{path}[{index}]", str(error)))
         elif isinstance(limit, dict) and isinstance(limit.get("name"), str):
             with suppress(ValueError):  # validation reports an unknown name
-                limits[index] = _resolved(limit)
+                limits[index] = _with_figure_name(limit)
     return errors

@@ -69,7 +69,7 @@ def apply(scenario: Scenario, read: Read) -> Scenario:
             f"{scenario.name} has no workload with a rate; add one, "
             f"or leave out the scenario to use {SANDBOX}"
         )
-        raise _refusal(read, next(iter(options)), problem)
+        raise _option_error(read, next(iter(options)), problem)
     index, load = first
     load = _with_options(scenario, load, f"workload[{index}]", read)
     _require_sensible_size(scenario, load, read)
@@ -119,14 +119,14 @@ def _rate_and_length(read: Read) -> tuple[int | None, int]:
     try:
         rate = parse_rate(rate_with_unit(options[RATE])) if RATE in options else None
     except UnitError as error:
-        raise _refusal(read, RATE, str(error)) from None
+        raise _option_error(read, RATE, str(error)) from None
     try:
         length_us = parse_duration(options[DURATION]) if DURATION in options else DEFAULT_US
     except UnitError as error:
-        raise _refusal(read, DURATION, str(error)) from None
+        raise _option_error(read, DURATION, str(error)) from None
     if length_us < MIN_US:
         problem = f"expected at least {show_duration(MIN_US)}; a shorter load shows no steady rate"
-        raise _refusal(read, DURATION, problem)
+        raise _option_error(read, DURATION, problem)
     return rate, length_us
 
 
@@ -138,9 +138,9 @@ def _require_reachable(scenario: Scenario, stop_us: int, read: Read) -> None:
     weeks = real_weeks_of(scenario)
     if weeks and weeks.date_at(stop_us).year > LATEST_YEAR:
         problem = f"the load must end by the year {LATEST_YEAR}; shorten it, as in {DURATION} 20s"
-        raise _refusal(read, DURATION, problem)
+        raise _option_error(read, DURATION, problem)
     if problem := length_problem(replace(scenario, duration=stop_us, plan_until=None)):
-        raise _refusal(read, DURATION, problem)
+        raise _option_error(read, DURATION, problem)
 
 
 def _require_sensible_size(scenario: Scenario, load: Steady, read: Read) -> None:
@@ -153,9 +153,9 @@ def _require_sensible_size(scenario: Scenario, load: Steady, read: Read) -> None
         problem = f"{planned} too little to measure a rate; raise"
     else:
         return
-    raise _refusal(read, next(iter(read.by_hand.load)), f"{problem} {RATE} or {DURATION}")
+    raise _option_error(read, next(iter(read.by_hand.load)), f"{problem} {RATE} or {DURATION}")
 
 
-def _refusal(read: Read, option: str, problem: str) -> ScenarioErrors:
+def _option_error(read: Read, option: str, problem: str) -> ScenarioErrors:
     place = f"{option} {quoted(read.by_hand.load[option])}"
     return ScenarioErrors(read.request.name, [ScenarioError(place, problem)])

@@ -19,7 +19,7 @@ from typing import Final
 
 from scenarios.market import genesis_merge
 from scenarios.schema import Calendar, Scenario
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.syntax.raw import Raw, tables
 from scenarios.tables.genesis_spec import GenesisSpec
 from scenarios.values.units import show_duration
@@ -50,9 +50,12 @@ class DayGuess:
             self._is_trial = True
 
     def keep_if_long(self, scenario: Scenario) -> None:
-        """Keep real days for good if the run lasts a day or more. ``whole`` tells whether a field
-        was read without errors."""
-        if self._is_trial and whole(scenario.duration) and whole(scenario.calendar):
+        """Keep real days for good if the run lasts a day or more."""
+        if (
+            self._is_trial
+            and is_fully_converted(scenario.duration)
+            and is_fully_converted(scenario.calendar)
+        ):
             self._is_trial = scenario.duration < scenario.calendar.day
 
     def confirm(self, document: Raw, *, has_errors: bool) -> None:

@@ -18,19 +18,19 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from nodes.ledger.conventions.currencies import places_of
-from scenarios.errors import ScenarioError, typing_hint, unknown
+from nodes.ledger.conventions.currencies import decimal_places_of
+from scenarios.errors import ScenarioError, typo_hint, unknown
 from scenarios.loading.stage1_read.sources import Source
 from scenarios.loading.stage2_convert import older_schemas
 from scenarios.market.genesis import first_business_day
-from scenarios.market.genesis_merge import holders_without_account, merged
+from scenarios.market.genesis_merge import holders_without_account, merged_genesis
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.plan.needed_days import opens_days
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped_calendars
-from scenarios.syntax.conversion import entries, whole
+from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.syntax.minor_units import token_decimals
-from scenarios.syntax.raw import Raw, named_tables, placed_tables, tables
+from scenarios.syntax.raw import Raw, named_tables, tables, tables_with_paths
 from scenarios.syntax.shorthands import NAMED_BY_PARTY
 from scenarios.tables.genesis_spec import (
     PARTY_ROLES,
@@ -82,14 +82,14 @@ class ShortForms:
         if not isinstance(document.get("workload", []), list):
             return
         verbs: dict[str, Any] = {}
-        for path, script in placed_tables(document, "workload"):
+        for path, script in tables_with_paths(document, "workload"):
             if script.get("kind") == "script" and any(map(_has_verb, tables(script, "steps"))):
-                rest = self._split(script["steps"], f"{path}.steps", verbs, _has_verb)
+                rest = self._split_off_verbs(script["steps"], f"{path}.steps", verbs, _has_verb)
                 script["steps"] = self._record_move(rest, path)
         steps = document.pop("steps", [])
         if not isinstance(steps, list):
             self.errors.append(ScenarioError("steps", "expected an array of tables"))
-        elif rest := self._split(steps, "steps", verbs, _is_not_transaction):
+        elif rest := self._split_off_verbs(steps, "steps", verbs, _is_not_transaction):
             self._append({"kind": "script"}, rest)
         if verbs:
             self._has_verbs = True
@@ -106,7 +106,7 @@ class ShortForms:
             if series.get("instrument") == "commodity" and "metal" not in known[series["id"]]:
                 series["metal"] = series["id"].lower()
 
-    def _split(
+    def _split_off_verbs(
         self, steps: list[Any], path: str, verbs: Raw, is_verb: Callable[[Any], bool]
     ) -> Raw:
         """Add the verbs among ``steps`` to ``verbs``, and return the other steps. Both dicts map a
@@ -118,7 +118,7 @@ class ShortForms:
                 others[step_path] = step
                 continue
             if not _has_verb(step):
-                self.errors.append(ScenarioError(step_path, _missing_verb(step)))
+                self.errors.append(ScenarioError(step_path, _missing_verb_message(step)))
                 continue
             verbs[step_path] = step
             if "at" not in step and f"{path}[{index - 1}]" in others:
@@ -151,10 +151,10 @@ class ShortForms:
 
     def note_origins(self, source: Source) -> None:
         """Give each verb its file and line, so that the results of a stored run can name them."""
-        for place, workload in placed_tables(self._document, "workload"):
+        for place, workload in tables_with_paths(self._document, "workload"):
             if workload.get("kind") != "verbs":
                 continue
-            for path, verb in placed_tables(workload, "steps", f"{place}."):
+            for path, verb in tables_with_paths(workload, "steps", f"{place}."):
                 origin = source.located(ScenarioError(self.written_path(path), ""))
                 if origin.line is not None:
                     name = Path(origin.file or source.name).name
@@ -164,7 +164,7 @@ class ShortForms:
         """Fill in the role, name and city of each validator that the file gives only as a party's
         id, by copying them from that party."""
         parties = RawGenesis(self._document).merged("parties")
-        for path, validator in placed_tables(self._document, "validators"):
+        for path, validator in tables_with_paths(self._document, "validators"):
             if not validator.pop(NAMED_BY_PARTY, False):
                 continue
             party = parties.get(str(validator.get("id")))
@@ -184,8 +184,8 @@ class ShortForms:
         because they copy their terms from the auction's first series.
         """
         genesis = scenario.genesis
-        # ``whole`` is False if a part failed to convert; that error is reported elsewhere.
-        if not whole((genesis.parties, genesis.accounts, genesis.series)):
+        # A part that failed to convert is reported elsewhere.
+        if not is_fully_converted((genesis.parties, genesis.accounts, genesis.series)):
             return scenario
         is_short = self._has_verbs or any(party.balance is not None for party in genesis.parties)
         # ``holder_accounts`` is true from version 6 of the file format. There, each ministry, bank,
@@ -204,7 +204,7 @@ class ShortForms:
         An exchange (role ``vasp``) that gets an account this way is also licensed by default.
         ``market`` below is the file's genesis merged with the genesis files that it includes.
         """
-        local, market = scenario.genesis, merged(scenario)
+        local, market = scenario.genesis, merged_genesis(scenario)
         known = {party.id: party for party in market.parties}
         existing = {account.id for account in market.accounts}
         listed = {account.id for account in local.accounts}
@@ -215,7 +215,7 @@ class ShortForms:
             # account, but should still get the default licence. Find such parties by leaving that
             # list out.
             no_balances = replace(scenario, genesis=replace(local, balances=()))
-            only_in_balances = holders_without_account(merged(no_balances)) - accountless
+            only_in_balances = holders_without_account(merged_genesis(no_balances)) - accountless
         else:
             accountless = older_schemas.holders_without_account(market)
         accounts, parties = list(local.accounts), []
@@ -252,9 +252,9 @@ class ShortForms:
     def _with_single_accounts(self, scenario: Scenario) -> Scenario:
         """Make auctions and trades deliver securities to each party's cash account (``ID/cash``),
         unless the workload names an account, or one of its parties has an account ``ID/bonds``."""
-        if not whole(scenario.workload):
+        if not is_fully_converted(scenario.workload):
             return scenario
-        accounts = {account.id for account in merged(scenario).accounts}
+        accounts = {account.id for account in merged_genesis(scenario).accounts}
         written = tables(self._document, "workload")
         workloads: list[Workload] = []
         for workload, table in zip(scenario.workload, written, strict=True):
@@ -271,7 +271,7 @@ class ShortForms:
     ) -> tuple[SeriesSpec, ...]:
         """Return the scenario's series with a default issue date, issuer's account and
         denomination, where neither the file nor an included genesis states them."""
-        market = merged(scenario)
+        market = merged_genesis(scenario)
         if isinstance(market.calendar, str) and market.calendar not in shipped_calendars():
             market = replace(market, calendar=None)  # Validation reports it.
         known = {series.id: series for series in market.series}
@@ -293,7 +293,9 @@ class ShortForms:
                 defaults["denomination"] = show_amount(Amount(1, series.id))
             elif series.denomination is None:
                 code = series.currency or RawGenesis(self._document).home
-                defaults["denomination"] = show_amount(Amount(10 ** places_of(code, tokens), code))
+                defaults["denomination"] = show_amount(
+                    Amount(10 ** decimal_places_of(code, tokens), code)
+                )
             if len(plain_words(defaults.get("denomination", ""))) != 2:
                 defaults.pop("denomination", None)  # The id or the currency is invalid.
             completed.append(replace(stated, **defaults))
@@ -306,13 +308,13 @@ def _traders(workload: Auction | Dvp, scenario: Scenario) -> list[str]:
         return list(workload.between)
     if workload.dealers:
         return list(workload.dealers)
-    parties = merged(scenario).parties
+    parties = merged_genesis(scenario).parties
     return [party.id for party in parties if PARTY_ROLES.get(party.role or "") == "dealer"]
 
 
-def _missing_verb(step: Raw) -> str:
+def _missing_verb_message(step: Raw) -> str:
     """Return the error message for a step without a known verb, with a hint if one is misspelt."""
-    hints = (typing_hint(key, VERB_NAMES) for key in step)
+    hints = (typo_hint(key, VERB_NAMES) for key in step)
     hint = next(filter(None, hints), ".")
     return (
         f"the step has no verb{hint} The verbs are {', '.join(VERB_NAMES)}; "

@@ -1,10 +1,10 @@
 """The second stage of loading a scenario: from parsed TOML (the *document*) to a ``Scenario``.
 
-``expand`` rewrites the document's shorthands, such as ``validators = 4``, in their long form, and
-reads the data files (CSV or spreadsheets) that it names. ``convert`` then builds the structs field
-by field, and applies options such as ``--rate``. Both collect their errors, so that the user sees
-all at once. A *base* is a scenario that this one ``extends``. A *stored* scenario is the copy in a
-recorded run.
+``expand_document`` rewrites the document's shorthands, such as ``validators = 4``, in their long
+form, and reads the data files (CSV or spreadsheets) that it names. ``convert_document`` then builds
+the structs field by field, and applies options such as ``--rate``. Both collect their errors, so
+that the user sees all at once. A *base* is a scenario that this one ``extends``. A *stored*
+scenario is the copy in a recorded run.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from scenarios.loading.stage2_convert.run_length import length_problem
 from scenarios.loading.stage2_convert.short_forms import ShortForms
 from scenarios.loading.stage2_convert.written_amounts import written_texts
 from scenarios.loading.user_notation import default_times
-from scenarios.loading.user_notation.notation import Notation, rewrite_early
+from scenarios.loading.user_notation.notation import Notation, rewrite_early_values
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.places.city_names import unify_cities
 from scenarios.plan.node_names import resolve_nodes
@@ -39,12 +39,12 @@ from scenarios.schema import Scenario
 from scenarios.syntax import shorthands
 from scenarios.syntax.conversion import Converter, Families, struct_type
 from scenarios.syntax.earlier_amounts import EarlierReading
-from scenarios.syntax.field_remedies import Homes, homes_of
+from scenarios.syntax.field_remedies import Homes, tables_by_field
 from scenarios.syntax.minor_units import from_minor, minor_codes
 from scenarios.syntax.overrides import undecodable
 from scenarios.syntax.raw import Raw, array_at, table_at
 from scenarios.tables.meanings import Meanings
-from scenarios.tables.qbft_spec import expand_preset
+from scenarios.tables.qbft_spec import expand_besu_preset
 from scenarios.values.money import Decimals
 from scenarios.values.units import show_duration
 from scenarios.workload import WORKLOADS, Workload
@@ -52,7 +52,7 @@ from scenarios.workload import WORKLOADS, Workload
 FAMILIES: Final[Families] = {Fault: FAULTS, Workload: WORKLOADS}
 
 _HOMES: Final[Homes] = {
-    **homes_of(struct_type(Scenario)),
+    **tables_by_field(struct_type(Scenario)),
     "extends": [""],
     "replace": [""],
     "steps": ["", "schedule"],
@@ -123,13 +123,13 @@ class Converted(msgspec.Struct, frozen=True):
     errors: tuple[ScenarioError, ...]
 
 
-def expand(
+def expand_document(
     read: Read, guess: older_schemas.DayGuess, added_days: Raw | None, load_base: LoadBase
 ) -> Expanded:
     """Write out the shorthands, and read the data files. ``added_days`` is a workload that opens
     business days, if the file needs one. Raises ``ScenarioErrors`` if conversion can't follow."""
     request, document = read.request, read.document
-    errors = [*read.errors, *expand_preset(document)]
+    errors = [*read.errors, *expand_besu_preset(document)]
     is_day_stated = "day" in table_at(document, "calendar")
     short = _expand_workloads(read, guess, added_days, load_base)
     if request.settings:
@@ -139,7 +139,7 @@ def expand(
     earlier = EarlierReading(document)
     wrong_limits = expand_limits(document)
     texts = {} if request.is_stored else written_texts(document)
-    rewrite_early(document)
+    rewrite_early_values(document)
 
     placement = shorthands.CityPlacement(document)
     programmes = Programmes(document)
@@ -174,7 +174,7 @@ def expand(
     )
 
 
-def convert(expanded: Expanded) -> Converted:
+def convert_document(expanded: Expanded) -> Converted:
     """Convert each field, and add the accounts, terms and auctions that need converted values."""
     read, short, programmes = expanded.read, expanded.short, expanded.programmes
     # Data files can add scripts that define series, so the decimals are looked up again.
@@ -208,7 +208,7 @@ def convert(expanded: Expanded) -> Converted:
         _refuse_endless(scenario, read)
         # ``by_hand`` holds the command line's options. Apply them, and fit the duration to them.
         scenario = load_options.apply(with_owners_resolved(scenario), read)
-        scenario = lengthening.fit(
+        scenario = lengthening.lengthen_run(
             scenario,
             read.by_hand,
             load_options.load_end_us(scenario) if read.by_hand.load else 0,
@@ -269,7 +269,7 @@ def _write_day_defaults(read: Read, short: ShortForms, load_base: LoadBase) -> N
         is_implied = short.written_path(path) == "steps"
         return has_real_clock(read.origin(short.days_implied_by if is_implied else path))
 
-    default_times.start_at_zero(document, starts_at_zero)
+    default_times.default_start_to_zero(document, starts_at_zero)
     calendar = document.get("calendar", {})
     if not isinstance(calendar, dict) or "day" in calendar:
         return

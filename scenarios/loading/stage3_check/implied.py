@@ -26,14 +26,14 @@ from scenarios.loading.cross_field_rules.genesis import checked_genesis
 from scenarios.loading.cross_field_rules.planned_issues import outline
 from scenarios.market.cash_accounts import paying_accounts, usual_cash_accounts
 from scenarios.market.genesis import cheap_genesis, cheap_keys, has_new_defaults, make_genesis
-from scenarios.market.genesis_merge import by_key, merged
+from scenarios.market.genesis_merge import by_key, merged_genesis
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
 from scenarios.tables.genesis_spec import AccountSpec, SeriesSpec
 from scenarios.workload import Workload
 
 
-def with_implied(scenario: Scenario) -> tuple[Scenario, list[ScenarioError]]:
+def with_implied_settings(scenario: Scenario) -> tuple[Scenario, list[ScenarioError]]:
     """Returns a valid scenario with both settings filled in, and the errors that this revealed."""
     meanings = scenario.meanings
     if not (meanings.market_defaults or meanings.opening_holdings_count):
@@ -42,7 +42,7 @@ def with_implied(scenario: Scenario) -> tuple[Scenario, list[ScenarioError]]:
     if has_new_defaults(scenario):
         spec = replace(spec, accounts=by_key(spec.accounts, _cash_accounts(scenario), "id"))
     errors, rated = [], []
-    if meanings.opening_holdings_count and (uncounted := uncounted_series(scenario)):
+    if meanings.opening_holdings_count and (uncounted := series_without_usd_rate(scenario)):
         genesis = make_genesis(scenario, keys)
         for series in (candidate for candidate in genesis.series if candidate.id in uncounted):
             if rate_e4 := _opening_rate(scenario, genesis, series):
@@ -67,7 +67,7 @@ def with_workloads(scenario: Scenario, workloads: Iterable[Workload]) -> Scenari
     scenario = replace(scenario, workload=tuple(workloads))
     if not has_new_defaults(scenario):
         return scenario
-    spec, usual = scenario.genesis, usual_cash_accounts(merged(scenario).accounts)
+    spec, usual = scenario.genesis, usual_cash_accounts(merged_genesis(scenario).accounts)
     stated = (
         replace(account, cash_account=usual.get(account.id, account.id))
         for account in _cash_accounts(scenario)
@@ -75,14 +75,14 @@ def with_workloads(scenario: Scenario, workloads: Iterable[Workload]) -> Scenari
     return replace(scenario, genesis=replace(spec, accounts=by_key(spec.accounts, stated, "id")))
 
 
-def uncounted_series(scenario: Scenario) -> list[str]:
+def series_without_usd_rate(scenario: Scenario) -> list[str]:
     """The ids of the series (bonds) that count towards a cap but have no dollar rate yet."""
     if scenario.genesis.policies.programme_cap is None:
         return []
     held = {balance.asset for balance in cheap_genesis(scenario).balances}
     return [
         series.id
-        for series in merged(scenario).series
+        for series in merged_genesis(scenario).series
         if series.per_usd is None and series.pkr_per_usd is None and series.id in held
     ]
 
@@ -109,7 +109,7 @@ def _opening_rate(scenario: Scenario, genesis: Genesis, series: Series) -> int:
 
 def _cash_accounts(scenario: Scenario) -> list[AccountSpec]:
     """The entries that set ``cash_account``, by the first rule in the module's docstring."""
-    accounts = merged(scenario).accounts
+    accounts = merged_genesis(scenario).accounts
     usual, paying = usual_cash_accounts(accounts), paying_accounts(accounts, scenario.workload)
     return [
         AccountSpec(

@@ -19,7 +19,7 @@ from scenarios.loading.stage1_read.sources import Source
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.syntax.raw import Raw, tables
 from scenarios.tables.meanings import Meanings
-from scenarios.values.price_doubts import PRICE_FIELDS, price_doubt
+from scenarios.values.price_doubts import PRICE_FIELDS, price_basis_warning
 
 Origin = Callable[[str], Source | None]
 """Gives the file that states the value at a field path; None if an override, such as --set,
@@ -42,7 +42,7 @@ def judge_amounts(
             errors.append(ScenarioError(path, doubt))
         else:
             warnings.append(f"{path}: {doubt}")
-    return errors, _first(warnings, "amounts")
+    return errors, _first_with_count(warnings, "amounts")
 
 
 def price_warnings(document: Raw, imported: tuple[str, ...], origin: Origin) -> list[str]:
@@ -56,11 +56,11 @@ def price_warnings(document: Raw, imported: tuple[str, ...], origin: Origin) -> 
         if units.get(str(table.get("series"))) in COMMODITY_UNITS:
             continue
         for key in keys:
-            if doubt := price_doubt(table.get(key)):
+            if doubt := price_basis_warning(table.get(key)):
                 source = origin(f"{path}.{key}")
                 if source is None or source.is_by_user:
                     warnings.append(f"{path}.{key}: {doubt}")
-    return _first(warnings, "prices")
+    return _first_with_count(warnings, "prices")
 
 
 def _priced_tables(
@@ -96,7 +96,7 @@ def _priced_tables(
                     yield place, row, ["price", "clean_price", "dirty_price"]
 
 
-def _first(warnings: list[str], noun: str) -> list[str]:
+def _first_with_count(warnings: list[str], noun: str) -> list[str]:
     """The first warning only, with the number of all if there are several."""
     if len(warnings) > 1:
         return [f"{warnings[0]} (the first of {len(warnings):,} doubtful {noun})"]

@@ -13,14 +13,14 @@ from collections.abc import Iterator
 import msgspec
 from msgspec.structs import replace
 
-from scenarios.errors import ScenarioError, ScenarioErrors, printable
+from scenarios.errors import ScenarioError, ScenarioErrors, escape_unprintable
 from scenarios.files.summary import FileSummary
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.loading.stage1_read.sources import Source
 from scenarios.loading.stage1_read.stage import Read, is_within
 from scenarios.loading.stage2_convert.stage import Converted, Expanded
 from scenarios.loading.stage2_convert.written_amounts import with_written_amount
-from scenarios.loading.stage3_check.implied import with_implied
+from scenarios.loading.stage3_check.implied import with_implied_settings
 from scenarios.loading.stage3_check.misleading import judge_amounts
 from scenarios.loading.user_notation.notation import Notation
 from scenarios.plan import needed_days
@@ -61,7 +61,7 @@ def check(converted: Converted) -> Checked:
     conflicts = problems(scenario, {error.path for error in converted.errors})
     errors = [*converted.errors, *conflicts]
     if not errors:
-        scenario, errors = with_implied(scenario)
+        scenario, errors = with_implied_settings(scenario)
     needs_day = ""
     # Finding a step that needs a business day means planning all steps, which is slow. Do it only
     # if the answer is used: to add the days automatically, or to warn the caller.
@@ -76,17 +76,17 @@ def accept(checked: Checked) -> Valid:
     the user wrote its cause."""
     expanded, notation = checked.converted.expanded, checked.converted.notation
     read = expanded.read
-    refused, misleading = judge_amounts(_amount_doubts(checked), read.document, read.origin)
-    errors = _as_written([*checked.errors, *refused], expanded)
+    refused, misleading = judge_amounts(_misleading_amounts(checked), read.document, read.origin)
+    errors = _restate_as_written([*checked.errors, *refused], expanded)
     if read.request.is_stored:
         errors = [error for error in errors if not error.only_new_runs]
     expanded.guess.confirm(read.document, has_errors=bool(errors))
     if errors:
-        raise ScenarioErrors(read.request.name, _located(errors, expanded, checked.conflicts))
+        raise ScenarioErrors(read.request.name, _locate_errors(errors, expanded, checked.conflicts))
     return Valid(expanded, notation, checked.scenario, checked.needs_day, tuple(misleading))
 
 
-def _amount_doubts(checked: Checked) -> dict[str, str]:
+def _misleading_amounts(checked: Checked) -> dict[str, str]:
     """Returns path -> explanation for each amount that may not mean what the user thinks, whether
     in the scenario file or in a data file."""
     expanded = checked.converted.expanded
@@ -99,7 +99,7 @@ def _amount_doubts(checked: Checked) -> dict[str, str]:
     return checked.converted.notation.amounts.doubts | in_cells
 
 
-def _as_written(errors: list[ScenarioError], expanded: Expanded) -> list[ScenarioError]:
+def _restate_as_written(errors: list[ScenarioError], expanded: Expanded) -> list[ScenarioError]:
     """Restate, in the user's terms, the errors about what the loader generated: copies of a
     repeated auction, rewritten amounts, and rows from data files."""
     errors = expanded.programmes.located(errors)
@@ -107,7 +107,7 @@ def _as_written(errors: list[ScenarioError], expanded: Expanded) -> list[Scenari
     return expanded.located_in_files(errors)
 
 
-def _located(
+def _locate_errors(
     errors: list[ScenarioError], expanded: Expanded, conflicts: frozenset[ScenarioError]
 ) -> Iterator[ScenarioError]:
     """Point each error at the line or option that the user wrote, and add likely causes."""
@@ -139,7 +139,7 @@ def _likely_causes(
         if any(error.path.startswith(summary.field) for error in errors):
             doubts.append(summary.date_doubt)
         for doubt in filter(None, doubts):
-            yield ScenarioError(summary.field, printable(f"{summary.file}: {doubt}"))
+            yield ScenarioError(summary.field, escape_unprintable(f"{summary.file}: {doubt}"))
 
 
 def _with_lines(

@@ -12,14 +12,14 @@ from typing import Final
 from msgspec.structs import replace
 
 from consensus.types import quorum_size
-from scenarios.derived_facts import configured_bound
+from scenarios.derived_facts import configured_fault_bound
 from scenarios.faults import Fault
 from scenarios.faults.network import Partition
 from scenarios.market.committee import keyless_committee
 from scenarios.places.cities import client_cities
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.context import cheap_context
-from scenarios.plan.selectors import selected
+from scenarios.plan.selectors import selected_node_ids
 from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US
 from scenarios.workload.transfers import Transfers
@@ -50,7 +50,7 @@ def backlog_warnings(scenario: Scenario) -> Iterator[str]:
                 continue
             during = replace(load, start=max(load.start, from_us), stop=min(load.stop, until_us))
             count = during.steady_count(context.hours, context.real_weeks)
-            if count > 1 and len(_held_up(scenario, fault, payers)) > 1:
+            if count > 1 and len(_held_up_payers(scenario, fault, payers)) > 1:
                 yield (
                     f"workload[{index}]: after an outage, its transfers settle in the order in "
                     "which the payers reconnect, so failed payments and the need for liquidity "
@@ -59,13 +59,13 @@ def backlog_warnings(scenario: Scenario) -> Iterator[str]:
                 return
 
 
-def _held_up(scenario: Scenario, fault: Fault, payers: set[str]) -> set[str]:
+def _held_up_payers(scenario: Scenario, fault: Fault, payers: set[str]) -> set[str]:
     """The payers that an outage may leave without service."""
     names = fault.selectors()
     running = {node.id for node in scenario.validators}
-    quorum = quorum_size(len(running), configured_bound(scenario))
+    quorum = quorum_size(len(running), configured_fault_bound(scenario))
     for name in names:
-        running.difference_update(selected(scenario, name) or ())
+        running.difference_update(selected_node_ids(scenario, name) or ())
     has_leader = not running.isdisjoint(keyless_committee(scenario).leaders)
     # Without a quorum or a leader, or in a partition, any payer may be affected. Otherwise only
     # those whose own clients the fault hits.

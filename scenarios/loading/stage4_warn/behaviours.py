@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from consensus.declaration import Declaration
 from nodes.byzantine import BEHAVIOURS
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries
@@ -24,7 +24,7 @@ def behaviour_warnings(scenario: Scenario) -> Iterator[str]:
         # A saved scenario spells out all options, so an option at its default isn't "given".
         ignored = [name for name in fault.given_options() if name not in fault.traits.OPTIONS]
         for name in ignored:
-            yield f"{path}.{name}: {_ignored(fault, name, declared(scenario))}"
+            yield f"{path}.{name}: {_ignored(fault, name, protocol_declaration(scenario))}"
         if _has_alternatives(fault) and "clients" not in ignored:
             yield (
                 f"{path}: clients and transactions are alternatives, so {fault.behaviour} acts on "

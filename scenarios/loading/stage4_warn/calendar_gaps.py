@@ -18,9 +18,9 @@ from scenarios.calendar.weekdays import show_days
 from scenarios.files.references import is_country_or_market
 from scenarios.files.summary import FileSummary
 from scenarios.market.genesis import closed_days, first_business_day
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 _EXCHANGES: Final = {
     "CH": "XSWX",
@@ -66,7 +66,7 @@ def warn_of_calendar_gaps(scenario: Scenario, summaries: Iterable[FileSummary]) 
     the loader's reports on its data sources, calendars included, and collect the warnings."""
     for summary in summaries:
         if is_country_or_market(summary.file):
-            genesis = merged(scenario)
+            genesis = merged_genesis(scenario)
             closed, first = closed_days(genesis), first_business_day(scenario, genesis)
             for find in (_exchange_holidays, _further_closures, _no_settlement, _weekend_workdays):
                 for text, days in find(_code_of(summary.file), closed, first):
@@ -79,9 +79,9 @@ def _exchange_holidays(code: str, closed: ClosedDays, first: date) -> _Gaps:
     Here and below, ``code`` names the country or market, ``closed`` holds the days on which the
     scenario closes, and ``first`` is its first business day.
     """
-    from scenarios.files.calendars.bank_holidays import whole_days
+    from scenarios.files.calendars.bank_holidays import full_day_holidays
 
-    names = whole_days(_calendar(_EXCHANGES[code], first)) if code in _EXCHANGES else {}
+    names = full_day_holidays(_calendar(_EXCHANGES[code], first)) if code in _EXCHANGES else {}
     if days := [day for day in names if day >= first and day not in closed]:
         example = f"{days[0]} ({names[days[0]]})"
         text = f"the country's exchange closes on days that stay open here, such as {example}"
@@ -94,7 +94,7 @@ def _further_closures(code: str, closed: ClosedDays, first: date) -> _Gaps:
     for name, offset in _MOVING_CLOSURES.get(code, {}).items():
         dates.update(day + timedelta(offset) for day in _calendar(code, first).get_named(name))
     if days := [day for day in sorted(dates) if day >= first and day not in closed]:
-        text = f"settlement may stop on days that stay open here: {listed(days)}"
+        text = f"settlement may stop on days that stay open here: {join_capped(days)}"
         yield f"{text}; to close on them, add their dates to genesis.calendar", days
 
 
@@ -107,7 +107,7 @@ def _no_settlement(code: str, closed: ClosedDays, first: date) -> _Gaps:
     # "No cable settlement" in Buenos Aires concerns only dollars that are held abroad.
     local = (day for day in sorted(restricted) if "cable" not in restricted[day].lower())
     if days := [day for day in local if day not in closed]:
-        dates = listed(days, len(days))
+        dates = join_capped(days, len(days))
         text = f"the market trades but does not settle on days that stay open here: {dates}"
         remedy = "add their dates to genesis.calendar"
         if first in days:  # a run can't start on a holiday

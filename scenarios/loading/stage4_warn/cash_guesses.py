@@ -38,7 +38,7 @@ def cash_warnings(
     uses = _CashUses(context, verb_steps)
     alike: dict[tuple[str, str, str], list[CashGuess]] = {}
     for guess in guesses:
-        if _is_doubtful(guess, uses):
+        if _needs_warning(guess, uses):
             alike.setdefault((guess.side, guess.named, guess.choice.account), []).append(guess)
     sentences = [_explanation(group) for group in list(alike.values())[:MAX_EXPLAINED]]
     if unexplained := sum(map(len, list(alike.values())[MAX_EXPLAINED:])):
@@ -61,11 +61,11 @@ class _CashUses:
                 steps += workload.submissions(replace(context, index=index))
         for step in sorted(steps, key=lambda step: step.at_us):
             if body := body_of(step):
-                self._note(step.at_us, body)
+                self._record_cash_use(step.at_us, body)
 
-    def _note(self, at_us: int, body: tx.Body) -> None:
+    def _record_cash_use(self, at_us: int, body: tx.Body) -> None:
         if isinstance(body, tx.CouponPay | tx.Redeem):
-            self._pay_holders(at_us, body.series)
+            self._record_holder_credits(at_us, body.series)
         elif isinstance(body, tx.Subscribe):
             self.first_credit_us.setdefault((body.securities_account, body.amount.asset), at_us)
         else:
@@ -73,7 +73,7 @@ class _CashUses:
                 self.debited.add((leg.source, leg.amount.asset))
                 self.first_credit_us.setdefault((leg.target, leg.amount.asset), at_us)
 
-    def _pay_holders(self, at_us: int, series: str) -> None:
+    def _record_holder_credits(self, at_us: int, series: str) -> None:
         """Note a coupon or redemption as a cash credit to each account that ever had the series."""
         if series not in self._definitions:
             return
@@ -83,7 +83,7 @@ class _CashUses:
                 self.first_credit_us.setdefault((account, currency), at_us)
 
 
-def _is_doubtful(guess: CashGuess, uses: _CashUses) -> bool:
+def _needs_warning(guess: CashGuess, uses: _CashUses) -> bool:
     """Whether a guess deserves a warning: the planner chose the named account, or it chose the
     usual one although other transactions use the named one for cash."""
     if guess.choice.account == guess.named:

@@ -23,12 +23,12 @@ from scenarios.workload.verbs import Verbs
 def closed_day_warnings(scenario: Scenario, days: Timetable) -> Iterator[str]:
     """Warn of the first closed day that the clock skips, or of the first step on a closed day."""
     if isinstance(days, RealWeeks):
-        yield from islice(_steps_on_closed_days(scenario, days), 1)
+        yield from islice(_closed_day_step_warnings(scenario, days), 1)
     elif days.is_real:
-        yield from _skipped_days(scenario, days)
+        yield from _skipped_day_warnings(scenario, days)
 
 
-def _skipped_days(scenario: Scenario, days: Timetable) -> Iterator[str]:
+def _skipped_day_warnings(scenario: Scenario, days: Timetable) -> Iterator[str]:
     week = (days.first + number * ONE_DAY for number in range(7))
     closed = (
         day for day in (*week, *days.closed.holidays) if day > days.first and day in days.closed
@@ -40,7 +40,7 @@ def _skipped_days(scenario: Scenario, days: Timetable) -> Iterator[str]:
         )
 
 
-def _steps_on_closed_days(scenario: Scenario, days: RealWeeks) -> Iterator[str]:
+def _closed_day_step_warnings(scenario: Scenario, days: RealWeeks) -> Iterator[str]:
     for index, workload in enumerate(scenario.workload):
         fields = SENDING_TIMES.get(str(workload.__struct_config__.tag), ())
         times_us = {field: getattr(workload, field) for field in fields}

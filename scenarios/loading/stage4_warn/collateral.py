@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from nodes.ledger.instruments.bonds import coupon_dates
 from scenarios.market.genesis import cheap_genesis
 from scenarios.schema import Scenario
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.workload.intraday_credit import NO_CREDIT, IntradayCredit
 
 
@@ -33,5 +33,5 @@ def collateral_warnings(scenario: Scenario) -> Iterator[str]:
         if unpriced:
             yield (
                 f"workload[{index}]: bills without a price count at face value, which overstates "
-                f"the credit; add {listed(unpriced, 3)} to prices"
+                f"the credit; add {join_capped(unpriced, 3)} to prices"
             )

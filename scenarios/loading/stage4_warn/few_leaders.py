@@ -11,7 +11,7 @@ from scenarios.errors import AdviceText
 from scenarios.market.committee import keyless_committee
 from scenarios.plan.seats import planned_committees
 from scenarios.schema import Scenario
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 
 
 def few_leaders_advice(scenario: Scenario) -> Iterator[AdviceText]:
@@ -23,7 +23,7 @@ def few_leaders_advice(scenario: Scenario) -> Iterator[AdviceText]:
     if set(first.listed_leaders).isdisjoint(first.ids):
         yield AdviceText(
             "consensus.leaders: the list names none of the first validators, so all may lead "
-            f"until a listed one is admitted; list some of {listed(first.ids)}"
+            f"until a listed one is admitted; list some of {join_capped(first.ids)}"
         )
     for planned in planned_committees(scenario):
         committee = first.keyless_successor(0, planned.members)

@@ -16,7 +16,7 @@ from datetime import date
 from nodes.ledger.conventions.calendar import business_days_before
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.values.codes import E_FX_STALE
-from scenarios.loading.cross_field_rules.planned_issues import issues
+from scenarios.loading.cross_field_rules.planned_issues import issues_in_plan
 from scenarios.loading.stage4_warn.cash_guesses import cash_warnings
 from scenarios.loading.stage4_warn.step_roles import role_warnings
 from scenarios.market.genesis import new_defaults_setting
@@ -65,7 +65,7 @@ def rate_warnings(scenario: Scenario) -> Iterator[str]:
         alternative = f", or set {new_defaults_setting(scenario)} for a market without a cap"
     home, holidays, known = context.genesis.currency, context.closed(), context.definitions()
     max_age = context.genesis.policies.fx_max_age_business_days
-    for index, id_, _, today, fixings, _ in issues(context):
+    for index, id_, _, today, fixings, _ in issues_in_plan(context):
         fixed_on = {name: day for name, (day, _) in fixings.items()}
         if id_ not in known:
             continue

@@ -23,8 +23,8 @@ from nodes.ledger.instruments.pricing import UNIT_E4, locked_value_cents
 from nodes.ledger.issuance.allotment import non_competitive_ceiling
 from nodes.ledger.values.codes import E_CAP
 from nodes.ledger.versions import RULES_V5
-from scenarios.loading.cross_field_rules.planned_issues import issues, outline
-from scenarios.loading.stage3_check.implied import uncounted_series
+from scenarios.loading.cross_field_rules.planned_issues import issues_in_plan, outline
+from scenarios.loading.stage3_check.implied import series_without_usd_rate
 from scenarios.loading.stage4_warn.unequal_coupons import unequal_coupon_warnings
 from scenarios.market.cash_accounts import paying_accounts, usual_cash_accounts
 from scenarios.market.genesis import (
@@ -33,11 +33,11 @@ from scenarios.market.genesis import (
     new_defaults_setting,
     under_rules,
 )
-from scenarios.market.genesis_merge import NOTHING, merged
+from scenarios.market.genesis_merge import NOTHING, merged_genesis
 from scenarios.plan.context import cheap_context
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.values.derived_ids import account_id
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
@@ -46,28 +46,29 @@ from scenarios.workload.script import Script
 
 def market_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield the warnings of a valid scenario."""
-    if not merged(scenario).series and not any(
+    if not merged_genesis(scenario).series and not any(
         isinstance(load, Script) for load in scenario.workload
     ):
         return
     context = cheap_context(scenario)
-    if uncounted := uncounted_series(scenario):
+    if uncounted := series_without_usd_rate(scenario):
         yield (
             "genesis.policies.programme_cap doesn't count the opening holdings of "
-            f"{listed(uncounted, 3)}; to count them, set schema = 3, or give each series per_usd"
+            f"{join_capped(uncounted, 3)}; to count them, set schema = 3, or give each series "
+            "per_usd"
         )
-    yield from _stranded_income(scenario, context)
+    yield from _stranded_income_warnings(scenario, context)
     yield from unequal_coupon_warnings(scenario, context)
     # Compare only if the genesis includes no preset and the scenario still has the old defaults.
     if scenario.genesis.include == NOTHING and not has_new_defaults(scenario):
         # Version 5 of the ledger's rules is needed too, for a genesis without Pakistan's defaults.
         neutral = make_genesis(under_rules(replace(scenario, schema=3), RULES_V5), context.keys)
-        for describe in (_cap, _auction_policies, _countries):
+        for describe in (_cap_warnings, _auction_policy_warnings, _country_warnings):
             if text := next(describe(context, neutral), ""):
                 yield f"{text}, or set {new_defaults_setting(scenario)}"
 
 
-def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
+def _cap_warnings(context: Context, neutral: Genesis) -> Iterator[str]:
     """Describe the planned issues that exceed a cap which the scenario doesn't state."""
     genesis, known, cents = context.genesis, context.definitions(), Counter[str]()
     cap = genesis.policies.programme_cap_cents
@@ -76,7 +77,7 @@ def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
     for balance in (balance for balance in genesis.balances if balance.fx_rate_e4):
         scale = genesis.minor_per_unit(genesis.currency_of(balance.asset))
         cents[balance.asset] += locked_value_cents(balance.amount, balance.fx_rate_e4, scale)
-    for issue in (issue for issue in issues(context) if issue.series in known):
+    for issue in (issue for issue in issues_in_plan(context) if issue.series in known):
         series = known[issue.series].series
         # Value the issue in US cents, at the exchange rate or metal price fixed for it.
         values = {name: value for name, (_, value) in issue.fixings.items()} | {USD: UNIT_E4}
@@ -95,7 +96,7 @@ def _cap(context: Context, neutral: Genesis) -> Iterator[str]:
             )
 
 
-def _auction_policies(context: Context, neutral: Genesis) -> Iterator[str]:
+def _auction_policy_warnings(context: Context, neutral: Genesis) -> Iterator[str]:
     """Describe the allotments and bids that Pakistan's auction rules change."""
     types, known = ("AUCTION_OPEN", "BID", "AUCTION_ALLOT"), context.definitions()
     # Auction id -> its ceiling for non-competitive bids, under the actual and the neutral genesis.
@@ -126,7 +127,7 @@ def _auction_policies(context: Context, neutral: Genesis) -> Iterator[str]:
                 )
 
 
-def _countries(context: Context, neutral: Genesis) -> Iterator[str]:
+def _country_warnings(context: Context, neutral: Genesis) -> Iterator[str]:
     """Describe the series that treat a party as Pakistani only because it states no country."""
     owners = {account.owner for account in neutral.accounts}
     pairs = zip(context.genesis.parties, neutral.parties, strict=True)
@@ -142,14 +143,14 @@ def _countries(context: Context, neutral: Genesis) -> Iterator[str]:
         country = unstated[0].country
         if country in (*series.rules.countries, *taxed) or "max_abroad_e4" in series.rules.limits:
             yield (
-                f"{series.id} treats {listed((party.id for party in unstated), 3)} as resident in "
-                f"{country} by default; state the country of each party"
+                f"{series.id} treats {join_capped((party.id for party in unstated), 3)} as "
+                f"resident in {country} by default; state the country of each party"
             )
 
 
-def _stranded_income(scenario: Scenario, context: Context) -> Iterator[str]:
+def _stranded_income_warnings(scenario: Scenario, context: Context) -> Iterator[str]:
     """Warn if income reaches another account than the one from which its holder pays."""
-    accounts, is_new = merged(scenario).accounts, has_new_defaults(scenario)
+    accounts, is_new = merged_genesis(scenario).accounts, has_new_defaults(scenario)
     # By securities account: the cash accounts that pay for its purchases, and that get its income.
     paying = {holding: [cash] for holding, cash in usual_cash_accounts(accounts).items()}
     paying |= paying_accounts(accounts, scenario.workload)
@@ -162,8 +163,8 @@ def _stranded_income(scenario: Scenario, context: Context) -> Iterator[str]:
         for cash in paying.get(account.id, ())
         if account.cash_account is None and cash != credited[account.id]
     }
-    if stranded and (holders := sorted(stranded.keys() & _earners(context))):
-        first, rest = holders[0], listed(holders[1:], 2)
+    if stranded and (holders := sorted(stranded.keys() & _accounts_with_income(context))):
+        first, rest = holders[0], join_capped(holders[1:], 2)
         yield (
             f"coupons and redemptions go to {credited[first]}, but its owner pays from "
             f"{stranded[first]}{rest and f' (likewise for {rest})'}; state the cash_account of "
@@ -171,7 +172,7 @@ def _stranded_income(scenario: Scenario, context: Context) -> Iterator[str]:
         )
 
 
-def _earners(context: Context) -> set[str]:
+def _accounts_with_income(context: Context) -> set[str]:
     """The accounts that hold a security, or plan to acquire it, before it pays a coupon or is
     repaid during the run."""
     held = {(balance.account, balance.asset) for balance in context.genesis.balances}

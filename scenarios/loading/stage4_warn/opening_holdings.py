@@ -18,17 +18,17 @@ from nodes.ledger.values.records import UNKNOWN_COUNTRY, Party, Series
 from scenarios.errors import Advisory
 from scenarios.loading.cross_field_rules.planned_issues import outline
 from scenarios.market.genesis import rules_version
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan.context import cheap_context
 from scenarios.schema import Scenario
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.tables.genesis_spec import HOLDER_ROLES
 from scenarios.workload.base import Context
 
 
 def holding_warnings(scenario: Scenario) -> Iterator[Advisory]:
     """Yield a warning for each broken rule of each series."""
-    if not any(series.rules for series in merged(scenario).series):
+    if not any(series.rules for series in merged_genesis(scenario).series):
         return  # A large genesis takes long to build.
     context = cheap_context(scenario)
     for series in context.genesis.series:
@@ -57,7 +57,7 @@ def unknown_country_warnings(scenario: Scenario) -> Iterator[Advisory]:
     for series in dict.fromkeys(limited):
         yield Advisory(
             f"max_abroad of {series} counts holders without a country as abroad; "
-            f"state the country of {listed(unknown, 3)}"
+            f"state the country of {join_capped(unknown, 3)}"
         )
 
 
@@ -77,11 +77,11 @@ def _breaches(series: Series, context: Context) -> Iterator[tuple[str, str]]:
     if 0 < rules.supply_limit < held.total():
         yield "supply_limit", f"they add up to {above(rules.supply_limit)}"
     if large := [party for party, total in held.items() if 0 < rules.max_balance < total]:
-        yield "max_balance", f"{above(rules.max_balance)} is held by {listed(large, 3)}"
+        yield "max_balance", f"{above(rules.max_balance)} is held by {join_capped(large, 3)}"
     holders = (party for party in genesis.parties if party.id in held)
     foreign = [party.id for party in holders if party.country not in rules.countries]
     if rules.countries and foreign:
-        yield "countries", f"the list lacks the country of {listed(foreign, 3)}"
+        yield "countries", f"the list lacks the country of {join_capped(foreign, 3)}"
     if rules.limits:
         parties = {party.id: party for party in genesis.parties}
         home = parties[owners[series.issuer_account]].country
@@ -95,7 +95,7 @@ def _breaches(series: Series, context: Context) -> Iterator[tuple[str, str]]:
         )
         subjects = {claim.subject for claim in claims if claim.topic == topic}
         if lacking := [party for party in held if party not in subjects]:
-            yield "topics", f'no CLAIM_ADD gives the claim "{topic}" to {listed(lacking, 3)}'
+            yield "topics", f'no CLAIM_ADD gives the claim "{topic}" to {join_capped(lacking, 3)}'
 
 
 def _exceeded_limits(
@@ -110,6 +110,6 @@ def _exceeded_limits(
     allowed = outstanding * limits.get("max_share_e4", PER_100_E4) // PER_100_E4
     investors = (party for party in totals if party.role == "investor")
     if large := [party.id for party in investors if totals[party] > allowed]:
-        yield "max_share", f"{above(allowed)} is held by {listed(large, 3)}"
+        yield "max_share", f"{above(allowed)} is held by {join_capped(large, 3)}"
     if tally.investors > limits.get("max_investors", tally.investors):
         yield "max_investors", f"the number of investors is {tally.investors:,}"

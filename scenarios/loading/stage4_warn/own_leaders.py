@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from consensus.declaration import rotating
 from consensus.declaring.lookup import find_protocol
 from consensus.errors import ConfigurationError
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.errors import AdviceText
 from scenarios.schema import Scenario
 
@@ -23,8 +23,8 @@ def unused_order_warnings(scenario: Scenario) -> Iterator[str]:
         written = getattr(find_protocol(name), "DECLARATION", None) if ":" in name else None
     except ConfigurationError:  # It runs in another process, or a saved run's code is missing.
         return
-    # ``declared`` has the order that is in force; ``rotating`` is the field's default.
-    if written and written.leader not in (rotating, declared(scenario).leader):
+    # ``protocol_declaration`` has the order that is in force; ``rotating`` is the field's default.
+    if written and written.leader not in (rotating, protocol_declaration(scenario).leader):
         yield AdviceText(
             f"consensus.protocol: {name} declares an order of leaders, but its replicas keep the "
             "shipped one; add follows_leader=True to its DECLARATION"

@@ -18,7 +18,7 @@ from scenarios.plan.context import cheap_context
 from scenarios.plan.submissions import workload_name
 from scenarios.schema import Scenario
 from scenarios.values.derived_ids import account_id
-from scenarios.workload.auction import Auction, no_bidder
+from scenarios.workload.auction import Auction, bidder_role_message
 from scenarios.workload.base import Context
 from scenarios.workload.dvp import Dvp
 from scenarios.workload.log import Log, LogRow
@@ -33,22 +33,22 @@ def permission_warnings(scenario: Scenario) -> Iterator[str]:
     """Yield the warnings of a valid scenario, at most one of each kind for a party."""
     if any(isinstance(load, Auction | Dvp | Log | Script) for load in scenario.workload):
         context = cheap_context(scenario)
-        yield from _bidders_without_role(context)
-        yield from _exchanges_without_licence(context)
+        yield from _bidder_role_warnings(context)
+        yield from _licence_warnings(context)
 
 
-def _bidders_without_role(context: Context) -> Iterator[str]:
+def _bidder_role_warnings(context: Context) -> Iterator[str]:
     others = {party.id: party.role for party in context.genesis.parties if party.role != "dealer"}
     for index, workload in enumerate(context.workloads):
         if not isinstance(workload, Auction):
             continue
         for party, _ in workload.placed_bids(context):
             if party in others:
-                problem = no_bidder(party, context.role_word(party, others.pop(party)))
+                problem = bidder_role_message(party, context.role_word(party, others.pop(party)))
                 yield f"{workload_name(context.workloads, index)}: {problem}"
 
 
-def _exchanges_without_licence(context: Context) -> Iterator[str]:
+def _licence_warnings(context: Context) -> Iterator[str]:
     licences = _never_licensed(context)
     if not licences:
         return

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.errors import AdviceText
 from scenarios.faults import Fault
 from scenarios.faults.network import Link, Mangle
@@ -24,7 +24,8 @@ def resent_message_advice(scenario: Scenario) -> Iterator[AdviceText]:
 
 def retransmission_note(scenario: Scenario, fault: Fault) -> str:
     """Say what a fault does instead of dropping or corrupting; empty if it does what it says."""
-    needs_order = declared(scenario).links == "ordered"  # the consensus protocol requires them
+    # The consensus protocol requires them.
+    needs_order = protocol_declaration(scenario).links == "ordered"
     if not needs_order and scenario.network.transport in (None, "datagram"):
         return ""
     if isinstance(fault, Mangle) and fault.drop:

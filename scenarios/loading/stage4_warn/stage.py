@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
-from scenarios.derived_facts import is_long
-from scenarios.errors import AdviceText, Advisory, printable
+from scenarios.derived_facts import is_long_run
+from scenarios.errors import AdviceText, Advisory, escape_unprintable
 from scenarios.faults.network import Link
 from scenarios.files.summary import FileSummary, Report
 from scenarios.loading.cross_field_rules.expect import limit_warnings, placement_warnings
@@ -62,7 +62,7 @@ MAX_USUAL_LOSS_PPM: Final = 200_000
 WarningRule = Callable[[Valid], Iterable[str]]
 
 
-def warn(valid: Valid, report: Report) -> None:
+def report_scenario_warnings(valid: Valid, report: Report) -> None:
     """Pass everything that a user should know about a valid scenario to ``report``."""
     data_files = valid.expanded.data_files
     _complete_summaries(valid.scenario, data_files.summaries)
@@ -81,7 +81,7 @@ def warn(valid: Valid, report: Report) -> None:
     for count, summary in enumerate(data_files.summaries, start=1):
         report(summary)
         for text in summary.recommendations:
-            report(AdviceText(printable(f"{summary.file}: {text}")))
+            report(AdviceText(escape_unprintable(f"{summary.file}: {text}")))
         report_as_written(data_files.warnings_after(count))
     report_as_written(warnings)
 
@@ -103,7 +103,7 @@ def _complete_summaries(scenario: Scenario, summaries: list[FileSummary]) -> Non
         summary.run_warnings = summary.warnings_between(timetable.first, last_day)
 
 
-def _loosely_matched_names(valid: Valid) -> Iterator[str]:
+def _loose_match_warnings(valid: Valid) -> Iterator[str]:
     """Warn if a payment log that is written in the scenario has names that match a party only
     approximately. A log from a data file gets this warning in the file's summary."""
     for index, workload in enumerate(valid.scenario.workload):
@@ -114,13 +114,13 @@ def _loosely_matched_names(valid: Valid) -> Iterator[str]:
             yield f"{path}: {matches_note(matched)}"
 
 
-def _earlier_amounts(valid: Valid) -> Iterator[str]:
+def _changed_amount_warnings(valid: Valid) -> Iterator[str]:
     """Warn of amounts that an earlier release read in another way."""
     if warning := valid.expanded.earlier.warning():
         yield warning
 
 
-def _high_loss(valid: Valid) -> Iterator[str]:
+def _high_loss_warnings(valid: Valid) -> Iterator[str]:
     """Warn if ``network.loss`` is a number so high that it was probably meant as percent."""
     loss_ppm = valid.scenario.network.loss
     if loss_ppm <= MAX_USUAL_LOSS_PPM:
@@ -137,31 +137,31 @@ def _high_loss(valid: Valid) -> Iterator[str]:
         )
 
 
-def _estimated_idle_time(valid: Valid) -> Iterator[str]:
+def _idle_time_warnings(valid: Valid) -> Iterator[str]:
     """Warn if a long run skips its idle time although its links are unreliable. No message is lost
     during the skipped time, so the results are an estimate."""
     scenario = valid.scenario
     links: list[Network | Link] = [fault for fault in scenario.faults if isinstance(fault, Link)]
     links.append(scenario.network)
     is_unreliable = any(link.loss or link.duplicate or link.reorder for link in links)
-    if is_unreliable and scenario.skip_idle is not False and is_long(scenario):
+    if is_unreliable and scenario.skip_idle is not False and is_long_run(scenario):
         yield (
             "idle time on unreliable links is an estimate: no message is lost while it is skipped; "
             "skip_idle = false simulates every message"
         )
 
 
-def _missing_day(valid: Valid) -> Iterator[str]:
+def _missing_day_warnings(valid: Valid) -> Iterator[str]:
     if valid.needs_day:
         problem = f"{valid.needs_day} needs a business day, but none is opened"
         yield Advisory(f'{problem}; add a workload of kind = "days"')
 
 
-def _prices(valid: Valid) -> Iterable[str]:
+def _price_warnings(valid: Valid) -> Iterable[str]:
     return price_warnings(valid.read.document, valid.expanded.data_files.fields, valid.read.origin)
 
 
-def _opening_holdings(valid: Valid) -> Iterator[str]:
+def _holding_warnings(valid: Valid) -> Iterator[str]:
     """Warn of doubtful opening holdings, unless they are from an unchanged shipped scenario."""
     is_changed = any(path.startswith("genesis") for path in valid.read.overridden)
     if is_changed or not valid.read.source.is_shipped:
@@ -170,7 +170,7 @@ def _opening_holdings(valid: Valid) -> Iterator[str]:
         yield from idle_limit_warnings(valid.scenario)
 
 
-def _short_days(valid: Valid) -> Iterable[str]:
+def _short_days_warnings(valid: Valid) -> Iterable[str]:
     """Warn if the user writes clock times, but leaves the length of a day at the default of older
     schemas, which is less than 24 hours."""
     if valid.expanded.is_day_stated or valid.scenario.calendar.day != Calendar().day:
@@ -181,7 +181,7 @@ def _short_days(valid: Valid) -> Iterable[str]:
     return older_schemas.short_days_warnings(typed)
 
 
-def _backlog(valid: Valid) -> Iterator[str]:
+def _backlog_warnings(valid: Valid) -> Iterator[str]:
     """Warn of a likely backlog, unless the load is that of an unchanged shipped scenario."""
     load_paths = ("schema", "workload", "faults", FAULT)
     is_changed = any(path.startswith(load_paths) for path in valid.read.overridden)
@@ -195,18 +195,18 @@ def _unless_stored(rule: WarningRule) -> WarningRule:
 
 
 WARNINGS: Final[tuple[WarningRule, ...]] = (
-    _loosely_matched_names,
-    _earlier_amounts,
-    _high_loss,
-    _estimated_idle_time,
+    _loose_match_warnings,
+    _changed_amount_warnings,
+    _high_loss_warnings,
+    _idle_time_warnings,
     lambda valid: valid.misleading_amounts,
-    _missing_day,
+    _missing_day_warnings,
     lambda valid: unused_order_warnings(valid.scenario),
-    _unless_stored(_prices),
+    _unless_stored(_price_warnings),
     _unless_stored(lambda valid: limit_warnings(valid.scenario)),
     _unless_stored(lambda valid: load_limit_advice(valid.scenario)),
-    _unless_stored(_opening_holdings),
-    _unless_stored(_short_days),
+    _unless_stored(_holding_warnings),
+    _unless_stored(_short_days_warnings),
     lambda valid: valid.notation.warnings(),
     lambda valid: country_code_warnings(valid.read.document),
     lambda valid: valid.read.source.warnings,
@@ -218,7 +218,7 @@ WARNINGS: Final[tuple[WarningRule, ...]] = (
     lambda valid: placement_warnings(valid.scenario),
     lambda valid: city_warnings(valid.scenario),
     lambda valid: lengthening.dilution_warnings(valid.scenario, valid.read.by_hand),
-    _backlog,
+    _backlog_warnings,
     lambda valid: collateral_warnings(valid.scenario),
     lambda valid: permission_warnings(valid.scenario),
     lambda valid: scripted_rate_warnings(valid.scenario),

@@ -1,7 +1,8 @@
 """Warns of actions in a scenario that can never succeed, because a party has the wrong role.
 
 An action (*verb*), such as ``sell``, consists of transactions (*steps*). The sender and co-signers
-of each are checked against the ledger's access table (``row_for``), and against four further rules:
+of each are checked against the ledger's access table (``access_row_for``), and against four further
+rules:
 
 - Custodians may register only investors; other parties are registered by an authority.
 - Only the issuer may offer a series of bonds.
@@ -21,13 +22,13 @@ from typing import Final, get_args
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import CUSTODIANS
-from nodes.ledger.request_checks.access import row_for
+from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.values.records import Role
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.errors import Advisory
 from scenarios.loading.cross_field_rules.planned_issues import outline
 from scenarios.plan.order import body_of
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import PlannedVerb
@@ -84,7 +85,7 @@ class _Roles:
     def _may_send(self, role: str, type_: str) -> bool:
         """Whether the role may send this type under any version of the rules that the run
         reaches."""
-        row = row_for(type_, role)
+        row = access_row_for(type_, role)
         if row is None:
             return False
         return row.since <= self._context.genesis.rules_version or row.since <= self._last_rules
@@ -126,7 +127,7 @@ class _Roles:
 
     def _cosigner_problem(self, step: Submission) -> str:
         """The reason why a step's co-signers won't do; empty if they will."""
-        row = row_for(step.type, self._names.roles[step.party])
+        row = access_row_for(step.type, self._names.roles[step.party])
         # The planner itself supplies the co-signers that the table doesn't name by role.
         if row is None or row.co_signers not in ROLES:
             return ""
@@ -141,7 +142,7 @@ class _Roles:
 
     def _only(self, roles: Collection[str]) -> str:
         """A clause that names the roles that may act, and the parties that have them."""
-        parties = listed((id_ for id_, role in self._names.roles.items() if role in roles), 4)
+        parties = join_capped((id_ for id_, role in self._names.roles.items() if role in roles), 4)
         *others, last = map(plain_role, roles)
         words = f"{', '.join(others)} or {last}" if others else last
         return f"only the role {words} may ({parties or 'no party has it'})"

@@ -24,18 +24,18 @@ from scenarios.files.quantities.typed_amounts import TypedAmounts
 from scenarios.loading.user_notation.verb_amounts import plain_amount
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.schema import Scenario
-from scenarios.syntax.conversion import whole
-from scenarios.syntax.minor_units import has_first_rules, minor_codes, token_decimals
-from scenarios.syntax.raw import Raw, placed_steps
+from scenarios.syntax.conversion import is_fully_converted
+from scenarios.syntax.minor_units import has_rules_version_1, minor_codes, token_decimals
+from scenarios.syntax.raw import Raw, steps_with_paths
 from scenarios.tables.meanings import Meanings
 from scenarios.values.money import (
     CURRENCIES,
     Decimals,
-    as_loaded,
     asset_if_decimal,
     parse_amount,
     parse_face,
     show_amount,
+    tokens_in_minor_units,
 )
 from scenarios.values.units import (
     UnitError,
@@ -91,7 +91,7 @@ class AmountNotation:
             if value == typed:
                 self._decimal_amounts.setdefault(major.asset, (path, value, show_amount(major)))
             return show_amount(major)
-        return as_loaded(value, self._tokens)
+        return tokens_in_minor_units(value, self._tokens)
 
     def plain_quantity(self, typed: str, path: str) -> int:
         """A quantity of the workload's commodity, like "400 oz", in minor units."""
@@ -112,7 +112,7 @@ class AmountNotation:
 
     def rewrite_verbs(self) -> Iterator[ScenarioError]:
         """Rewrite the amounts of verbs (actions such as ``pay``) in place, and yield the errors."""
-        for path, step in placed_steps(self._document):
+        for path, step in steps_with_paths(self._document):
             for key in _amount_keys(step):
                 try:
                     step[key] = plain_amount(self._amounts, step[key], key)
@@ -121,7 +121,8 @@ class AmountNotation:
 
     def problems(self, scenario: Scenario) -> Iterator[ScenarioError]:
         """Report each face value whose series is unknown, or has another currency than stated."""
-        if not self._faces or not whole(scenario.genesis):  # skip a genesis that failed to parse
+        # Skip a genesis that failed to parse.
+        if not self._faces or not is_fully_converted(scenario.genesis):
             return
         units = RawGenesis(self._document).series_units()
         for (series, _), (path, text) in self._faces.items():
@@ -195,10 +196,10 @@ class AmountNotation:
         These are all of them under version 1 of the ledger's rules, which ignores the asset's name.
         Otherwise they are the ones that name a wrong asset on purpose, to test its refusal.
         """
-        is_ignored = has_first_rules(self._document.get("genesis"))
+        is_ignored = has_rules_version_1(self._document.get("genesis"))
         return tuple(
             f"{path}.body"
-            for path, step in placed_steps(self._document)
+            for path, step in steps_with_paths(self._document)
             if is_ignored or step.get("expect_code") == E_CURRENCY
         )
 

@@ -16,7 +16,7 @@ import msgspec
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.schema import Calendar
-from scenarios.syntax.raw import placed_tables, tables
+from scenarios.syntax.raw import tables, tables_with_paths
 from scenarios.values.units import UnitError, parse_hours
 from scenarios.workload import WORKLOADS
 from scenarios.workload.steady import Steady
@@ -40,22 +40,22 @@ SENDING_TIMES: Final = {
 """For each kind of workload except scripts, the fields that say when a transaction is sent."""
 
 
-def start_at_zero(document: dict[str, Any], applies_to: Callable[[str], bool]) -> None:
+def default_start_to_zero(document: dict[str, Any], applies_to: Callable[[str], bool]) -> None:
     """Default the ``start`` of daily workloads to 0. ``applies_to`` selects the workloads by their
     path in the document, such as "workload[0]"."""
-    for path, table in placed_tables(document, "workload"):
+    for path, table in tables_with_paths(document, "workload"):
         if table.get("kind") in DAILY and applies_to(path):
             table.setdefault("start", "0s")
 
 
-def stop_at_end(document: dict[str, Any]) -> None:
+def default_stop_to_end(document: dict[str, Any]) -> None:
     """Default the ``stop`` of each ``trades`` workload to the end of the run."""
     for table in tables(document, "workload"):
         if table.get("kind") == "trades" and "duration" in document:
             table.setdefault("stop", document["duration"])
 
 
-def fill_in(document: dict[str, Any], hours: str, days: DayGrid) -> None:
+def fill_default_times(document: dict[str, Any], hours: str, days: DayGrid) -> None:
     """Fill in the workloads' omitted times, in place, to suit ``hours``, such as "09:00-17:00".
 
     A default time counts from the market's opening. If the market is open for less than the default

@@ -15,12 +15,12 @@ from nodes.ledger.conventions.calendar import is_business_day
 from nodes.ledger.instruments.validation import LATEST_YEAR
 from scenarios.loading.user_notation import default_times
 from scenarios.market.genesis import first_business_day
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan.timetable import Timetable, timetable_of
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped_calendars
 from scenarios.syntax.conversion import Converter
-from scenarios.syntax.raw import Raw, placed_steps, tables
+from scenarios.syntax.raw import Raw, steps_with_paths, tables
 from scenarios.tables.meanings import Meanings
 from scenarios.values.units import (
     UnitError,
@@ -62,7 +62,9 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
         calendar_keys = ("include", "calendar", "weekend", "fx")
         genesis = {key: genesis[key] for key in calendar_keys if key in genesis}
     steps = [
-        step for _, step in placed_steps(document) if step.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")
+        step
+        for _, step in steps_with_paths(document)
+        if step.get("tx") in ("DAY_OPEN", "HOLIDAYS_ADD")
     ]
     day_workloads = (
         load for load in tables(document, "workload") if load.get("kind") in ("days", "market")
@@ -86,7 +88,7 @@ def _read_timetable(document: Raw, time_of: Callable[[datetime.datetime], int]) 
         return None
     if (
         not scenario.calendar.day
-        or first_business_day(scenario, merged(scenario)).year > LATEST_YEAR
+        or first_business_day(scenario, merged_genesis(scenario)).year > LATEST_YEAR
     ):
         return None
     timetable = timetable_of(scenario, drawn=False)

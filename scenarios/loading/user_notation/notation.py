@@ -22,7 +22,7 @@ from scenarios.loading.user_notation.amounts import AmountNotation, amounts_of
 from scenarios.loading.user_notation.percentages import PercentNotation
 from scenarios.loading.user_notation.times import TimeNotation
 from scenarios.syntax.minor_units import minor_codes
-from scenarios.syntax.raw import Raw, expectations, placed_steps, tables
+from scenarios.syntax.raw import Raw, expectations, steps_with_paths, tables
 from scenarios.values.money import (
     Decimals,
 )
@@ -89,7 +89,7 @@ class Notation:
                 # A valid stand-in avoids a second error about the same value.
                 return "0s" if unit == "time" else "1 PKR"
 
-        for path, step in placed_steps(self._document):
+        for path, step in steps_with_paths(self._document):
             if (cls := BODIES.get(str(step.get("tx")))) and isinstance(step.get("body"), dict):
                 step["body"] = convert_fields(cls, step["body"], convert, f"{path}.body")
         return errors
@@ -100,14 +100,14 @@ class Notation:
         yield from self.amounts.warnings()
 
 
-def rewrite_early(document: Raw) -> None:
+def rewrite_early_values(document: Raw) -> None:
     """Rewrite, in place, the few values that the loader needs before it can build a ``Notation``.
 
     For example, it takes a series' currency from the denomination, and compares a file of bids with
     the auction's target.
     """
     genesis = document.get("genesis")
-    fields = [(step.get("body"), "denomination") for _, step in placed_steps(document)]
+    fields = [(step.get("body"), "denomination") for _, step in steps_with_paths(document)]
     fields += [(series, "denomination") for series in tables(genesis, "series")]
     fields += [(metric, "value") for metric in expectations(document, "metric")]
     for workload in tables(document, "workload"):

@@ -17,13 +17,13 @@ import msgspec
 from nodes.ledger.transactions import BODIES
 from scenarios.loading.user_notation.amounts import amounts_of
 from scenarios.market.genesis import USUAL_START, decimals_of, has_assets, rules_version
-from scenarios.market.genesis_merge import holders_without_account, merged
+from scenarios.market.genesis_merge import holders_without_account, merged_genesis
 from scenarios.schema import Calendar, Scenario
-from scenarios.syntax.minor_units import minor_codes, to_minor
-from scenarios.syntax.raw import Raw, placed_steps, tables
+from scenarios.syntax.minor_units import minor_codes, rewrite_to_minor_units
+from scenarios.syntax.raw import Raw, steps_with_paths, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.syntax.toml_writer import Rows, to_document, to_toml
-from scenarios.values.money import Decimals, as_written
+from scenarios.values.money import Decimals, tokens_in_major_units
 from scenarios.values.units import show_duration
 from scenarios.workload.bodies import convert_amounts
 from scenarios.workload.commodity import Commodity
@@ -36,9 +36,9 @@ from scenarios.workload.script import Script
 
 def resolved_toml(scenario: Scenario) -> str:
     """TOML with every default written out; it loads as an equal scenario."""
-    document = written(scenario)
+    document = scenario_to_document(scenario)
     # A few assets are named like a currency but written in minor units (see ``minor_units``).
-    to_minor(document, minor_codes(document.get("genesis")))
+    rewrite_to_minor_units(document, minor_codes(document.get("genesis")))
     return to_toml(document)
 
 
@@ -48,13 +48,13 @@ def brief_toml(scenario: Scenario) -> str:
     scenario."""
     document: dict[str, Any] = {key: getattr(scenario, key) for key in ("schema", "name", "seed")}
     genesis = msgspec.structs.replace(scenario.genesis, rules_version=rules_version(scenario))
-    document |= written(msgspec.structs.replace(scenario, genesis=genesis), brief=True)
+    document |= scenario_to_document(msgspec.structs.replace(scenario, genesis=genesis), brief=True)
     # The loader assigns the scenario's cities to validators in turn. Omit each city that a
     # validator would get that way.
     rotation = cycle(scenario.cities or [DEFAULT_NODE_CITY])
     for table, validator in zip(document["validators"], scenario.validators, strict=True):
         if scenario.meanings.stated_cities and not scenario.cities:
-            break  # ``written`` has already omitted the cities that the user didn't state.
+            break  # The document already lacks the cities that the user didn't state.
         table["city"] = validator.city
         if validator.city == next(rotation):
             del table["city"]
@@ -72,11 +72,11 @@ def brief_toml(scenario: Scenario) -> str:
         del document["calendar"]
     if scenario.workload and all(isinstance(workload, Requests) for workload in scenario.workload):
         document["genesis"]["include"] = genesis.include  # its default depends on the workloads
-    to_minor(document, minor_codes(document["genesis"]))
+    rewrite_to_minor_units(document, minor_codes(document["genesis"]))
     return to_toml(document)
 
 
-def written(scenario: Scenario, *, brief: bool = False) -> Raw:
+def scenario_to_document(scenario: Scenario, *, brief: bool = False) -> Raw:
     """Converts a loaded scenario back to a TOML document. Amounts of tokens are written in major
     units. So are amounts of series, from schema 5 on, which refuses "100 BOND" as ambiguous."""
     decimals = decimals_of(scenario)
@@ -86,7 +86,7 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
         amounts = amounts_of({"genesis": to_document(scenario.genesis), "workload": scripts})
 
     def in_major_units(text: str, tokens: Decimals = decimals) -> str:
-        return as_written(amounts.explicit(text) if amounts else text, tokens)
+        return tokens_in_major_units(amounts.explicit(text) if amounts else text, tokens)
 
     money = in_major_units if decimals or amounts else None
     document: Raw = to_document(scenario, brief=brief, money=money)
@@ -102,7 +102,7 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
                 del table["city"]
     # From schema 6 on, loading gives each holder an account, unless its balance is "none".
     if scenario.meanings.holder_accounts:
-        without_account = holders_without_account(merged(scenario))
+        without_account = holders_without_account(merged_genesis(scenario))
         for party in tables(document, "genesis", "parties"):
             if party["id"] in without_account:
                 party["balance"] = "none"
@@ -111,7 +111,7 @@ def written(scenario: Scenario, *, brief: bool = False) -> Raw:
         steps = (to_document(step, brief=True) for step in scenario.schedule.steps)
         document["schedule"] = to_document(scenario.schedule, brief=True) | {"steps": Rows(steps)}
     if money:
-        for _, step in placed_steps(document):
+        for _, step in steps_with_paths(document):
             if "body" in step and step["tx"] in BODIES:
                 step["body"] = convert_amounts(step["tx"], step["body"], in_major_units, decimals)
     return document

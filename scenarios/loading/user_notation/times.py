@@ -22,7 +22,7 @@ from scenarios.loading.user_notation.document_timetable import MIDNIGHT, documen
 from scenarios.plan.timetable import Timetable
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries
-from scenarios.syntax.raw import Raw, placed_steps, placed_tables, table_at
+from scenarios.syntax.raw import Raw, steps_with_paths, table_at, tables_with_paths
 from scenarios.values.units import (
     UnitError,
     is_bare_clock,
@@ -55,7 +55,7 @@ class TimeNotation:
         if is_bare_clock(value):
             first_day = self._valid_timetable().first
             self._bare_clocks[path] = str(value)
-        moment = parse_moment(value, first_day, self._opening_for(path))
+        moment = parse_moment(value, first_day, self._default_clock_time(path))
         if moment is None:
             return value
         self._moments[path] = moment
@@ -65,8 +65,8 @@ class TimeNotation:
         """Add the times that workloads leave out, in place."""
         calendar = table_at(self._document, "calendar")
         if "hours" in calendar and self._timetable is not None:
-            default_times.fill_in(self._document, calendar["hours"], self._timetable)
-        default_times.stop_at_end(self._document)
+            default_times.fill_default_times(self._document, calendar["hours"], self._timetable)
+        default_times.default_stop_to_end(self._document)
 
     def bare_clock_problems(
         self, scenario: Scenario, written_path: Callable[[str], str]
@@ -105,13 +105,13 @@ class TimeNotation:
             if moment.time() != datetime.time():
                 yield path
 
-    def _opening_for(self, path: str) -> str:
+    def _default_clock_time(self, path: str) -> str:
         """The clock time to assume for a date without one at ``path``: midnight for the start of a
         business day, and otherwise the market's opening. Empty if the field needs a clock time."""
         if path.rpartition(".")[2] not in _BEGINNINGS:
             return ""
         calendar = table_at(self._document, "calendar")
-        if path in self._day_starts:
+        if path in self._day_start_paths:
             return MIDNIGHT
         try:
             parse_hours(calendar.get("hours"))
@@ -128,14 +128,14 @@ class TimeNotation:
         """Convert ``moment`` to microseconds since the start. Raises ``UnitError`` if the field at
         ``path`` can't have that time, as when a transaction is sent on a holiday."""
         timetable = self._valid_timetable()
-        if path in self._openings:
-            day = self._openings[path] or timetable.first
+        if path in self._day_opening_paths:
+            day = self._day_opening_paths[path] or timetable.first
             if type(day) is datetime.date and moment.isoformat() != f"{day}T00:00:00":
                 raise UnitError(f"a business day starts at midnight; write {day}T00:00:00")
         day = moment.date()
         if timetable.first <= day <= LAST_DAY and not is_business_day(day, timetable.closed):
             problem = timetable.closed_day_problem(day)
-            if path in self._sending_times:
+            if path in self._sending_time_paths:
                 raise UnitError(problem)
             # Before schema 3, a run with 24-hour days skips closed days, so they have no time.
             if timetable.is_real and not isinstance(timetable, RealWeeks):
@@ -144,34 +144,34 @@ class TimeNotation:
         return timetable.time_of(moment)
 
     @cached_property
-    def _sending_times(self) -> set[str]:
+    def _sending_time_paths(self) -> set[str]:
         """The paths of the fields that say when a workload sends a transaction."""
-        return {f"{path}.at" for path, _ in placed_steps(self._document)} | {
+        return {f"{path}.at" for path, _ in steps_with_paths(self._document)} | {
             f"{path}.{field}"
-            for path, table in placed_tables(self._document, "workload")
+            for path, table in tables_with_paths(self._document, "workload")
             for field in default_times.SENDING_TIMES.get(str(table.get("kind")), ())
         }
 
     @cached_property
-    def _openings(self) -> dict[str, Any]:
+    def _day_opening_paths(self) -> dict[str, Any]:
         """The paths of the fields that open a business day, each with its date if it states one."""
-        loads = placed_tables(self._document, "workload")
+        loads = tables_with_paths(self._document, "workload")
         starts = (
             f"{path}.start" for path, table in loads if table.get("kind") in ("days", "market")
         )
         return dict.fromkeys(starts) | {
             f"{path}.at": step["body"].get("date")
-            for path, step in placed_steps(self._document)
+            for path, step in steps_with_paths(self._document)
             if step.get("tx") == "DAY_OPEN" and isinstance(step.get("body"), dict)
             if step.get("expect_code", OK) == OK
         }
 
     @cached_property
-    def _day_starts(self) -> set[str]:
+    def _day_start_paths(self) -> set[str]:
         """The paths of the fields that say when a business day begins."""
-        loads = placed_tables(self._document, "workload")
+        loads = tables_with_paths(self._document, "workload")
         daily = (path for path, table in loads if table.get("kind") in default_times.DAILY)
-        return {*self._openings, *(f"{path}.start" for path in daily)}
+        return {*self._day_opening_paths, *(f"{path}.start" for path in daily)}
 
     @cached_property
     def _timetable(self) -> Timetable | None:

@@ -14,7 +14,7 @@ from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
 from scenarios.errors import quoted
 from scenarios.files.quantities.typed_amounts import TypedAmounts
 from scenarios.values.money import WEIGHT
-from scenarios.values.price_doubts import price_doubt
+from scenarios.values.price_doubts import price_basis_warning
 from scenarios.values.units import UnitError
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import Verb, VerbError
@@ -62,4 +62,4 @@ def price_warning(names: Names, verb: Verb) -> str:
     if verb.issue is None or verb.price is None:
         return ""
     series = names.series.get(names.money(verb.issue, "issue").asset)
-    return price_doubt(verb.price) if series and not series.metal else ""
+    return price_basis_warning(verb.price) if series and not series.metal else ""

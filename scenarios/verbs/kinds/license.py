@@ -15,8 +15,8 @@ from nodes.ledger import transactions as tx
 from scenarios.errors import quoted
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.names import Names
-from scenarios.verbs.parts import Part, authority, first_account
-from scenarios.verbs.register import licensing
+from scenarios.verbs.parts import Part, authority, first_account_opening
+from scenarios.verbs.register import licensing_steps
 from scenarios.verbs.spec import VerbError
 
 
@@ -26,7 +26,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
     names, governance, verb = planning.names, planning.governance, request.verb
     firm, grade = governance.exchange(verb), (verb.as_ or "full").lower()
     # Each stage is a pair: the role that signs it, and its transaction.
-    licensor, stages = authority(names, verb, "pvara"), licensing(firm)
+    licensor, stages = authority(names, verb, "pvara"), licensing_steps(firm)
     if grade == "noc":
         return [Part(licensor, stages[0][1])]
     if grade != "full":
@@ -40,7 +40,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         if not governance.at_start.has_passed(body):
             parts.append(Part(licensor if role == "pvara" else _registrar(names), body))
     if names.may_lack_account(firm):
-        parts.append(Part(firm, first_account(firm, firm)))
+        parts.append(Part(firm, first_account_opening(firm, firm)))
     return parts
 
 

@@ -30,7 +30,7 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.outcomes.custody import MOVE_ORDER, move_hash
 from scenarios.verbs.custody import Custody
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
-from scenarios.verbs.parts import Part, no_account_id
+from scenarios.verbs.parts import Part, account_id_error
 from scenarios.verbs.spec import Lane, VerbError
 
 RECENT_ACCOUNTS: Final = 8
@@ -63,7 +63,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
             continue
         custody = names.custody(investor, [*names.moves(investor, move.at_us), move])
         if custody.lacks_id:
-            raise no_account_id("move", investor, move.to)
+            raise account_id_error("move", investor, move.to)
         # ``home`` is the account that the investor's name stands for after this move.
         custodian_of, home = custody.custodians, custody.home
         target = next((id_ for id_ in reversed(custodian_of) if custodian_of[id_] == move.to), "")

@@ -14,7 +14,7 @@ from nodes.ledger.compliance.parties import CUSTODIANS
 from scenarios.errors import quoted
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
-from scenarios.verbs.parts import Part, first_account
+from scenarios.verbs.parts import Part, first_account_opening
 from scenarios.verbs.spec import NEW_ROLES, VerbError
 
 
@@ -32,9 +32,9 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         raise VerbError("by", f"{problem}; for another kind of party, give its role with `as`")
     parts = [governance.registration(verb, role, verb.by)]
     if role == "investor":
-        parts.append(Part(parts[0].sender, first_account(id_, parts[0].sender)))
+        parts.append(Part(parts[0].sender, first_account_opening(id_, parts[0].sender)))
     elif role == "dealer":  # An exchange gets no account here: it needs a licence first.
-        parts.append(Part(id_, first_account(id_, id_)))
+        parts.append(Part(id_, first_account_opening(id_, id_)))
     return parts
 
 

@@ -17,7 +17,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
-from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, giver
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, source_account_owner
 from scenarios.verbs.parts import Part, travel_hash
 
 
@@ -47,7 +47,7 @@ PAY: Final = VerbKind(
     transactions=(Sent(tx.Transfer),),
     # A payment's `reference` (its idempotency key) belongs to the party in `from`, so two payers
     # can use the same one.
-    owner=giver,
+    owner=source_account_owner,
     parts=_parts,
     # Summaries call a transfer a "payment" if only verbs made such transfers.
     settlements=("transfer",),

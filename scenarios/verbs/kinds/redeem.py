@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Final
 
 from nodes.ledger import transactions as tx
-from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, giver
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, source_account_owner
 from scenarios.verbs.parts import Part, authority
 from scenarios.verbs.spec import Need, VerbError
 
@@ -45,7 +45,7 @@ REDEEM: Final = VerbKind(
         Sent(tx.CommodityRedeem, "of a commodity"),
         Sent(tx.CashBurn, "of cash"),
     ),
-    owner=giver,
+    owner=source_account_owner,
     parts=_parts,
     settlements=("burn",),
 )

@@ -11,13 +11,13 @@ from typing import Final
 from nodes.ledger import transactions as tx
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.parts import Part, authority
-from scenarios.verbs.register import withdrawal
+from scenarios.verbs.register import suspension_and_revocation
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
     firm = planning.governance.exchange(request.verb)
     licensor = authority(planning.names, request.verb, "pvara")
-    bodies = list(withdrawal(firm))
+    bodies = list(suspension_and_revocation(firm))
     if planning.governance.at_start.may_apply(firm):
         # The exchange may have only the preliminary no-objection certificate by then, which lapses
         # instead. The run skips the transactions that don't apply.

@@ -13,7 +13,7 @@ from typing import Final
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.values.units import ten_thousandths
-from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, giver
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, source_account_owner
 from scenarios.verbs.parts import Part
 from scenarios.verbs.prices import PAR
 from scenarios.verbs.spec import DEADLINE_US, VerbError
@@ -77,7 +77,7 @@ SELL: Final = VerbKind(
     optional=("for_", "pay_from", "proceeds_to", "reference"),
     example="100.00 {goods} from {payer} to {payee} for {amount}",
     transactions=(Sent(tx.DvpPropose),),
-    owner=giver,
+    owner=source_account_owner,
     parts=_parts,
     settlements=("trade",),
 )

@@ -11,11 +11,11 @@ from typing import Final
 from nodes.ledger import transactions as tx
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind, stated_actor
 from scenarios.verbs.parts import Part, authority
-from scenarios.verbs.register import withdrawal
+from scenarios.verbs.register import suspension_and_revocation
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
-    suspension, _ = withdrawal(planning.governance.exchange(request.verb))
+    suspension, _ = suspension_and_revocation(planning.governance.exchange(request.verb))
     return [Part(authority(planning.names, request.verb, "pvara"), suspension)]
 
 

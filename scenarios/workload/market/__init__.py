@@ -24,7 +24,7 @@ import msgspec
 
 from nodes.ledger.rules import RuleSet
 from scenarios.errors import ScenarioError, unknown
-from scenarios.syntax.conversion import whole
+from scenarios.syntax.conversion import is_fully_converted
 from scenarios.values.units import Probability, Time
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
@@ -72,8 +72,9 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
         """The lowest version of the ledger's rules that supports the named features."""
         # The feature "limits" is left out on purpose. The version is part of the chain's id, which
         # must not change for existing files that name that feature.
-        # ``whole`` is false for a value that failed to parse.
-        if whole(self.features) and {"halts", "shortfalls"}.intersection(self.features):
+        if is_fully_converted(self.features) and {"halts", "shortfalls"}.intersection(
+            self.features
+        ):
             return max(RuleSet.halts.since, RuleSet.vault_reports.since)
         return super().rules_needed()
 
@@ -119,7 +120,7 @@ def participants_of(context: Context) -> Participants:
     # This workload may replace parties' keys, which would invalidate the transactions of other
     # workloads. So ``signers`` keep theirs: the parties that sign in a script or, if an earlier
     # ``market`` workload exists, all parties.
-    scripts = [other for other in others if isinstance(other, Script) and whole(other)]
+    scripts = [other for other in others if isinstance(other, Script) and is_fully_converted(other)]
     signers = {id_ for s in scripts for step in s.steps for id_ in (step.from_, *step.cosigners)}
     if any(isinstance(other, Market) for other in others[: context.index]):
         signers = {party.id for party in context.genesis.parties}

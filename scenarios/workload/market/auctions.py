@@ -36,7 +36,7 @@ from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import trade, transfer
 from scenarios.workload.market.servicing import service
-from scenarios.workload.market.terms import TERMS, define
+from scenarios.workload.market.terms import TERMS, define_random_series
 
 PRICES_E4: Final = (985_000, 990_000, 990_000, 997_531)
 RATES_E4: Final = (95_000, 100_000, 100_000, 103_217)
@@ -63,7 +63,7 @@ def auctions(cycle: Cycle) -> None:
     if reopened and plan.one_in(3):
         series = plan.stream.pick(reopened)
     else:
-        series = define(
+        series = define_random_series(
             cycle,
             plan.stream.pick(
                 ["bond", "bond", *(name for name in TERMS if INSTRUMENTS[name].AUCTION)]
@@ -155,7 +155,7 @@ class _Auction:
         else:
             for dealer, _, bid in self._bids:
                 cycle.put(dealer, bid)
-            self._wrong_bids()
+            self._plan_invalid_bids()
         cycle.wait()
 
     def _draw_bids(self) -> None:
@@ -197,7 +197,7 @@ class _Auction:
         )
         self._bids.append((dealer, bidder, bid))
 
-    def _wrong_bids(self) -> None:
+    def _plan_invalid_bids(self) -> None:
         """Plan invalid bids. References from 1,000 are not used by the valid ones."""
         dealer, bidder, bid = self._bids[0]
         other, extra = self._cycle.plan.trader(bidder), replace(bid, reference=1_000)

@@ -21,12 +21,12 @@ def draw_deals(plan: Plan, features: Sequence[str], cycles: int, *, opens_days: 
     all."""
     names = _drawn_features(plan, features, cycles)
     if "holidays" in names:  # the dates of all other steps depend on them
-        _draw(plan, "holidays")
+        _plan_deal(plan, "holidays")
     if opens_days:
         open_days(plan)
     for name in names:
         if name != "holidays":
-            _draw(plan, name)
+            _plan_deal(plan, name)
     # Finally, give some transactions idempotency keys or advance approvals.
     add_envelopes(plan)
 
@@ -51,7 +51,7 @@ def default_features(context: Context) -> list[str]:
     return [name for name, feature in FEATURES.items() if feature.since <= version]
 
 
-def _draw(plan: Plan, name: str) -> None:
+def _plan_deal(plan: Plan, name: str) -> None:
     """Plan one transaction sequence of the kind ``name``, starting in a random round."""
     feature = FEATURES[name]
     latest = max(1, len(plan.rounds) - feature.rounds)

@@ -26,9 +26,9 @@ from scenarios.workload.market.halts import halt_amid_deals
 from scenarios.workload.market.offers import buy_back, sell
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import trade, transfer
-from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.queues import plan_matched_trade
 from scenarios.workload.market.rulings import freeze
-from scenarios.workload.market.terms import define
+from scenarios.workload.market.terms import define_random_series
 
 
 def commodities(cycle: Cycle) -> None:
@@ -42,7 +42,7 @@ def commodities(cycle: Cycle) -> None:
     cycle.wrong_first(mof, [minting], sbp)
     attestation = _attest(cycle, series, vault, minting.amount)
     if plan.allows(RuleSet.metal_offers) and plan.one_in(2):
-        _sell(cycle, series, vault, attestation)
+        _sell_metal(cycle, series, vault, attestation)
         return
     if cycle.misses():  # let the price and the attestation grow stale, and renew only one of them
         cycle.wait_for_day(cycle.day + plan.pick(1, 2, 2))
@@ -70,7 +70,7 @@ def commodities(cycle: Cycle) -> None:
     cycle.wrong(mof, [replace(minting, amount=1)], sbp)
 
 
-def shortfalls(cycle: Cycle) -> None:
+def plan_vault_shortfall(cycle: Cycle) -> None:
     """Plan that a vault reports too little metal, that a holder redeems tokens meanwhile, and often
     that the vault is topped up again."""
     plan, participants = cycle.plan, cycle.plan.participants
@@ -119,12 +119,12 @@ def _claim_commodity(cycle: Cycle) -> Series:
     """Reserve a commodity of the genesis that no other deal uses, or plan a new one."""
     plan = cycle.plan
     unused = [s for s in plan.genesis.series if s.metal and s.id not in plan.claimed]
-    series = unused[0] if unused and plan.one_in(2) else define(cycle, "commodity")
+    series = unused[0] if unused and plan.one_in(2) else define_random_series(cycle, "commodity")
     plan.claim(series.id)
     return series
 
 
-def _sell(cycle: Cycle, series: Series, vault: str, attestation: tx.VaultAttest) -> None:
+def _sell_metal(cycle: Cycle, series: Series, vault: str, attestation: tx.VaultAttest) -> None:
     """Plan the ministry's sale of metal for cash, by offer or trade, and perhaps a buy-back."""
     plan, participants = cycle.plan, cycle.plan.participants
     bar = tx.Bar(plan.name("bar"), plan.pick(2, 100, 100))
@@ -143,7 +143,7 @@ def _sell(cycle: Cycle, series: Series, vault: str, attestation: tx.VaultAttest)
     else:
         minting = tx.CommodityMint(series=series.id, account=ministry.securities, amount=2)
         cycle.send(ministry.id, minting, participants.sbp)
-        plan.pick(trade, matched_trade)(cycle, Lot(ministry, series, 2))
+        plan.pick(trade, plan_matched_trade)(cycle, Lot(ministry, series, 2))
 
 
 def _fix_price(cycle: Cycle, series: Series) -> None:
@@ -177,7 +177,7 @@ FEATURES: Final = {
         weight=2,
     ),
     "shortfalls": Feature(
-        shortfalls,
+        plan_vault_shortfall,
         kinds="VAULT_REPORT",
         rounds=14,
         needs=(*ISSUER, "a vault"),

@@ -20,7 +20,7 @@ from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.credit import HUNDRED_E4
 from nodes.ledger.values.records import MAX_AMOUNT, Series
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
-from scenarios.workload.market.near_misses import obstacle
+from scenarios.workload.market.near_misses import draw_restriction_pair
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.plan import UNKNOWN, Draft, Plan
 from scenarios.workload.market.rulings import freeze, seize, spend
@@ -112,7 +112,7 @@ class _Loan:
         rate = value_e4 * (HUNDRED_E4 - haircut_e4)
         self._unit_values[series.id] = series.denomination * rate // HUNDRED_E4**2
 
-    def _drawing(self, lot: Lot) -> tx.CreditDraw:
+    def _credit_request(self, lot: Lot) -> tx.CreditDraw:
         """A request for credit against all that the bank holds of the lot's series."""
         return tx.CreditDraw(
             cash_account=self._cash, securities_account=self._bank.securities, series=lot.series.id
@@ -123,7 +123,7 @@ class _Loan:
         plan = self._plan
         for lot in self._lots:
             unit = lot.series.denomination
-            body = self._drawing(lot)
+            body = self._credit_request(lot)
             # `face` is the amount to pledge (None: all), and `keep` the amount to leave free.
             wrong = [
                 replace(body, face=unit + 1),
@@ -144,7 +144,7 @@ class _Loan:
         lot = self._plan.stream.pick(self._lots)
         self._set_terms(lot.series, self._plan.pick(0, 333_333, 900_000, HUNDRED_E4))
         self._cycle.wait()
-        self._cycle.add(self._bank.id, self._drawing(lot))
+        self._cycle.add(self._bank.id, self._credit_request(lot))
 
     def contest(self) -> None:
         """Try to sell, freeze or seize securities that may be pledged."""
@@ -158,14 +158,14 @@ class _Loan:
                 freeze(self._cycle, self._bank.securities, amount)
             case _:
                 seize(self._cycle, self._bank.securities, amount, plan.name("order"))
-        self._cycle.add(self._bank.id, self._drawing(lot))
+        self._cycle.add(self._bank.id, self._credit_request(lot))
 
     def restrict(self) -> None:
         """Try to draw and repay while the bank is frozen or barred, and during any pause."""
-        impose, lift = obstacle(self._plan, self._bank)
+        impose, lift = draw_restriction_pair(self._plan, self._bank)
         self._cycle.add(impose.sender, impose.body)
         self._cycle.wait()
-        for body in (self._drawing(self._lots[0]), self._repayment):
+        for body in (self._credit_request(self._lots[0]), self._repayment):
             self._cycle.add(self._bank.id, body)
             if self._plan.paused:
                 self._plan.add(min(self._plan.paused) + 1, Draft(self._bank.id, body))

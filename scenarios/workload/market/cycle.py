@@ -16,7 +16,7 @@ import msgspec
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import Series
 from nodes.ledger.versions import RULES_V1
-from scenarios.workload.market.near_misses import obstacle, varied
+from scenarios.workload.market.near_misses import draw_near_miss, draw_restriction_pair
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, Draft, Plan
 
@@ -103,7 +103,7 @@ class Cycle:
         """Add a transaction to the current round, perhaps with a faulty variant of it."""
         draft = Draft(sender, body, cosigners)
         if self.misses():
-            self.plan.add(self.round, varied(self.plan, draft))
+            self.plan.add(self.round, draw_near_miss(self.plan, draft))
         self.plan.add(self.round, draft)
 
     def send(
@@ -125,10 +125,10 @@ class Cycle:
                 # A freeze, bar or suspension comes first. The transaction is sent while it is in
                 # force, and again after it is lifted.
                 case "restricted" | "variant" if affects and plan.one_in(3):
-                    impose, lift = obstacle(plan, plan.stream.pick(affects))
+                    impose, lift = draw_restriction_pair(plan, plan.stream.pick(affects))
                     steps = [impose, draft, lift, draft]
                 case _:
-                    steps = [varied(plan, draft), draft]
+                    steps = [draw_near_miss(plan, draft), draft]
         for step in steps:
             plan.add(self.round, step)
             self.wait()

@@ -40,13 +40,13 @@ def _with_approvals(plan: Plan, round_: int, draft: Draft) -> Draft:
     count = plan.stream.between(1, len(draft.cosigners))
     terms = Approving(by=draft.cosigners[:count], nonce=plan.stream.bits(60))
     remaining = draft.cosigners[count:]
-    if _adds_misuse(plan, draft):  # approvals that have just expired, or are about to
+    if _should_add_misuse(plan, draft):  # approvals that have just expired, or are about to
         late = replace(terms, deadline=max(0, plan.time_us(round_) - plan.pick(0, 1)))
         plan.add(round_, replace(draft, cosigners=remaining, approving=late))
     draft = replace(
         draft, cosigners=plan.pick(remaining, remaining, draft.cosigners), approving=terms
     )
-    if _adds_misuse(plan, draft):  # a second use of the same approvals
+    if _should_add_misuse(plan, draft):  # a second use of the same approvals
         plan.add(round_ + plan.pick(1, 1, 4), draft)
     return draft
 
@@ -58,7 +58,7 @@ def _with_reference(plan: Plan, round_: int, draft: Draft) -> Draft:
     draft = replace(draft, reference=plan.name("reference"))
     # Reuse the key, with two chances so that this happens more often. It is reused for the same
     # transaction, one with another expiry, an unrelated one, or one of the central bank (`sbp`).
-    if _adds_misuse(plan, draft) or _adds_misuse(plan, draft):
+    if _should_add_misuse(plan, draft) or _should_add_misuse(plan, draft):
         other = tx.DvpCancel(id=draft.reference)
         plan.add(
             round_ + plan.pick(1, 1, 4),
@@ -72,6 +72,6 @@ def _with_reference(plan: Plan, round_: int, draft: Draft) -> Draft:
     return draft
 
 
-def _adds_misuse(plan: Plan, draft: Draft) -> bool:
+def _should_add_misuse(plan: Plan, draft: Draft) -> bool:
     """Decide at random whether to add a faulty copy of a transaction; never for a key rotation."""
     return plan.stream.chance(plan.near_misses) and not isinstance(draft.body, tx.KeyRotate)

@@ -19,17 +19,17 @@ from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.offers import buy_back, sell
 from scenarios.workload.market.participants import Lot
 from scenarios.workload.market.payments import trade, transfer
-from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.queues import plan_matched_trade
 from scenarios.workload.market.rulings import seize
-from scenarios.workload.market.terms import define
+from scenarios.workload.market.terms import define_random_series
 
 
-def halts(cycle: Cycle) -> None:
+def plan_trading_halt(cycle: Cycle) -> None:
     """Plan a halt of a series that a trader holds, or else of a new one that is on sale."""
     if lot := cycle.lot():
         halt_amid_deals(cycle, lot)
         return
-    series = define(cycle, "bond")
+    series = define_random_series(cycle, "bond")
     halt_amid_deals(cycle, sell(cycle.branch(), series)[0])
 
 
@@ -60,7 +60,7 @@ def _begin_deals(cycle: Cycle, lot: Lot) -> None:
             case "trade":
                 trade(branch, unit)
             case "match":
-                matched_trade(branch, unit)
+                plan_matched_trade(branch, unit)
             case "transfer":
                 transfer(branch, unit)
             case "sale":
@@ -74,7 +74,7 @@ def _begin_deals(cycle: Cycle, lot: Lot) -> None:
 
 FEATURES: Final = {
     "halts": Feature(
-        halts,
+        plan_trading_halt,
         "SERIES_HALT SERIES_RESUME",
         rounds=14,
         needs=ISSUER,

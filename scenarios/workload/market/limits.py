@@ -26,9 +26,9 @@ from scenarios.workload.market.offers import buy_back, sell
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import trade
 from scenarios.workload.market.plan import Plan
-from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.queues import plan_matched_trade
 from scenarios.workload.market.rulings import seize
-from scenarios.workload.market.terms import define, draw_limits
+from scenarios.workload.market.terms import define_random_series, draw_limits
 
 
 def limits(cycle: Cycle) -> None:
@@ -40,24 +40,24 @@ def limits(cycle: Cycle) -> None:
     lot = lot or cycle.lot()
     if lot is None:
         # Nobody holds a suitable series, so issue a new one with limits.
-        series = define(cycle, "bond")
-        _restrict(cycle, series)
+        series = define_random_series(cycle, "bond")
+        _set_holder_limits(cycle, series)
         sell(cycle, series)
         return
     if plan.one_in(2):
         _exceed_share(cycle, lot)
-    _restrict(cycle, lot.series)
+    _set_holder_limits(cycle, lot.series)
     for _ in range(plan.pick(2, 3, 4)):
         _circulate(cycle.branch(), lot)
-        plan.pick(trade, matched_trade, matched_trade, _reopen, _tender, _seize)(
+        plan.pick(trade, plan_matched_trade, plan_matched_trade, _reopen_series, _tender, _seize)(
             cycle.branch(), lot
         )
         cycle.wait(plan.pick(1, 2, 4))
         if plan.one_in(2):
-            _restrict(cycle, lot.series)
+            _set_holder_limits(cycle, lot.series)
 
 
-def _restrict(cycle: Cycle, series: Series) -> None:
+def _set_holder_limits(cycle: Cycle, series: Series) -> None:
     """Set some limits, and perhaps lift others."""
     plan, participants = cycle.plan, cycle.plan.participants
     # A limit is lifted by setting it to None.
@@ -74,7 +74,7 @@ def _restrict(cycle: Cycle, series: Series) -> None:
     cycle.send(participants.mof, body, participants.sbp)
 
 
-def _buyer(plan: Plan, seller: Trader) -> Trader:
+def _draw_buyer(plan: Plan, seller: Trader) -> Trader:
     """Draws a buyer: mostly an investor, because three of the limits apply only to investors."""
     investors = () if plan.one_in(4) else plan.participants.trading("investor")
     return plan.trader(seller, among=investors)
@@ -83,7 +83,7 @@ def _buyer(plan: Plan, seller: Trader) -> Trader:
 def _exceed_share(cycle: Cycle, lot: Lot) -> None:
     """Set a percentage limit that lets a buyer receive about one more unit, then send it three."""
     plan, series, unit = cycle.plan, lot.series, lot.series.denomination
-    buyer = _buyer(plan, lot.holder)
+    buyer = _draw_buyer(plan, lot.holder)
     opening = [balance for balance in plan.genesis.balances if balance.asset == series.id]
     held = sum(balance.amount for balance in opening if balance.account == buyer.securities)
     supply = sum(balance.amount for balance in opening)
@@ -104,7 +104,7 @@ def _circulate(cycle: Cycle, lot: Lot) -> None:
     plan, holder, unit = cycle.plan, lot.holder, lot.series.denomination
     amount = tx.Money(lot.series.id, min(lot.amount, unit * plan.pick(1, 1, 2)))
     for is_last in (False, False, True):
-        buyer = lot.holder if is_last else _buyer(plan, holder)
+        buyer = lot.holder if is_last else _draw_buyer(plan, holder)
         body = tx.Transfer(source=holder.securities, target=buyer.securities, amount=amount)
         cycle.send(holder.id, body)
         if plan.one_in(4):  # A transfer between one owner's accounts is exempt from all limits.
@@ -116,7 +116,7 @@ def _circulate(cycle: Cycle, lot: Lot) -> None:
         holder = buyer
 
 
-def _reopen(cycle: Cycle, lot: Lot) -> None:
+def _reopen_series(cycle: Cycle, lot: Lot) -> None:
     """Plan that the issuer sells more of the series."""
     sell(cycle, lot.series)
 
@@ -127,7 +127,7 @@ def _tender(cycle: Cycle, lot: Lot) -> None:
 
 def _seize(cycle: Cycle, lot: Lot) -> None:
     """Plan a forced transfer of one unit, from the holder or from a possible buyer."""
-    source = cycle.plan.pick(lot.holder, _buyer(cycle.plan, lot.holder)).securities
+    source = cycle.plan.pick(lot.holder, _draw_buyer(cycle.plan, lot.holder)).securities
     unit = tx.Money(lot.series.id, lot.series.denomination)
     seize(cycle, source, unit, cycle.plan.name("order"))
 

@@ -35,7 +35,7 @@ _REFER_BY_ID: Final = (tx.DvpAccept, tx.DvpSettle, tx.DvpCancel, tx.DvpMatch, tx
 """The transactions whose ``id`` refers to an earlier trade or payment."""
 
 
-def _sent_by(plan: Plan, draft: Draft, candidates: list[str]) -> Draft | None:
+def _with_other_sender(plan: Plan, draft: Draft, candidates: list[str]) -> Draft | None:
     """Gives a draft another sender from ``candidates``; None if there is no other."""
     others = [id_ for id_ in candidates if id_ != draft.sender]
     if not others:
@@ -52,18 +52,18 @@ def _non_validators(plan: Plan) -> list[str]:
     return [p.id for p in parties if p.role != "validator" and p.id not in plan.genesis.committee]
 
 
-def same_role(plan: Plan, draft: Draft) -> Draft | None:
+def sent_by_same_role(plan: Plan, draft: Draft) -> Draft | None:
     """Vary a transaction: another party with the sender's role sends it."""
     role = plan.participants.parties[draft.sender].role
-    return _sent_by(plan, draft, plan.participants.of_role(role))
+    return _with_other_sender(plan, draft, plan.participants.of_role(role))
 
 
-def other_role(plan: Plan, draft: Draft) -> Draft | None:
+def sent_by_other_party(plan: Plan, draft: Draft) -> Draft | None:
     """Vary a transaction: any other non-validator party sends it."""
-    return _sent_by(plan, draft, _non_validators(plan))
+    return _with_other_sender(plan, draft, _non_validators(plan))
 
 
-def affected_party(plan: Plan, draft: Draft) -> Draft | None:
+def sent_by_affected_party(plan: Plan, draft: Draft) -> Draft | None:
     """Vary a transaction: its counterparty, payee, custodian or co-signer sends it."""
     fields = (*_ACCOUNTS, *_REFERENCES)
     named = {getattr(draft.body, name, None) for name in fields}
@@ -71,7 +71,7 @@ def affected_party(plan: Plan, draft: Draft) -> Draft | None:
     for trader in plan.participants.traders:
         if named & {trader.id, trader.cash, trader.securities}:
             affected += filter(None, (trader.id, trader.custodian))
-    return _sent_by(plan, draft, affected)
+    return _with_other_sender(plan, draft, affected)
 
 
 def wrong_cosigner(plan: Plan, draft: Draft) -> Draft | None:
@@ -148,7 +148,7 @@ def wrong_asset(plan: Plan, draft: Draft) -> Draft | None:
     return _vary_field(plan, draft, ("amount", "value"), tx.Money, change)
 
 
-def stated_unit(plan: Plan, draft: Draft) -> Draft | None:
+def random_stated_unit(plan: Plan, draft: Draft) -> Draft | None:
     """Vary a transaction: label its unitless amount with a random, possibly wrong currency."""
     amounts = (getattr(draft.body, name, None) for name in ("amount", "target", "denomination"))
     if not any(isinstance(amount, int) for amount in amounts):
@@ -187,9 +187,9 @@ def expired(plan: Plan, draft: Draft) -> Draft | None:
 
 
 VARIATIONS: Final[tuple[Variation, ...]] = (
-    same_role,
-    other_role,
-    affected_party,
+    sent_by_same_role,
+    sent_by_other_party,
+    sent_by_affected_party,
     wrong_cosigner,
     wrong_cosigner,
     wrong_amount,
@@ -197,7 +197,7 @@ VARIATIONS: Final[tuple[Variation, ...]] = (
     zero_amount,
     extreme_quote,
     wrong_asset,
-    stated_unit,
+    random_stated_unit,
     wrong_account,
     wrong_reference,
     wrong_order,
@@ -207,7 +207,7 @@ VARIATIONS: Final[tuple[Variation, ...]] = (
 """The functions that vary a transaction; one that is listed twice is chosen twice as often."""
 
 
-def varied(plan: Plan, draft: Draft) -> Draft:
+def draw_near_miss(plan: Plan, draft: Draft) -> Draft:
     """A random variant of a transaction; the transaction itself if no variation applies."""
     variants = (vary(plan, draft) for vary in plan.stream.sample(VARIATIONS, len(VARIATIONS)))
     return next(filter(None, variants), draft)
@@ -235,7 +235,7 @@ def barred(plan: Plan, trader: Trader) -> tuple[Draft, Draft] | None:
     )
 
 
-def suspended(plan: Plan, trader: Trader) -> tuple[Draft, Draft] | None:
+def suspend_and_restore(plan: Plan, trader: Trader) -> tuple[Draft, Draft] | None:
     """The transactions that suspend and restore the licence of a trader's exchange. None if the
     exchange is a validator, because a fault of the scenario may revoke that licence meanwhile."""
     pvara, exchange = plan.participants.pvara, trader.exchange
@@ -247,10 +247,10 @@ def suspended(plan: Plan, trader: Trader) -> tuple[Draft, Draft] | None:
     )
 
 
-OBSTACLES: Final[tuple[Obstacle, ...]] = (frozen, barred, suspended, suspended)
+OBSTACLES: Final[tuple[Obstacle, ...]] = (frozen, barred, suspend_and_restore, suspend_and_restore)
 
 
-def obstacle(plan: Plan, trader: Trader) -> tuple[Draft, Draft]:
+def draw_restriction_pair(plan: Plan, trader: Trader) -> tuple[Draft, Draft]:
     """The transactions that impose and lift a random restriction on a trader."""
     obstacles = (draw(plan, trader) for draw in plan.stream.sample(OBSTACLES, len(OBSTACLES)))
     return next(filter(None, obstacles))

@@ -22,12 +22,12 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import Series
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
-from scenarios.workload.market.near_misses import obstacle
+from scenarios.workload.market.near_misses import draw_restriction_pair
 from scenarios.workload.market.participants import Lot
 from scenarios.workload.market.plan import UNKNOWN
 from scenarios.workload.market.rulings import freeze, seize
 from scenarios.workload.market.servicing import next_payment, service
-from scenarios.workload.market.terms import define
+from scenarios.workload.market.terms import define_random_series
 
 METAL_CASH: Final = 200_000
 """Cash, in minor units, that is enough for 0.001 ounce of metal at any generated price."""
@@ -43,9 +43,12 @@ def subscriptions(cycle: Cycle) -> None:
     if existing and plan.one_in(2):
         series = plan.stream.pick(existing)
     else:
-        series = define(cycle, plan.pick("pib", "mtb", "sukuk", "sukuk", "bond", "bond", "bill"))
+        series = define_random_series(
+            cycle, plan.pick("pib", "mtb", "sukuk", "sukuk", "bond", "bond", "bill")
+        )
         if series.underlying and not series.coupon_e4 and not cycle.misses():
-            series = define(cycle, "sukuk")  # only an auction can sell one without a rental rate
+            # Only an auction can sell one without a rental rate.
+            series = define_random_series(cycle, "sukuk")
     sell(cycle, series)
     service(cycle, series, [])  # plans its next coupon or redemption
 
@@ -62,7 +65,7 @@ def sell(cycle: Cycle, series: Series) -> list[Lot]:
         cycle.fund(
             lot.holder.cash, (METAL_CASH if series.metal else 2) * lot.amount, series.currency
         )
-    _offer(cycle, series, lots, buyback=False)
+    _plan_offer(cycle, series, lots, buyback=False)
     return lots
 
 
@@ -81,10 +84,10 @@ def buy_back(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
     """Plan a buy-back to which the holders of ``lots`` tender."""
     cash = (METAL_CASH if series.metal else 2) * sum(lot.amount for lot in lots)
     cycle.fund(series.issuer_account, min(10**17, cash), series.currency)
-    _offer(cycle, series, lots, buyback=True)
+    _plan_offer(cycle, series, lots, buyback=True)
 
 
-def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> None:
+def _plan_offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> None:
     """Plan an offer's opening, an order for each lot, the close, and the settlement."""
     plan, mof, sbp = cycle.plan, cycle.plan.participants.mof, cycle.plan.participants.sbp
     cycle.keep_day()  # so that the business day doesn't change during the next few rounds
@@ -124,7 +127,7 @@ def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> N
     for lot in lots:
         if is_direct and plan.one_in(4):  # the other orders come on the last day, or too late
             cycle.wait_for_day(cycle.day + 1)
-        _order(cycle.branch(), opening, lot)
+        _plan_order(cycle.branch(), opening, lot)
     cycle.wrong(sbp, [settling])
     cycle.wait(plan.pick(1, 2, 3))
     cycle.send(sbp, replace(closing, cancel=plan.one_in(10)))
@@ -139,7 +142,7 @@ def _offer(cycle: Cycle, series: Series, lots: list[Lot], *, buyback: bool) -> N
     cycle.wrong(sbp, [settling, replace(closing, cancel=True)])
 
 
-def _order(cycle: Cycle, offer: tx.OfferOpen, lot: Lot) -> None:
+def _plan_order(cycle: Cycle, offer: tx.OfferOpen, lot: Lot) -> None:
     """Plan a subscription or tender, then perhaps a restriction, freeze or seizure that hits it."""
     plan, holder = cycle.plan, lot.holder
     kind, opposite = (tx.Tender, tx.Subscribe) if offer.buyback else (tx.Subscribe, tx.Tender)
@@ -160,7 +163,7 @@ def _order(cycle: Cycle, offer: tx.OfferOpen, lot: Lot) -> None:
     cycle.wrong(sender, [order])
     cycle.wait(plan.pick(0, 0, 2))
     if plan.one_in(6):
-        impose, lift = obstacle(plan, holder)
+        impose, lift = draw_restriction_pair(plan, holder)
         plan.add(cycle.round, impose)
         plan.add(cycle.round + 8, lift)
     elif plan.one_in(4):

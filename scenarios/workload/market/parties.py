@@ -37,7 +37,7 @@ def _lei(cycle: Cycle) -> str:
     return f"{body:0{LEI_BODY_DIGITS}d}{98 - body * 100 % 97:02d}"
 
 
-def _register(
+def _register_party(
     cycle: Cycle, registrar: str, role: Role, *cosigners: str, verified: bool = True
 ) -> str:
     """Register a new party and return its id."""
@@ -76,7 +76,7 @@ def onboarding(cycle: Cycle) -> None:
     plan, participants = cycle.plan, cycle.plan.participants
     custodian = plan.trader(among=participants.trading("dealer", "vasp"))
     verified = plan.one_in(2)
-    client = _register(cycle, custodian.id, "investor", verified=verified)
+    client = _register_party(cycle, custodian.id, "investor", verified=verified)
     opening = tx.AccountOpen(id=f"{client}/main", owner=client)
     issuer = custodian.id
     if not verified:
@@ -126,7 +126,7 @@ def licences(cycle: Cycle) -> None:
     """Plan a new exchange's licensing, which succeeds, lapses or ends in the licence's loss."""
     plan, participants = cycle.plan, cycle.plan.participants
     pvara, secp = participants.pvara, participants.first("secp")
-    firm = _register(cycle, pvara, "vasp")
+    firm = _register_party(cycle, pvara, "vasp")
 
     def state(licence: Licence) -> tx.LicenceSet:
         return tx.LicenceSet(party=firm, state=licence)
@@ -167,14 +167,14 @@ def recoveries(cycle: Cycle) -> None:
     custodians = participants.trading("dealer", "vasp")
     if custodians and plan.one_in(2):
         sender = plan.trader(among=custodians).id
-        party = _register(cycle, sender, "investor")
+        party = _register_party(cycle, sender, "investor")
     elif RuleSet(plan.genesis.rules_version).joint_admission:
         role = plan.stream.pick(JOINTLY_ADMITTED)
-        sender, party = sbp, _register(cycle, sbp, role, pvara)
+        sender, party = sbp, _register_party(cycle, sbp, role, pvara)
         unverifying = tx.ClaimRevoke(subject=sbp, topic="identity")
         cycle.wrong(pvara, [unverifying, tx.ClaimAdd(subject=pvara, topic="identity")])
     else:
-        sender, party = sbp, _register(cycle, sbp, "dealer")
+        sender, party = sbp, _register_party(cycle, sbp, "dealer")
     recovery = tx.KeyRecover(party=party, public_key=plan.key_of(plan.name("key")))
     cycle.wrong(sender, [replace(recovery, public_key=plan.key_of(sbp))], pvara)
     if custodians:

@@ -60,10 +60,10 @@ def payments(cycle: Cycle) -> None:
         account, money = lot.holder.securities, tx.Money(lot.series.id, lot.amount)
         cycle.add(sbp, tx.CashMint(account=account, amount=money))
         cycle.add(sbp, tx.CashBurn(account=account, amount=money), lot.holder.id)
-    _travel_rule(cycle)
+    _plan_travel_rule_payment(cycle)
 
 
-def _travel_rule(cycle: Cycle) -> None:
+def _plan_travel_rule_payment(cycle: Cycle) -> None:
     """Plan a payment between two exchanges, at or just below the travel rule's threshold."""
     plan = cycle.plan
     threshold = plan.genesis.policies.travel_rule_threshold
@@ -89,12 +89,12 @@ def transfers(cycle: Cycle) -> None:
     """Plan transfers of securities without payment, sometimes testing a transfer limit."""
     limited = [series for series in cycle.plan.genesis.series if series.rules.window_limit]
     if limited and cycle.plan.one_in(3):
-        _over_days(cycle, cycle.plan.stream.pick(limited))
+        _exhaust_period_limit(cycle, cycle.plan.stream.pick(limited))
     elif lot := cycle.lot():
         transfer(cycle, lot)
 
 
-def _over_days(cycle: Cycle, series: Series) -> None:
+def _exhaust_period_limit(cycle: Cycle, series: Series) -> None:
     """Plan a transfer that uses up a holder's limit for a period of days. Then try one more unit
     each day, which should fail until the period is over."""
     plan, rules = cycle.plan, series.rules
@@ -113,7 +113,7 @@ def transfer(cycle: Cycle, lot: Lot) -> None:
     """Plan a transfer of securities to another trader, and attempts that exceed its limits."""
     plan, holder, rules = cycle.plan, lot.holder, lot.series.rules
     receiver = plan.trader(holder)
-    meet_rules(cycle, lot, receiver)
+    plan_required_attestations(cycle, lot, receiver)
 
     def body_for(amount: int) -> tx.Transfer:
         money = tx.Money(lot.series.id, min(amount, MAX_AMOUNT))
@@ -128,7 +128,7 @@ def transfer(cycle: Cycle, lot: Lot) -> None:
     cycle.send(holder.id, body_for(lot.amount), affects=(holder, receiver))
 
 
-def meet_rules(cycle: Cycle, lot: Lot, receiver: Trader) -> None:
+def plan_required_attestations(cycle: Cycle, lot: Lot, receiver: Trader) -> None:
     """Plan the attestations that a series requires for a transfer; some may be faulty."""
     plan, rules = cycle.plan, lot.series.rules
     claims = [tx.ClaimAdd(subject=receiver.id, topic=topic) for topic in rules.topics]
@@ -194,7 +194,7 @@ class Trade:
         )
         self.id: Final = self.terms.id
         cycle.fund(buyer.cash, price)
-        meet_rules(cycle, lot, buyer)
+        plan_required_attestations(cycle, lot, buyer)
 
     def propose(self, cycle: Cycle) -> None:
         terms, third = self.terms, cycle.plan.trader(*self.sides)

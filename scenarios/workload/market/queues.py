@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import Series
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
-from scenarios.workload.market.near_misses import obstacle
+from scenarios.workload.market.near_misses import draw_restriction_pair
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import (
     MAX_PAYMENT,
@@ -29,7 +29,7 @@ from scenarios.workload.market.payments import (
 )
 
 
-def queued_payments(cycle: Cycle) -> None:
+def plan_queued_payments(cycle: Cycle) -> None:
     """Plan a ring of queued payments among accounts short of cash; some expire or are cancelled."""
     plan, unit = cycle.plan, cycle.plan.stream.between(1, MAX_PAYMENT // 10)
     owners = plan.stream.sample(plan.participants.traders, plan.stream.between(2, 4))
@@ -83,7 +83,7 @@ def queued_payments(cycle: Cycle) -> None:
 def fails(cycle: Cycle) -> None:
     """Plan a *settlement fail*: a trade of securities is agreed, but the buyer lacks the cash."""
     if lot := cycle.lot():
-        matched_trade(cycle, lot)
+        plan_matched_trade(cycle, lot)
 
 
 def exchanges(cycle: Cycle) -> None:
@@ -104,10 +104,10 @@ def exchanges(cycle: Cycle) -> None:
         issuer_account="",
     )
     lot = Lot(replace(seller, securities=seller.cash), dummy_series, amount)
-    plan.pick(trade, matched_trade)(cycle, lot)
+    plan.pick(trade, plan_matched_trade)(cycle, lot)
 
 
-def matched_trade(cycle: Cycle, lot: Lot, day: int = 0) -> None:
+def plan_matched_trade(cycle: Cycle, lot: Lot, day: int = 0) -> None:
     """Plan a trade that the buyer agrees to although it has no cash. The cash arrives on business
     day ``day`` or later. Some of these trades are cancelled or expire before that."""
     plan, deal = cycle.plan, Trade(cycle, lot)
@@ -135,7 +135,9 @@ def _fund(cycle: Cycle, account: str, amount: int, affected: Sequence[Trader]) -
     """Mint the cash for a queued payment or trade, perhaps while a trader is restricted."""
     plan = cycle.plan
     # A restriction is a pair of transactions: one imposes it, and the other lifts it.
-    restriction = obstacle(plan, plan.stream.pick(affected)) if cycle.misses() else None
+    restriction = (
+        draw_restriction_pair(plan, plan.stream.pick(affected)) if cycle.misses() else None
+    )
     if restriction:
         plan.add(cycle.round, restriction[0])
         cycle.wait()
@@ -147,7 +149,7 @@ def _fund(cycle: Cycle, account: str, amount: int, affected: Sequence[Trader]) -
 
 FEATURES: Final = {
     "queues": Feature(
-        queued_payments, "PAYMENT_QUEUE PAYMENT_CANCEL", rounds=12, needs=TRADERS, weight=3
+        plan_queued_payments, "PAYMENT_QUEUE PAYMENT_CANCEL", rounds=12, needs=TRADERS, weight=3
     ),
     "fails": Feature(fails, "DVP_MATCH", rounds=12, needs=TRADERS, weight=3),
     "exchanges": Feature(

@@ -23,7 +23,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from scenarios.workload.market.cycle import TRADERS, Cycle, Feature
-from scenarios.workload.market.near_misses import obstacle
+from scenarios.workload.market.near_misses import draw_restriction_pair
 from scenarios.workload.market.participants import Lot, Trader
 from scenarios.workload.market.payments import MAX_PAYMENT, TRAVEL_HASH, Trade, funded_account
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, UNKNOWN
@@ -135,7 +135,7 @@ def sanctions(cycle: Cycle) -> None:
     """Plan a bar, freeze or suspension of a trader, its attempts to trade, and its release."""
     plan, participants = cycle.plan, cycle.plan.participants
     trader = plan.trader()
-    impose, lift = obstacle(plan, trader)
+    impose, lift = draw_restriction_pair(plan, trader)
     if isinstance(impose.body, tx.PartyBar):
         cycle.wrong(impose.sender, [replace(impose.body, party=participants.sbp)])
     else:
@@ -143,7 +143,7 @@ def sanctions(cycle: Cycle) -> None:
     cycle.send(impose.sender, impose.body)
     cycle.wrong(impose.sender, [impose.body])
     cycle.wrong(plan.pick(trader.id, *participants.of_role("sbp", "pvara")), [lift.body])
-    _deal_with(cycle, trader)
+    _plan_restricted_deals(cycle, trader)
     spend(cycle, trader, trader.cash, cycle.cash(1))
     if isinstance(lift.body, tx.PartyReadmit):
         cycle.wrong_first(lift.sender, [replace(lift.body, order="")])
@@ -152,7 +152,7 @@ def sanctions(cycle: Cycle) -> None:
     spend(cycle, trader, trader.cash, cycle.cash(1))
 
 
-def _deal_with(cycle: Cycle, trader: Trader) -> None:
+def _plan_restricted_deals(cycle: Cycle, trader: Trader) -> None:
     """Plan a mint, transfer, forced transfer and trade with a restricted trader, in one round."""
     plan, sbp, other = cycle.plan, cycle.plan.participants.sbp, cycle.plan.trader(trader)
     cycle.add(sbp, tx.CashMint(account=trader.cash, amount=cycle.cash(1)))

@@ -27,9 +27,9 @@ from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
 from scenarios.workload.market.participants import Lot
 from scenarios.workload.market.payments import Trade, transfer
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, Plan
-from scenarios.workload.market.queues import matched_trade
+from scenarios.workload.market.queues import plan_matched_trade
 from scenarios.workload.market.rulings import freeze, seize, spend, unfreeze
-from scenarios.workload.market.taxes import change_rates
+from scenarios.workload.market.taxes import change_tax_rates
 
 
 def next_payment(plan: Plan, series: Series) -> tuple[int, int, bool] | None:
@@ -65,13 +65,19 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
         return
     day, number, matures = payment
     # First the events around the payment: new tax rates, a pledge, and a deal in each lot.
-    change_rates(cycle.branch(), series, lots)
+    change_tax_rates(cycle.branch(), series, lots)
     if plan.genesis.rules.intraday_credit and (series.tax or plan.one_in(2)):
         pledge_over_payment(cycle.branch(), series, lots, day)
     for lot in lots[:3]:
-        plan.pick(_pending_trade, _pending_trade, matched_trade, _chain, _frozen, _frozen, _moved)(
-            cycle.branch(), lot, day
-        )
+        plan.pick(
+            _plan_pending_trade,
+            _plan_pending_trade,
+            plan_matched_trade,
+            _plan_resale_chain,
+            _plan_record_date_freeze,
+            _plan_record_date_freeze,
+            _plan_payday_transfer,
+        )(cycle.branch(), lot, day)
     declaration = tx.CouponDeclare(series=series.id, number=max(1, number))
     paying = tx.CouponPay(series=series.id, number=max(1, number))
     redemption = tx.Redeem(series=series.id)
@@ -90,12 +96,12 @@ def service(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
         cycle.wrong_first(sbp, [paying, redemption, replace(declaration, number=number + 1)])
         cycle.send(sbp, declaration)
         cycle.wrong(sbp, [declaration])
-        _in_pages(cycle, series, paying)
+        _pay_in_pages(cycle, series, paying)
     if matures:
-        _in_pages(cycle, series, redemption)
+        _pay_in_pages(cycle, series, redemption)
 
 
-def _in_pages(cycle: Cycle, series: Series, body: tx.CouponPay | tx.Redeem) -> None:
+def _pay_in_pages(cycle: Cycle, series: Series, body: tx.CouponPay | tx.Redeem) -> None:
     """Plan a payment to all holders, perhaps after *pages*: partial payments with a ``limit``."""
     plan, sbp = cycle.plan, cycle.plan.participants.sbp
     if cycle.misses() and plan.one_in(3):  # the issuer can't pay at first
@@ -109,28 +115,28 @@ def _in_pages(cycle: Cycle, series: Series, body: tx.CouponPay | tx.Redeem) -> N
     cycle.wrong(sbp, [body])
 
 
-def _around_payment(cycle: Cycle, day: int) -> None:
+def _move_near_payment(cycle: Cycle, day: int) -> None:
     """Move to a round just before, during or after the payments of a business day."""
     cycle.wait(max(0, day * ROUNDS_PER_DAY + cycle.plan.stream.below(8) - cycle.round))
 
 
-def _pending_trade(cycle: Cycle, lot: Lot, day: int) -> None:
+def _plan_pending_trade(cycle: Cycle, lot: Lot, day: int) -> None:
     """Plan a trade that is agreed before the record date and ends after it."""
     plan, deal = cycle.plan, Trade(cycle, lot)
     if plan.one_in(4):
         deal.terms = replace(deal.terms, settlement_date=plan.date_of(day))
     deal.propose(cycle)
     if plan.one_in(6):
-        _around_payment(cycle, day + 1)
+        _move_near_payment(cycle, day + 1)
     deal.accept(cycle)
-    _around_payment(cycle, day)
+    _move_near_payment(cycle, day)
     if plan.one_in(5):
         deal.cancel(cycle)
     else:
         deal.settle(cycle)
 
 
-def _chain(cycle: Cycle, lot: Lot, day: int) -> None:
+def _plan_resale_chain(cycle: Cycle, lot: Lot, day: int) -> None:
     """Plan a chain of resales, all due the business day before ``day`` but settled late."""
     plan, deals = cycle.plan, list[Trade]()
     due = plan.date_of(day - 1) if day else plan.date_of(0) - timedelta(days=1)
@@ -144,11 +150,11 @@ def _chain(cycle: Cycle, lot: Lot, day: int) -> None:
     cycle.wait(3)
     for deal in deals:
         deal.accept(cycle)
-        _around_payment(cycle, day)
+        _move_near_payment(cycle, day)
         deal.settle(cycle)
 
 
-def _frozen(cycle: Cycle, lot: Lot, day: int) -> None:
+def _plan_record_date_freeze(cycle: Cycle, lot: Lot, day: int) -> None:
     """Plan a freeze of securities over the record date, under one order or two."""
     plan, account, unit = cycle.plan, lot.holder.securities, lot.series.denomination
     amount = tx.Money(lot.series.id, lot.amount)
@@ -156,7 +162,7 @@ def _frozen(cycle: Cycle, lot: Lot, day: int) -> None:
         freeze(cycle.branch(), account, replace(amount, amount=unit))
         amount = replace(amount, amount=lot.amount - unit)
     authority, lifting = freeze(cycle, account, amount)
-    _around_payment(cycle, day)
+    _move_near_payment(cycle, day)
     match plan.pick("lifted", "seized", "kept", "kept"):
         case "lifted":
             unfreeze(cycle, authority, lifting, unit)
@@ -170,9 +176,9 @@ def _frozen(cycle: Cycle, lot: Lot, day: int) -> None:
             unfreeze(cycle, authority, replace(lifting, amount=proceeds))
 
 
-def _moved(cycle: Cycle, lot: Lot, day: int) -> None:
+def _plan_payday_transfer(cycle: Cycle, lot: Lot, day: int) -> None:
     """Plan a voluntary or forced transfer of securities around a coupon's payment day."""
-    _around_payment(cycle, day)
+    _move_near_payment(cycle, day)
     if cycle.plan.one_in(2):
         transfer(cycle, lot)
     else:

@@ -41,7 +41,7 @@ def draw(cycle: Cycle) -> Tax:
     return tax
 
 
-def change_rates(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
+def change_tax_rates(cycle: Cycle, series: Series, lots: list[Lot]) -> None:
     """Add up to two transactions that change a holder's tax rate, after random waits. The holder is
     the owner of one of ``lots`` (holdings of the series), or held the series at genesis."""
     plan, participants = cycle.plan, cycle.plan.participants

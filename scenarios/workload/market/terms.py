@@ -23,11 +23,11 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.conventions import terms as terms_
 from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.conventions.currencies import UNIT_PLURALS
-from nodes.ledger.conventions.identifiers import valid_isin
+from nodes.ledger.conventions.identifiers import is_valid_isin
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4, coupon_dates
 from nodes.ledger.instruments.registry import INSTRUMENTS
 from nodes.ledger.instruments.validation import MAX_WEEKS, MAX_WHOLE_YEARS, MAX_YEARS
-from nodes.ledger.issuance.series import from_body
+from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import OPEN_ENDED, InstrumentName, Rules, Series
 from scenarios.support.rng import Stream
@@ -85,7 +85,7 @@ def _sukuk(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDefin
     return plan.pick(terms, replace(terms, coupon_e4=0))
 
 
-def _conventions(cycle: Cycle) -> terms_.Terms:
+def _draw_conventions(cycle: Cycle) -> terms_.Terms:
     """Choose random rounding, business-day and auction conventions, valid for bonds and bills."""
     plan = cycle.plan
     return terms_.Terms(
@@ -110,7 +110,7 @@ def _any_bill(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDe
     """A bill with random conventions."""
     plan = cycle.plan
     conventions = replace(
-        _conventions(cycle),
+        _draw_conventions(cycle),
         yield_basis=plan.pick(*get_args(terms_.YieldBasis)),
         day_count=plan.pick(None, *get_args(terms_.DayCount)[1:]),
     )
@@ -122,7 +122,7 @@ def _any_bond(cycle: Cycle, terms: tx.SeriesDefine, payday: date) -> tx.SeriesDe
     """A bond with random conventions, and a fixed, floating, zero or auctioned coupon."""
     plan = cycle.plan
     conventions = replace(
-        _conventions(cycle),
+        _draw_conventions(cycle),
         frequency=plan.pick(*get_args(terms_.Frequency)),
         day_count=plan.pick(None, *get_args(terms_.DayCount)),
         yield_day_count=plan.pick(None, None, plan.pick(*get_args(terms_.DayCount))),
@@ -161,7 +161,7 @@ def _with_coupon_terms(terms: tx.SeriesDefine) -> tx.SeriesDefine:
     They are drawn from a separate random stream, seeded by the ISIN, so that a seed gives the same
     remaining transactions with and without these terms.
     """
-    stream, dates = Stream(0, f"market/terms/{terms.isin}"), coupon_dates(from_body(terms))
+    stream, dates = Stream(0, f"market/terms/{terms.isin}"), coupon_dates(series_from_body(terms))
     if not terms.terms or not dates:
         return terms
     first = max(dates[0], stream.pick(dates[:2]) - timedelta(days=stream.pick((0, 1))))
@@ -214,7 +214,7 @@ TERMS: Final[dict[InstrumentName, Terms]] = {
 """The generator of terms for each instrument."""
 
 
-def define(cycle: Cycle, instrument: InstrumentName) -> Series:
+def define_random_series(cycle: Cycle, instrument: InstrumentName) -> Series:
     """Plan the definition of a random new series, and of any asset backing it; return it."""
     plan, participants = cycle.plan, cycle.plan.participants
     unit = INSTRUMENTS[instrument].DENOMINATION
@@ -226,7 +226,7 @@ def define(cycle: Cycle, instrument: InstrumentName) -> Series:
         issuer_account=participants.treasury,
         currency=plan.genesis.currency,
         isin=_isin(cycle),
-        rules=_rules(cycle, unit),
+        rules=_draw_transfer_rules(cycle, unit),
         sealed=plan.one_in(4),
     )
     terms = TERMS[instrument](cycle, common, plan.date_of(cycle.day + plan.pick(3, 4)))
@@ -239,7 +239,7 @@ def define(cycle: Cycle, instrument: InstrumentName) -> Series:
         terms = replace(terms, terms=replace(terms.terms or terms_.Terms(), tax=taxes.draw(cycle)))
     cycle.send(participants.mof, terms, participants.sbp)
     cycle.wrong(participants.mof, _wrong_terms(cycle, terms), participants.sbp)
-    series = from_body(terms)
+    series = series_from_body(terms)
     if terms.terms and terms.terms.coupon_type == "floating":
         _fix_rates(cycle.branch(), series)
     return series
@@ -255,7 +255,7 @@ def _after(terms: tx.SeriesDefine, day: date, periods: int) -> date:
 def _isin(cycle: Cycle) -> str:
     """A random ISIN with a valid check digit."""
     body = f"PK{cycle.plan.stream.below(10**9):09d}"
-    return next(isin for digit in range(10) if valid_isin(isin := f"{body}{digit}"))
+    return next(isin for digit in range(10) if is_valid_isin(isin := f"{body}{digit}"))
 
 
 def draw_limits(plan: Plan) -> dict[str, int]:
@@ -265,7 +265,7 @@ def draw_limits(plan: Plan) -> dict[str, int]:
     return {name: plan.stream.pick(LIMIT_VALUES[name]) for name in names}
 
 
-def _rules(cycle: Cycle, unit: int) -> Rules:
+def _draw_transfer_rules(cycle: Cycle, unit: int) -> Rules:
     """Draws the restrictions on transfers of a new series; mostly there are none."""
     # Ledger versions without such limits use no random number here, so old seeds give the same run.
     if cycle.plan.genesis.rules.holder_limits and cycle.plan.one_in(4):

@@ -7,7 +7,7 @@ import pytest
 import chainsim
 from chainsim.checks import CheckResult
 from chainsim.dashboard.app import App
-from chainsim.results.figures.money.totals import condense
+from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import Simulation, build
@@ -50,7 +50,7 @@ def test_the_dashboard_leaves_a_dead_branch_before_the_run_ends() -> None:
         until(app.run, at_us)
         measurement = app.run.simulation.measurement
         table = measurement.tables(app.run.now_us).settlements
-        assert app.scene().market.money.totals == condense(table).totals
+        assert app.scene().market.money.totals == summarise_settlements(table).totals
     assert measurement.forks.fork().measured == ("B",)
 
 

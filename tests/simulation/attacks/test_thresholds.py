@@ -4,7 +4,7 @@ import pytest
 
 import chainsim
 import consensus.types
-from chainsim.results.figures.validators.coalitions import Goal, thresholds
+from chainsim.results.figures.validators.coalitions import Goal, attack_thresholds
 from nodes.chain_spec import Clients
 from tests.simulation.attacks.thresholds import (
     Attempt,
@@ -45,7 +45,7 @@ def test_chainsims_arithmetic_gives_the_literal_thresholds(goal):
     for attempt in attempts(1):
         if attempt.goal == goal and attempt.protocol == "pbft" and is_hard(attempt):
             scenario = chainsim.load(document_of(attempt))
-            answer = thresholds(scenario, attempt.n)[GOALS[goal]].prospect(attempt.count)
+            answer = attack_thresholds(scenario, attempt.n)[GOALS[goal]].prospect(attempt.count)
             assert answer.value == attempt.expected, attempt
 
 

@@ -73,7 +73,7 @@ BUGS = {
     "liveness: has not verified checkpoint": (Observer, "_poll", lambda _: None),
     "liveness: verified no balance": (Round, "add_balance", skip_balances),
     "light-observers: missed the receipt": (proof_server, "evidence_of", withhold_from_a_party),
-    "light-observers: blamed an honest": (observer_round, "balance_under", lambda *_: None),
+    "light-observers: blamed an honest": (observer_round, "proven_balance", lambda *_: None),
     "light-observers: stopped without reason": (Observer, "_is_too_old", lambda _: True),
 }
 

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from chainsim.checks import NodeStatus
-from chainsim.results.history.final_state import standings
+from chainsim.results.history.final_state import node_statuses
 from consensus.pbft.replica import Replica
 from tests.simulation.runs import Run
 
@@ -18,7 +18,7 @@ HALF_DOWN = '[[faults]]\nkind = "crash"\nnodes = ["v1", "v2"]\nat = "1s"'
 def status_of_v0(faults: str, protocol: str = "pbft") -> NodeStatus:
     """The final status, encoded and decoded as between processes."""
     run = Run(faults, settings=("duration=3s", f"consensus.protocol={protocol}"))
-    encoded = msgspec.msgpack.encode(standings(run.simulation.world)["v0"])
+    encoded = msgspec.msgpack.encode(node_statuses(run.simulation.world)["v0"])
     return msgspec.msgpack.decode(encoded, type=NodeStatus)
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 import pytest
 
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
 from chainsim.runs.load_tests.utilisation import Utilisation
 from scenarios.loader import load_text
 
@@ -141,7 +141,7 @@ def test_bottleneck_names_the_build_limit_if_it_cuts_blocks_short():
     simulation = build(load_text(BASE, overrides=(*HEAVY, "consensus.qbft.max_build_percent=10")))
     measured = Utilisation(simulation, SECOND, 7 * SECOND)
     simulation.world.run(7 * SECOND)
-    assert identify(measured).settings[0] == "consensus.qbft.max_build_percent"
+    assert bottleneck_without_trial(measured).settings[0] == "consensus.qbft.max_build_percent"
 
 
 @pytest.mark.parametrize(("protocol", "warns"), [("besu", True), ("qbft", False)])

@@ -129,7 +129,7 @@ def test_rule_29_an_observer_that_skips_balance_proofs_fails_the_safety_check(
 ) -> None:
     _, result, _ = run(1, *FALSE_BALANCES)
     assert result.ok, failures(result)
-    monkeypatch.setattr(observer_round, "balance_under", credulous_balance)
+    monkeypatch.setattr(observer_round, "proven_balance", credulous_balance)
     monkeypatch.setattr(observer_round.Round, "_adds_up", lambda self, account: True)
     _, result, _ = run(1, *FALSE_BALANCES)
     broken = [check for check in result.checks if not check.ok and check.kind == "safety"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.report.wording.outcome.remarks import full_windows, lag
+from chainsim.report.wording.outcome.remarks import full_window_notes, lag
 from chainsim.results.values.summary import FaultLine, NodeLine, Term
 from chainsim.runs.build import build
 from chainsim.runs.load_tests.bottleneck import by_trial
@@ -36,7 +36,7 @@ def test_request_window_is_the_bottleneck_despite_one_saturated_validator_downli
     assert (found.busiest.node, found.busiest.resource) == ("v3", "downlink")
     assert found.busiest.busy_ppm > 500_000
     assert found.settings[0] == "genesis.policies.request_window"
-    assert "request_window" in next(full_windows(result.service))
+    assert "request_window" in next(full_window_notes(result.service))
 
 
 def node(name, height, *, up=True, terms=()):

@@ -7,7 +7,7 @@ from chainsim.dashboard.app import App
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.build import build
 from chainsim.studies.stress.findings.verdicts import verdict_on
-from chainsim.studies.stress.outages.targets import selectors_of
+from chainsim.studies.stress.outages.targets import target_selectors
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from tests.simulation.faults.two_sites import SECOND, failed_checks, fault, run, scenario
 from tests.unit.cli.printed import told
@@ -147,6 +147,6 @@ def test_stress_hits_the_standbys_of_an_owner_and_the_software_but_not_of_a_city
 
 
 def test_a_node_named_software_keeps_its_meaning_as_a_target():
-    assert selectors_of(load_text(MARKET), ["software"]) == ["all:validators"]
+    assert target_selectors(load_text(MARKET), ["software"]) == ["all:validators"]
     renamed = load_text(MARKET.replace('"v3"', '"software"'))
-    assert selectors_of(renamed, ["software"]) == ["software"]
+    assert target_selectors(renamed, ["software"]) == ["software"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.report.wording.outcome.concerns import without_effect
+from chainsim.report.wording.outcome.concerns import idle_fault_phrases
 from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import FaultLine, RunSummary
@@ -170,7 +170,7 @@ def test_a_repeated_fault_that_had_an_effect_once_leaves_the_closing_line_green(
 
 def test_summary_explains_the_commonest_ineffective_faults_and_only_counts_the_rest() -> None:
     lines = [FaultLine(kind="pause", nodes=(), from_us=0, nothing=reason) for reason in "abbcd"]
-    assert [phrase.text for phrase in without_effect(lines, 2)] == [
+    assert [phrase.text for phrase in idle_fault_phrases(lines, 2)] == [
         "2 pause faults did nothing: b",
         "1 pause fault did nothing: a",
         "2 other faults did nothing",

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.processes.local.feasibility import ignored_hardware
+from chainsim.processes.local.feasibility import ignored_hardware_note
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
 from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.trace import records
 from consensus.encoding import encode
@@ -126,7 +126,7 @@ def test_downlink_limits_all_senders_together(transport, kbit, payload) -> None:
     received = [it for it in run.moved if (it.what, it.node) == ("delivered", "v0")]
     assert requests[-1].at_us - SECOND == pytest.approx(time_us(requests), rel=0.02)
     assert run.busy_us("v0", "downlink") == pytest.approx(time_us(received), rel=0.02)
-    found = identify(run.utilisation)
+    found = bottleneck_without_trial(run.utilisation)
     assert found.busiest.busy_ppm > 980_000
     assert (found.resource, found.settings[0]) == ("downlink", "validators[0].downlink")
 
@@ -182,7 +182,7 @@ def test_slow_validators_delay_a_result_only_if_the_client_needs_them(slow) -> N
 )
 def test_bottleneck_names_the_per_validator_setting_that_causes_it(setting, named) -> None:
     run = Run('workload[0].rate="200/s"', f"validators[0].{setting}", period=(SECOND, 2 * SECOND))
-    assert identify(run.utilisation).settings[0] == named
+    assert bottleneck_without_trial(run.utilisation).settings[0] == named
 
 
 # Payloads
@@ -266,7 +266,7 @@ def test_block_is_proposed_as_soon_as_it_reaches_the_byte_limit(
     assert {len(block) for block in run.blocks[1:-1]} == {count}
     assert run.finals[-count - 1].at_us < 3 * SECOND  # only the last block waits for the interval
     if protocol == "qbft":
-        assert identify(run.utilisation).settings[0] == "consensus.block_max_bytes"
+        assert bottleneck_without_trial(run.utilisation).settings[0] == "consensus.block_max_bytes"
 
 
 @pytest.mark.slow
@@ -290,6 +290,6 @@ def test_real_nodes_name_the_hardware_values_that_they_ignore() -> None:
     settings = ("cpu.cores=2", 'validators[1].disk.fsync="1ms"', 'validators[2].downlink="1Mbit"')
     scenario = load_text(BASE, "machines", settings)
     ignored = "cpu.cores, validators[1].disk.fsync"
-    assert ignored_hardware(scenario, models_links=True).endswith(f": {ignored}.")
-    assert ignored_hardware(scenario, models_links=False).endswith("validators[2].downlink.")
-    assert ignored_hardware(load_text(BASE), models_links=False) == ""
+    assert ignored_hardware_note(scenario, models_links=True).endswith(f": {ignored}.")
+    assert ignored_hardware_note(scenario, models_links=False).endswith("validators[2].downlink.")
+    assert ignored_hardware_note(load_text(BASE), models_links=False) == ""

@@ -6,12 +6,12 @@ import pytest
 
 from chainsim import seats, vary
 from chainsim.dashboard.app import App
-from chainsim.dashboard.model.margin import margin
+from chainsim.dashboard.model.margin import quorum_margin
 from chainsim.report.replay.observed import recorded_requests
 from chainsim.report.wording.outcome.recovery import recovery_of
 from chainsim.report.wording.summary.validator_rows import leader_rows, outage_rows
 from chainsim.runs.folder_writing.recorded import run_recorded
-from chainsim.studies.stress.screening.refusals import obstacle_in
+from chainsim.studies.stress.screening.refusals import screening_obstacle
 from chainsim.support.exit_codes import Refused
 from consensus.pbft.replica import Replica
 from scenarios.errors import AdviceText
@@ -97,10 +97,10 @@ def test_a_sole_leader_that_censors_one_party_is_blamed_and_serves_the_others(pr
 
 def test_the_margin_counts_the_leaders_that_are_left():
     roles = {f"v{number}": "state" if number < 2 else "bank" for number in range(7)}
-    whole = margin(roles, roles, (), leaders=("v0", "v1"))
+    whole = quorum_margin(roles, roles, (), leaders=("v0", "v1"))
     assert (whole.more, whole.anyone) == (2, False)
-    assert margin(roles, list(roles)[1:], (), leaders=("v0", "v1")).critical == ("v1",)
-    assert margin(roles, list(roles)[2:], (), leaders=("v0", "v1")).lacks_leader
+    assert quorum_margin(roles, list(roles)[1:], (), leaders=("v0", "v1")).critical == ("v1",)
+    assert quorum_margin(roles, list(roles)[2:], (), leaders=("v0", "v1")).lacks_leader
 
 
 def test_the_dashboard_names_the_missing_leader():
@@ -197,7 +197,7 @@ def test_a_failover_needs_another_leader(tmp_path, outage, is_replaced):
 def test_models_of_the_usual_rotation_refuse_an_order_of_its_own():
     protocol = variant(Replica, "Reversed", leader=backwards, follows_leader=True)
     chosen = f"consensus.protocol={protocol}"
-    assert "follows_leader" in obstacle_in(load_text(DAY, overrides=[chosen]))
+    assert "follows_leader" in screening_obstacle(load_text(DAY, overrides=[chosen]))
     with pytest.raises(Refused, match="follows_leader"):
         seats(DAY, {"consensus.protocol": protocol})
     limit = ["expect.max_downtime_per_year=1h", 'reliability.validator={mtbf="99h",mttr="1h"}']

@@ -3,7 +3,7 @@
 import pytest
 
 from chainsim.report.replay.observed import observe
-from chainsim.report.wording.network.fork import account_of
+from chainsim.report.wording.network.fork import describe_fork
 from chainsim.report.wording.outcome.alarms import alarms
 from chainsim.results.judging.outcome import outcome_of
 from scenarios.loader import load_text
@@ -112,5 +112,5 @@ def test_halted_validator_is_not_said_to_fall_behind(forked):
 
 
 def test_fork_with_equal_transactions_says_what_differs(forked):
-    account = account_of(forked.fork, forked.clock, (), has_assets=True)
+    account = describe_fork(forked.fork, forked.clock, (), has_assets=True)
     assert "The versions of block 3 differ in their timestamp." in account.remarks

@@ -2,8 +2,8 @@
 
 import pytest
 
-from chainsim.cli.write_and_run.variation_table import _medians
-from chainsim.report.comparison.differences import _figures
+from chainsim.cli.write_and_run.variation_table import _median_cells
+from chainsim.report.comparison.differences import _figure_rows
 from chainsim.report.pages.tables import figures, key_figures
 from chainsim.report.wording.summary.rows import figure_rows
 from chainsim.results.judging.named_checks import named_complaints
@@ -85,10 +85,10 @@ def test_uptime_is_an_upper_bound_only_beside_a_fault_that_no_request_met(at, is
     assert limit.shown.got.startswith("an upper bound of 100 %, which is") == is_bound
     texts = (
         *named_complaints(summary, scenario_of(fault), ["uptime_ppm < 500000"]),
-        *_medians("uptime_ppm", [[measure(scenario_of(fault), ())]]),
+        *_median_cells("uptime_ppm", [[measure(scenario_of(fault), ())]]),
         figure_rows(summary)["service"],
         key_figures(summary)[0].label,
         " ".join(number.label for number in figures(summary)),
-        str([*_figures([summary, summary])]),
+        str([*_figure_rows([summary, summary])]),
     )
     assert {"upper bound" in text for text in texts} == {is_bound}

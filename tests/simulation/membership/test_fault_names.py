@@ -4,7 +4,7 @@ import pytest
 
 from chainsim.dashboard.actions.commands import execute
 from chainsim.runs.build import build
-from chainsim.studies.stress.outages.targets import selectors_of
+from chainsim.studies.stress.outages.targets import target_selectors
 from chainsim.testing import cluster
 from chainsim.trace.records import NodeChanged
 from scenarios.loader import load_text, resolved_toml
@@ -132,4 +132,4 @@ def test_crash_at_the_prompt_keeps_the_node_down(party):
 
 
 def test_name_of_an_admitted_institution_is_still_its_client_in_a_stress_test():
-    assert selectors_of(market("north"), ["North Bank"]) == ["north.desk"]
+    assert target_selectors(market("north"), ["North Bank"]) == ["north.desk"]

@@ -7,7 +7,7 @@ import pytest
 from chainsim.dashboard.actions.commands import execute
 from chainsim.runs.build import build
 from chainsim.studies.attack.members import Members
-from chainsim.studies.stress.outages.targets import selectors_of
+from chainsim.studies.stress.outages.targets import target_selectors
 from chainsim.studies.stress.screening.rows import Screening
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import Cluster, WrongUse, cluster
@@ -225,7 +225,7 @@ def test_only_a_marked_verb_makes_its_sender_a_user_late(mark: str, is_user: boo
 
 def test_a_stress_test_can_take_down_newcomers() -> None:
     scenario = market('steps = [{ onboard = "east", as = "bank" }, { admit = "east" }]')
-    assert {"east", "east.desk"} <= set(selectors_of(scenario, ["validator", "party"]))
+    assert {"east", "east.desk"} <= set(target_selectors(scenario, ["validator", "party"]))
     screening = Screening(scenario)
     assert "changes the validators" in str(screening.obstacle)
     assert screening.baseline.changes_validators

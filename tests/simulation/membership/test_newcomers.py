@@ -55,7 +55,7 @@ def test_a_jointly_registered_party_acts_once_it_is_registered(at):
 
 @pytest.mark.slow
 def test_the_takeover_fails_the_run_if_ledger_and_audit_both_lack_the_rule(monkeypatch):
-    monkeypatch.setattr(parties, "is_admitted_jointly", lambda *_: False)
+    monkeypatch.setattr(parties, "needs_two_authorities", lambda *_: False)
     monkeypatch.setattr(authority, "PRIVILEGED", ())
     assert outcome() == (4, ["authority"], [])
 

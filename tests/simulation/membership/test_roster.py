@@ -10,7 +10,7 @@ import chainsim
 from chainsim.dashboard.actions.commands import execute
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.notices import Notice
-from chainsim.runs.assembly.byzantine_validators import hostile_validators
+from chainsim.runs.assembly.byzantine_validators import find_byzantine_validators
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.folder_writing.recorded import summarise
 from consensus.common.ballot import Ballot
@@ -151,7 +151,7 @@ def test_the_dry_run_stops_once_it_knows_the_byzantine_validators():
         world.run(scenario.duration, stop=is_resolved)
         stops_us.append(world.now_us)
 
-    assert hostile_validators(build(scenario).world, scenario, dry_run) == {"v0"}
+    assert find_byzantine_validators(build(scenario).world, scenario, dry_run) == {"v0"}
     assert stops_us[0] < 600_000
 
 

@@ -15,8 +15,8 @@ from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.loader import load
 from scenarios.loading.stage1_read.by_hand import example
-from scenarios.loading.stage1_read.fault_line import stated_table
-from scenarios.syntax.toml_writer import inline
+from scenarios.loading.stage1_read.fault_line import stated_fault_table
+from scenarios.syntax.toml_writer import to_inline_toml
 from tests.cases import sized
 from tests.unit.dashboard.support import live, until
 
@@ -49,11 +49,11 @@ def test_example_of_the_help_gives_the_same_run_everywhere(kind):
     settings = [*QUICK, *(["=".join(size)] if size else [])]
     if "at=" not in line and kind != "stage":  # the interfaces differ in their default time
         line += " at=5s"
-    table = stated_table(line)
+    table = stated_fault_table(line)
     base, base_digest = without_faults(*settings)
-    in_file = load("sandbox", [*settings, f"faults=[{inline(table)}]"])
+    in_file = load("sandbox", [*settings, f"faults=[{to_inline_toml(table)}]"])
     assert load("sandbox", [*settings, f"--fault={line}"]).faults == in_file.faults
-    assert load("sandbox", [*settings, f"faults=[{inline(line)}]"]).faults == in_file.faults
+    assert load("sandbox", [*settings, f"faults=[{to_inline_toml(line)}]"]).faults == in_file.faults
 
     prompt, kit = live(base), cluster(scenario=base)
     if kind not in ("stage", "late-start"):  # these two begin at time 0

@@ -4,7 +4,7 @@ import pytest
 
 import chainsim as api
 from chainsim.dashboard.actions.commands import execute
-from chainsim.studies.stress.outages.targets import partly_tested_notes, selectors_of
+from chainsim.studies.stress.outages.targets import partly_tested_notes, target_selectors
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import cluster
 from scenarios.loader import load
@@ -99,4 +99,4 @@ ONLY_PARTY = "Only the party ministry was tested; for its validator, use --targe
 )
 def test_stress_says_which_half_of_an_institution_it_tested(words, expected):
     market = load("sandbox")
-    assert list(partly_tested_notes(market, words, selectors_of(market, words))) == expected
+    assert list(partly_tested_notes(market, words, target_selectors(market, words))) == expected

@@ -118,7 +118,7 @@ def test_starting_an_outage_before_the_draw_is_no_remedy():
 
 def test_the_summary_calls_the_debt_of_an_unfinished_day_unknown():
     day = CreditDay(date=None, party="alder", currency="EUR", line=9, peak_use=6, overnight=None)
-    *_, last = credit_wording.caveats(Settlements(credit=credit_totals([day])), str)
+    *_, last = credit_wording.credit_caveats(Settlements(credit=credit_totals([day])), str)
     assert last == "the last day has not ended, so its overnight credit is unknown"
 
 

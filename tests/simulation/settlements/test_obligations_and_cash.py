@@ -157,12 +157,12 @@ def interest_at_settlement(patch: pytest.MonkeyPatch) -> None:
 
 
 def unlisted_refunds(patch: pytest.MonkeyPatch) -> None:
-    of_shares = offers.of_shares
+    of_shares = offers.allotment_and_refund_rows
 
     def without(*arguments: Any) -> list[Movement]:
         return [it for it in of_shares(*arguments) if it.kind != "refund"]
 
-    patch.setattr(offers, "of_shares", without)
+    patch.setattr(offers, "allotment_and_refund_rows", without)
 
 
 def cancelled_offer(*settings: str) -> Scenario:

@@ -4,8 +4,8 @@ import pytest
 from rich.console import Console
 
 import chainsim
-from chainsim.report.pages.tables import figure_names
-from chainsim.report.terminal.timeline import loads
+from chainsim.report.pages.tables import bid_column_headings
+from chainsim.report.terminal.timeline import workload_rows
 from chainsim.report.terminal.timeline_chart import timeline
 from chainsim.report.wording.settlements.obligations import result
 from chainsim.runs.folder_writing.recorded import run_recorded
@@ -38,12 +38,12 @@ def test_summary_has_a_row_for_each_auction_and_bids_only_for_the_failed_one(sum
 
 
 def test_chart_of_the_plan_has_one_row_for_all_auctions():
-    _, row = loads(load_text(TEXT))
+    _, row = workload_rows(load_text(TEXT))
     assert (row.label, row.note) == ("4 auctions", "20 transactions")
 
 
 def test_report_headings_name_the_currency_of_the_series_and_the_keys_stay(auctions):
-    headings = figure_names(auctions[0])
+    headings = bid_column_headings(auctions[0])
     assert headings["realised_pkr_m"] == "realised USD m"
     assert "pkr" not in " ".join(headings.values()).lower()
 

@@ -53,7 +53,7 @@ def coupons_never_over() -> Patch:
         act.note("days_late", 0)
         return replace(coupon, last="", paid=0)
 
-    return swapped((coupons, "_finish", finish))
+    return swapped((coupons, "_finish_coupon", finish))
 
 
 def redeemed_on_the_books_only() -> Patch:
@@ -72,7 +72,7 @@ def redeemed_twice() -> Patch:
 
 
 def licences_ignored_at_settlement() -> Patch:
-    return swapped((settlement, "firm_of", lambda act, account: None))
+    return swapped((settlement, "exchange_of", lambda act, account: None))
 
 
 def no_cap() -> Patch:
@@ -82,7 +82,7 @@ def no_cap() -> Patch:
         used = act.get(PROGRAMME) or Programme()
         act.put(PROGRAMME, Programme(used.locked_cents + cents))
 
-    return swapped((auction_outcome, "reserve", count))
+    return swapped((auction_outcome, "count_against_cap", count))
 
 
 def locked_rounded_down() -> Patch:
@@ -126,14 +126,14 @@ def anything_revealed() -> Patch:
 
 def assets_back_many() -> Patch:
     """One federal asset may back several sukuk."""
-    return swapped((series, "encumber", lambda act, new: None))
+    return swapped((series, "encumber_backing_asset", lambda act, new: None))
 
 
 def any_allotment() -> Patch:
     """The State Bank's allotment is accepted without recomputation."""
 
     def allot(act: TxContext, body: AuctionAllot) -> None:
-        auction = auction_outcome.in_state(act, body.auction, "CLOSED")
+        auction = auction_outcome.auction_in_state(act, body.auction, "CLOSED")
         for bid in auction_outcome.bids_of(act, auction):
             for item in body.allotments:
                 if (item.dealer, item.reference) == (bid.dealer, bid.reference):
@@ -160,11 +160,11 @@ def approvals_last() -> Patch:
 
 
 def identities_never_go() -> Patch:
-    return swapped((claims, "_registrar_of", lambda act, subject: False))
+    return swapped((claims, "_is_registrar_of", lambda act, subject: False))
 
 
 def no_travel_rule() -> Patch:
-    return swapped((compliance, "firm_of", lambda act, account: None))
+    return swapped((compliance, "exchange_of", lambda act, account: None))
 
 
 def frozen_goes_first() -> Patch:
@@ -188,12 +188,12 @@ def frozen_earns_free_cash() -> Patch:
 
 def claims_forgotten() -> Patch:
     """The seller of a late-settling trade keeps the coupon."""
-    return swapped((settlement, "pass_on", lambda act, instruction: None))
+    return swapped((settlement, "pass_claims_to_buyer", lambda act, instruction: None))
 
 
 def late_issues_lose() -> Patch:
     """Securities issued late do not earn the coupon recorded meanwhile."""
-    return swapped((auction_outcome, "owe_since", lambda *_: None))
+    return swapped((auction_outcome, "credit_missed_coupons", lambda *_: None))
 
 
 def pauses_do_nothing() -> Patch:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from chainsim.api.chains import verify_folder
-from chainsim.report.wording.settlements.money import defaulted
+from chainsim.report.wording.settlements.money import defaulted_phrase
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import RunSummary
 from scenarios import loader
@@ -42,7 +42,7 @@ def check_shipped_run(summary: RunSummary, scenario: Scenario) -> None:
     missed = [check for check in summary.checks if check.kind == "coverage" and check.findings]
     assert not missed, missed
     assert "expect.beside" not in text, "a scenario with faults and losses must compare"
-    if not outcome_of(summary).violated and not defaulted(summary.money):
+    if not outcome_of(summary).violated and not defaulted_phrase(summary.money):
         assert fits_one_screen(summary, scenario), brief(summary, scenario)
     verification = verify_folder(Path(summary.run_dir))
     assert verification.intact, verification

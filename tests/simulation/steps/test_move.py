@@ -10,7 +10,7 @@ from chainsim.testing import cluster
 from scenarios.loader import load_text
 from scenarios.market.genesis import cheap_genesis, cheap_keys
 from scenarios.plan.submissions import submissions
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.verbs.kinds.move import RECENT_ACCOUNTS
 from tests.simulation.steps.moving_market import (
     BY_ORDER,
@@ -356,7 +356,9 @@ def back_and_forth(count, subject="ida", **fields):
 def test_the_plan_grows_linearly_with_the_number_of_moves(subject):
     def planned(count):
         steps = (*back_and_forth(1), *back_and_forth(count, subject)[1:])
-        scenario = load_text(MARKET, overrides=[f"steps={inline(list(steps))}", "duration=1h"])
+        scenario = load_text(
+            MARKET, overrides=[f"steps={to_inline_toml(list(steps))}", "duration=1h"]
+        )
         return len(list(submissions(scenario, cheap_genesis(scenario), cheap_keys(scenario))))
 
     assert planned(60) - planned(40) == planned(40) - planned(20) > 0

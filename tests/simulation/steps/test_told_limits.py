@@ -10,7 +10,7 @@ from chainsim.report.wording.names import Names
 from chainsim.report.wording.summary.events import event_rows
 from chainsim.report.wording.summary.rows import figures
 from chainsim.report.wording.summary.table import Topic
-from chainsim.support.text.holder_limits import usage
+from chainsim.support.text.holder_limits import format_limit_usage
 from tests.simulation.steps.limited_market import MILLION, market, ran, sale
 
 pytestmark = pytest.mark.slow
@@ -81,4 +81,4 @@ def test_a_slight_excess_has_enough_digits_to_be_seen():
     document["genesis"]["series"][0]["denomination"] = "1000 USD"
     (limit,) = ran(document).summary.highlights.above_limits
     assert limit.used == Decimal("20.0025")
-    assert usage(replace(limit, used=Decimal("20.00"))) == "over 20 % of 20 %"
+    assert format_limit_usage(replace(limit, used=Decimal("20.00"))) == "over 20 % of 20 %"

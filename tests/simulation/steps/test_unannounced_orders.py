@@ -5,7 +5,7 @@ from datetime import date
 
 import pytest
 
-from chainsim.studies.stress.screening.rows import Screening, screened
+from chainsim.studies.stress.screening.rows import Screening, screen_tasks
 from tests.properties.attacks import load
 from tests.properties.order_days import (
     ORDERS,
@@ -143,7 +143,7 @@ def test_screening_says_that_it_cannot_judge_a_race(schema, wait):
 
 def test_screening_agrees_on_the_lower_bound_of_an_earlier_schema():
     trial = run(market([order(30), FLIGHT], [OUTAGE], 4))
-    impacts = screened({0: (trial.scenario, ())})[0].money.impacts
+    impacts = screen_tasks({0: (trial.scenario, ())})[0].money.impacts
     assert impacts == trial.summary.money.impacts
     assert impacts[0].escaped_at_least
 

@@ -9,7 +9,7 @@ import pytest
 import chainsim
 from chainsim.report.replay.observed import recorded_requests
 from chainsim.results.figures.money.running import RunningTable
-from chainsim.results.figures.money.totals import condense
+from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.runs.build import build
 from chainsim.runs.legacy import RELEASES
 from chainsim.testing import CheckFailed, cluster
@@ -126,7 +126,7 @@ def test_running_table_counts_the_same_delays_as_the_final_one():
     simulation = build(chainsim.load(market(text)))
     measurement = simulation.measurement
     running = RunningTable(measurement.settlements, measurement.log, measurement.requests(0))
-    (final,) = condense(simulation.run().measures.tables.settlements).totals
+    (final,) = summarise_settlements(simulation.run().measures.tables.settlements).totals
     (live,) = running.read(simulation.world.now_us).money.totals
     assert live.delayed.count > 1
     assert (live.delayed, live.longest_delay_us) == (final.delayed, final.longest_delay_us)

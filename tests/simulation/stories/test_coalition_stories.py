@@ -2,7 +2,7 @@
 
 import pytest
 
-from chainsim.report.wording.settlements.changes import headline
+from chainsim.report.wording.settlements.changes import changes_headline
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text
@@ -122,7 +122,7 @@ def test_a_vetoed_freeze_is_blamed_on_censorship():
     assert story.startswith("50.00 PKR escaped a freeze")
     assert "censored 1 freeze of regulator" in story
     assert "censored the ledger accepted the freeze in the end |" in story
-    assert "1 from censorship" in headline(summary.changes)
+    assert "1 from censorship" in changes_headline(summary.changes)
     assert summary.throughput_remark == "100 % final on the day"
 
 

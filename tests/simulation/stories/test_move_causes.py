@@ -8,7 +8,7 @@ import pytest
 import chainsim
 from chainsim.results.values.summary import RunSummary
 from chainsim.studies.planning.money import Money
-from chainsim.studies.stress.findings.reasons import of_failure
+from chainsim.studies.stress.findings.reasons import describe_failure
 from tests.unit.cli.printed import brief_words, fits_one_screen
 
 pytestmark = pytest.mark.slow
@@ -179,5 +179,5 @@ def test_refused_issue_has_its_planned_time_and_source(buyer):
 
 def test_stress_test_names_the_move_behind_a_failure():
     [setback] = run([BUY, MOVE], "bank").summary.money.setbacks
-    _, why = of_failure(setback, Money())
+    _, why = describe_failure(setback, Money())
     assert why.endswith(f"{OVERTOOK} a sale while bank was absent")

@@ -4,7 +4,7 @@ import pytest
 
 import chainsim
 from chainsim.report.wording.settlements.money import attributed
-from chainsim.report.wording.settlements.obligations import attribution
+from chainsim.report.wording.settlements.obligations import fault_attribution
 from chainsim.runs.baseline import WITH_BASELINE
 from tests.unit.cli.printed import told
 
@@ -75,7 +75,7 @@ def test_a_missed_order_that_another_replaces_keeps_its_cause_and_is_no_net_loss
     assert money.impacts[0].value_failed_or_late == 0
     assert attributed(money, "it failed", "failed") == "it failed"
     (row,) = (row for row in money.details.worst if row.outcome == "failed")
-    assert attribution(row) == f"cause: {WINNER} was absent"
+    assert fault_attribution(row) == f"cause: {WINNER} was absent"
     assert "with or without the faults" not in told(summary).lower()
 
 

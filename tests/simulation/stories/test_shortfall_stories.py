@@ -10,10 +10,10 @@ import pytest
 import chainsim
 from chainsim.api.loading import load
 from chainsim.dashboard.app import App
-from chainsim.report.pages.ledger import measures
+from chainsim.report.pages.ledger import read_ledger_measures
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.reserves import backing_of
-from chainsim.support.text.quantities import ppm_percent
+from chainsim.support.text.quantities import format_ppm_percent
 from tests.unit.dashboard.support import box, live, screen, until
 
 pytestmark = pytest.mark.slow
@@ -67,7 +67,7 @@ def pages(document: dict, run: chainsim.Run) -> list[str]:
     """The token's page, the programme, the report's first screen and the dashboard's panel."""
     app = App(live(load(document)), 1_000)
     until(app.run, 40_000_000)
-    in_report = measures(run.folder, load(document)).warnings
+    in_report = read_ledger_measures(run.folder, load(document)).warnings
     texts = repr(run.chain.holders("TEA")), repr(run.chain.programme()), str(in_report)
     panel = " ".join(box(screen(app, 80, 24), "tokens"))
     return [" ".join(text.split()) for text in (*texts, panel)]
@@ -75,7 +75,7 @@ def pages(document: dict, run: chainsim.Run) -> list[str]:
 
 def test_the_smallest_shortfall_does_not_read_as_fully_backed():
     backing = backing_of(10**12 - 1, 10**12, int)
-    assert (backing.missing, ppm_percent(backing.backed_ppm)) == (1, "99.99 %")
+    assert (backing.missing, format_ppm_percent(backing.backed_ppm)) == (1, "99.99 %")
 
 
 def test_a_refused_attestation_is_a_shortfall_with_the_business_done_since(tmp_path):

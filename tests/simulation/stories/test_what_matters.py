@@ -8,7 +8,7 @@ from rich.console import Console
 
 from chainsim.cli.write_and_run.variation_table import tables
 from chainsim.dashboard.app import App
-from chainsim.dashboard.model.scene import statements
+from chainsim.dashboard.model.scene import verdict_statements
 from chainsim.report.terminal.summary import print_summary
 from chainsim.report.wording.outcome.verdict import full_verdict, verdict
 from chainsim.report.wording.settlements import money as wording
@@ -34,7 +34,7 @@ def run(workloads, *faults, settings=()):
     summary = from_json(to_json(summarise(market, result, 0)).encode())
     assert outcome_of(summary) == outcome_of(result)
     assert summary.exit_code == 0
-    return summary, str(statements(result))
+    return summary, str(verdict_statements(result))
 
 
 def queued(at, source, target, amount, more=""):

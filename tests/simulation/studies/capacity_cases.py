@@ -77,7 +77,7 @@ def search(settings: tuple[str, ...], low: str, high: str) -> Capacity:
 def finished(searching: CapacitySearch, low: str, high: str) -> Capacity:
     """Runs a whole search in this process."""
     with workers(1) as (executor, _):
-        [found] = api._finished(executor, [searching.steps(Search(low, high))])
+        [found] = api._run_seed_searches(executor, [searching.steps(Search(low, high))])
     return found
 
 

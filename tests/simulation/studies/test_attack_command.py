@@ -5,7 +5,7 @@ import pytest
 import chainsim
 from chainsim.results.figures.validators.coalitions import Prospect
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
-from chainsim.studies.attack.findings import findings_of
+from chainsim.studies.attack.findings import attack_findings
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.attack.plans import AttackPlan, Planner
 from chainsim.studies.attack.values import Aim, Answer, GoalResult
@@ -104,7 +104,7 @@ def test_the_entry_node_through_which_days_and_auctions_open_gets_no_assurance(m
     row = Planner(market).plan(goal)
     assert (row.needs, row.answer, row.means) == (1, "not excluded", "entry-node")
     by_seats = GoalResult(goal=goal, needs=2, prospect=Prospect.CERTAIN, answer=Answer.YES)
-    assert findings_of(market, [by_seats]).remedy.prevents == ()
+    assert attack_findings(market, [by_seats]).remedy.prevents == ()
 
 
 def test_a_removal_without_enough_signatures_is_refused_by_the_ledger_itself():

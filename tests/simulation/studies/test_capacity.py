@@ -201,7 +201,7 @@ def model(monkeypatch: pytest.MonkeyPatch, template: RunRow) -> Callable[[Model]
             return modelled(growth, load.scenario, (), load).load.served_per_hour
 
         monkeypatch.setattr(searching, "measure", partial(modelled, growth))
-        monkeypatch.setattr(searching, "rough_rate", rough_rate)
+        monkeypatch.setattr(searching, "estimate_hourly_rate", rough_rate)
         monkeypatch.setattr(searching, "bottleneck_by_trial", lambda scenario, load: None)
 
     return use
@@ -358,7 +358,7 @@ def test_search_for_a_rate_needs_one_overload_and_one_confirmation(ends, tried, 
 @pytest.mark.usefixtures("fluid")
 @pytest.mark.parametrize(("high", "least"), [("95.55/s", 95.55), ("100000/s", 90)])
 def test_search_recovers_from_a_probe_that_serves_nothing(monkeypatch, high, least) -> None:
-    monkeypatch.setattr(searching, "rough_rate", lambda load: 0)
+    monkeypatch.setattr(searching, "estimate_hourly_rate", lambda load: 0)
     found = predicted_search("1/s", high)
     assert least <= float(found.passed.value.removesuffix("/s")) <= 100
 

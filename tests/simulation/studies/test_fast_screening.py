@@ -14,7 +14,7 @@ from chainsim.studies.stress.screening.market import Market
 from chainsim.studies.stress.screening.net_debits import NetDebits
 from chainsim.studies.stress.screening.probe import Probe
 from chainsim.studies.stress.screening.punctual import Punctual
-from chainsim.studies.stress.screening.rows import routes
+from chainsim.studies.stress.screening.rows import fresh_markets
 from nodes.ledger.plain_payments import PlainPayments
 from nodes.ledger.queues import queue_rules
 from tests.simulation.studies.screened_day import DAY
@@ -47,7 +47,7 @@ def path_of(text):
     setup = build(undisturbed(load(text)))
     pace, _ = network()
     baseline = Undisturbed(setup, pace)
-    return next(routes(setup, pace, baseline)), baseline, Market(setup, pace)
+    return next(fresh_markets(setup, pace, baseline)), baseline, Market(setup, pace)
 
 
 def test_both_paths_agree_over_two_days_with_credit_trades_a_log_and_urgent_payments():

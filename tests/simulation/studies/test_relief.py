@@ -8,7 +8,7 @@ import pytest
 
 import chainsim
 from chainsim.api.varying import cells
-from chainsim.report.wording.network.steady_load import limit_of
+from chainsim.report.wording.network.steady_load import load_limit_of
 from chainsim.studies.planning.variation import measure
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
@@ -50,7 +50,7 @@ def test_trial_names_the_setting_whose_relief_helps(rate, settings, relief):
     load = load_of(rate, *settings)
     tested = load.bottleneck.relief
     assert f"{tested.setting}={tested.value}" == relief
-    assert load.bottleneck.settings == (limit_of(load).name,) == (tested.setting,)
+    assert load.bottleneck.settings == (load_limit_of(load).name,) == (tested.setting,)
     assert tested.after_per_hour > 1.25 * tested.before_per_hour
 
 
@@ -64,13 +64,13 @@ def test_trial_without_a_gain_names_no_limit(monkeypatch):
     monkeypatch.setattr("chainsim.runs.load_tests.relief.MAX_TRIES", 1)
     load = load_of(9, *BLOCKS_OF_FIVE, "consensus.block_max_bytes=1600")
     assert (load.bottleneck.is_tested, load.bottleneck.settings) == (True, ())
-    assert not limit_of(load).name
+    assert not load_limit_of(load).name
 
 
 def test_load_too_large_for_a_trial_gives_candidates_and_an_option_that_tests_them(monkeypatch):
     monkeypatch.setattr("chainsim.runs.load_tests.relief.MAX_REQUESTS", 300)
     load = load_of(9, *BLOCKS_OF_FIVE)
-    assert (load.bottleneck.is_tested, limit_of(load).name) == (False, "")
+    assert (load.bottleneck.is_tested, load_limit_of(load).name) == (False, "")
     assert load.bottleneck.settings[0] == "consensus.block_max_txs"
     path, value = re.search(r"--vary (\S+)=5,(\d+)$", load.bottleneck.description).groups()
     assert load_of(9, *BLOCKS_OF_FIVE, f"{path}={value}").keeps_up

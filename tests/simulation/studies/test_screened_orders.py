@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.studies.planning.variation import measure
-from chainsim.studies.stress.screening.rows import Screening, screened
+from chainsim.studies.stress.screening.rows import Screening, screen_tasks
 from tests.simulation.studies.order_market import PAYMENT, SALE, market
 
 pytestmark = pytest.mark.slow
@@ -21,7 +21,7 @@ ORDERS = {
 
 def screened_starts(steps, starts, **fault):
     tasks = {start: (market(steps, at=f"{start}s", **fault), ()) for start in starts}
-    return sorted(screened(tasks))
+    return sorted(screen_tasks(tasks))
 
 
 @pytest.mark.parametrize("kind", ORDERS)
@@ -37,7 +37,7 @@ def test_only_outages_at_an_order_or_its_lifting_are_not_screened(kind):
 )
 def test_a_screened_row_counts_no_blocked_business_as_harm(order, other, harms):
     task = market([(100, other), (1000, order), (1100, SALE)], at="3000s"), ()
-    assert screened({0: task})[0].money.harms == measure(*task).money.harms == harms
+    assert screen_tasks({0: task})[0].money.harms == measure(*task).money.harms == harms
 
 
 def test_the_margin_after_an_outage_grows_with_its_backlog():
@@ -53,7 +53,7 @@ def test_an_order_during_a_validators_lasting_outage_is_not_screened():
     for start in (50, 1100):
         scenario = market(steps, at=f"{start}s", nodes=["v3"])
         tasks[start] = replace(scenario, faults=(replace(scenario.faults[0], for_=None),)), ()
-    assert list(screened(tasks)) == [1100]
+    assert list(screen_tasks(tasks)) == [1100]
 
 
 @pytest.mark.parametrize(

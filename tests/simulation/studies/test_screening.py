@@ -186,10 +186,10 @@ def test_rows_of_a_small_market_share_a_fork_and_equal_those_screened_alone(
         for time in ("16:30", "09:00", "12:00")
     ]
     tasks = {index: (load(DAY, point), point) for index, point in enumerate(points)}
-    alone = {index: rows.screened({index: task})[index] for index, task in tasks.items()}
+    alone = {index: rows.screen_tasks({index: task})[index] for index, task in tasks.items()}
     monkeypatch.setattr(rows, "MAX_REPLAYED", max_replayed)
     with patch.object(Forks, "start", autospec=True, side_effect=Forks.start) as start:
-        assert rows.screened(tasks) == alone
+        assert rows.screen_tasks(tasks) == alone
     assert start.call_count == forks
 
 

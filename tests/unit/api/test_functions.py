@@ -148,7 +148,7 @@ def test_every_public_name_can_be_imported_from_the_package():
 def test_external_protocol_command_runs_only_if_the_caller_passes_it_explicitly():
     first = chainsim.run(SCENARIO, command=command(), out="runs")
     assert first.ok
-    assert commands.allowed() == ()
+    assert commands.allowed_commands() == ()
     stored = chainsim.open_run()
     assert stored.transactions == first.transactions
     for call in (chainsim.run, chainsim.sweep, lambda it: chainsim.vary(it, {"seed": [1]})):

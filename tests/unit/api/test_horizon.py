@@ -8,7 +8,7 @@ import pytest
 
 import chainsim
 from chainsim.runs.build import build
-from chainsim.studies.planning.cost_figures import Costs, Idle, projected
+from chainsim.studies.planning.cost_figures import Costs, Idle, with_yearly_projection
 from chainsim.studies.planning.disk_use import DiskUse, State
 from chainsim.studies.planning.horizon import Horizon, Year, horizon_of
 from chainsim.studies.planning.usage import Meter, Work
@@ -46,7 +46,7 @@ def disk(state: State, _growth: State) -> DiskUse:
 
 def test_costs_use_the_measured_load_in_market_hours_and_idle_traffic_otherwise() -> None:
     horizon = Horizon(7 * HOUR_US, (Year(365, 250), Year(366, 240)))
-    costs = projected(measured(10, horizon), State(5, 500), State(1, 30), 200, disk)
+    costs = with_yearly_projection(measured(10, horizon), State(5, 500), State(1, 30), 200, disk)
     # A business day has 25,200 s of load and 61,200 idle seconds.
     assert costs.traffic(horizon.business_day) == {"a > b": 2_520_000 + 36_720, "a > a": 24_480}
     assert costs.work_in(horizon.business_day)["v0"].signatures == 50_400 + 612
@@ -61,7 +61,7 @@ def test_costs_use_the_measured_load_in_market_hours_and_idle_traffic_otherwise(
 
 
 def test_yearly_cost_figures_are_not_computed_from_rounded_daily_figures() -> None:
-    costs = projected(measured(50_000, Horizon()), State(0, 0), State(1, 30), 0, disk)
+    costs = with_yearly_projection(measured(50_000, Horizon()), State(0, 0), State(1, 30), 0, disk)
     assert costs.per_day(1) == 2  # 1.728
     assert costs.state_entries_after_a_year == 631  # 630.72
 

@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.checks.safety.containers import bounds_of, excesses
+from chainsim.checks.safety.containers import container_bounds, excesses
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.runs.build import Simulation, build
 from consensus.common.checkpoints import Checkpoints
@@ -88,7 +88,7 @@ def test_every_mutable_container_has_a_bound_or_an_exemption(protocol: str, id_:
     node = simulation.world.node(id_)
     found = dict(containers(node))
     assert len(found) >= 3
-    bounds = bounds_of(node, simulation.parameters.limits)
+    bounds = container_bounds(node, simulation.parameters.limits)
     bounded = {id(container) for bound in bounds for container in bound.containers.values()}
     assert [path for path, container in found.items() if id(container) not in bounded] == []
 
@@ -100,7 +100,7 @@ class Subclass(Replica):
 def test_replica_subclass_gets_only_the_memory_bounds_of_the_generic_validator() -> None:
     simulation = build(load("quick", (f"consensus.protocol={__name__}:Subclass",)))
     simulation.run()
-    bounds = bounds_of(
+    bounds = container_bounds(
         simulation.world.node(simulation.context.committee.ids[0]), simulation.parameters.limits
     )
     owners = {name.partition(".")[0] for bound in bounds for name in bound.containers}

@@ -17,7 +17,7 @@ def register(desk, signers, id_, role):
 @pytest.fixture
 def flawed(monkeypatch):
     """A ledger of version 8 without joint admission, and an audit that shares the mistake."""
-    monkeypatch.setattr(parties, "is_admitted_jointly", lambda *_: False)
+    monkeypatch.setattr(parties, "needs_two_authorities", lambda *_: False)
     monkeypatch.setattr(authority, "PRIVILEGED", ())
     return TracedDesk()
 

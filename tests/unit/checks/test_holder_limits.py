@@ -146,7 +146,7 @@ def offer_in_pages() -> TracedDesk:
 
 
 def edited(right: str, wrong: str) -> Edit:
-    return limits, "check_limits", right, wrong
+    return limits, "check_holder_limits", right, wrong
 
 
 def dropped(code: str) -> Edit:
@@ -156,7 +156,12 @@ def dropped(code: str) -> Edit:
 ABROAD = purchases(max_abroad_e4=300_000)
 SHARE = purchases(max_share_e4=300_000)
 NEVER_WAKES = (matching, "blockers", "dict.fromkeys(probe.read, 0)", "{}")
-UNCHECKED_SEIZURE = (restraint, "forced_transfer", "check_limits(", "(lambda *_, **__: None)(")
+UNCHECKED_SEIZURE = (
+    restraint,
+    "forced_transfer",
+    "check_holder_limits(",
+    "(lambda *_, **__: None)(",
+)
 NEVER_ENDS = (TxContext, "lockups", "self.today_or_first()", "date.min")
 REFUSAL = "no-wrongful-refusal"
 

@@ -21,19 +21,24 @@ pytestmark = pytest.mark.slow
 
 LOSSY = ("network.loss=0.2",)
 LAPSES: dict[str, Edit] = {
-    "would not send block": (catch_up, "_follows", "now.stable >=", "now.stable >"),
-    "would not prove its stable": (catch_up, "_follows", "now.executed >=", "now.executed <"),
+    "would not send block": (catch_up, "_keeps_progress", "now.stable >=", "now.stable >"),
+    "would not prove its stable": (
+        catch_up,
+        "_keeps_progress",
+        "now.executed >=",
+        "now.executed <",
+    ),
     "is ahead": (catch_up.CatchUp, "_claimed", "max(self._target, sequence)", "0"),
     "repeated at once": (catch_up.CatchUp, "on_status", "core.now_us - heard_us <", "0 >"),
     "would not forward": (Requests, "forward", "digest not in self", "digest in self"),
     "its forward timer": (Requests, "timer_fired", "self._due_us = None", "pass"),
     "intervals, instead of 2": (catch_up.CatchUp, "is_my_turn", "% n <", "% n <="),
     "would not lease": (Leases, "heights", "now_us < until_us", "True"),
-    "once while a peer asks": (BlockFeed, "answer", "max(sent, before.sent)", "sent"),
+    "once while a peer asks": (BlockFeed, "answer", "max(sent, previous.sent)", "sent"),
     "its idle STATUS": (BackOff, "tick", "peer not in heard_us", "peer in heard_us"),
-    "older than": (catch_up, "_follows", "now.executed >= before.executed", "True"),
+    "older than": (catch_up, "_keeps_progress", "now.executed >= before.executed", "True"),
     "a peer that has it": (catch_up.CatchUp, "has_mine", "in_mask(self.core.position, mask)", "0"),
-    "could be convicted": (evidence, "_selection", "offered == selected", "False"),
+    "could be convicted": (evidence, "_judge_reproposals", "offered == selected", "False"),
     "cannot supply a state": (StateTransfer, "_authentic", "sender in", "sender not in"),
 }
 

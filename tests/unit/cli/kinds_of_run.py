@@ -11,7 +11,7 @@ from pathlib import Path
 
 import chainsim
 from chainsim.runs.build import build
-from chainsim.runs.folder_writing.recorded import Played, play, record
+from chainsim.runs.folder_writing.recorded import Played, record, run_timed
 from chainsim.trace.recorder import Recorder
 from chainsim.users_protocols.external import ChildFailure
 from scenarios.schema import Scenario
@@ -71,7 +71,7 @@ def _interrupted(out: Path) -> None:
 
     def player(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         simulation = build(scenario, new_recorder())
-        return Played(scenario, simulation, play(simulation, until_us=1_500_000)[0])
+        return Played(scenario, simulation, run_timed(simulation, until_us=1_500_000)[0])
 
     record(chainsim.load(SMALL), out, "milestones", player=player)
 

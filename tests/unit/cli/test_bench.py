@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from chainsim.benchmark import ledger, network, replicas, runner, sweeps_and_commands, table
 from chainsim.benchmark.catalogue import ENTRIES, default_rows
 from chainsim.benchmark.ledger import Alone
-from chainsim.benchmark.measure import BenchmarkFailed, BenchRow, empty_heap_loop, row
+from chainsim.benchmark.measure import BenchmarkFailed, BenchRow, derive_bench_row, empty_heap_loop
 from chainsim.cli.selftest.bench import command
 from chainsim.explore.sweep import outcome
 from nodes.ledger.store.state import State
@@ -21,7 +21,7 @@ from tools.bench_medians import medians
 
 @pytest.mark.slow
 def test_explore_benchmark_derives_its_rates_from_cpu_time() -> None:
-    found = row("explore", sweeps_and_commands.exploring(2), 1_000_000)
+    found = derive_bench_row("explore", sweeps_and_commands.exploring(2), 1_000_000)
     assert (found.count, found.unit) == (2, "seeds")
     assert found.per_s == pytest.approx(2 / found.cpu_s, rel=0.02)
     assert found.heap_events_each == pytest.approx(500_000 * found.cpu_s, rel=0.02)
@@ -31,14 +31,14 @@ def test_explore_benchmark_derives_its_rates_from_cpu_time() -> None:
 
 @pytest.mark.slow
 def test_twins_benchmark_counts_its_work_in_schedules() -> None:
-    found = row("twins", sweeps_and_commands.twins(3), 1_000_000)
+    found = derive_bench_row("twins", sweeps_and_commands.twins(3), 1_000_000)
     assert (found.count, found.unit) == (3, "schedules")
 
 
 @pytest.mark.slow
 def test_benchmark_fails_when_a_run_violates_a_property(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        outcome, "unexpected", lambda *_: (outcome.Found("agreement", "safety", ""),)
+        outcome, "unexpected_violations", lambda *_: (outcome.Found("agreement", "safety", ""),)
     )
     with pytest.raises(BenchmarkFailed, match="seed"):
         sweeps_and_commands.exploring(1)
@@ -51,7 +51,7 @@ def test_ledger_benchmark_updates_the_state_root_only_if_state_hashing_is_enable
     assert sweeps_and_commands.TRANSFERS == ledger.BLOCKS * ledger.PER_BLOCK
     monkeypatch.setattr(ledger, "PER_BLOCK", 5)
     for hashing in (False, True):
-        assert sweeps_and_commands.ledger_alone(100, hashing=hashing).count == 10_000
+        assert sweeps_and_commands.time_ledger_alone(100, hashing=hashing).count == 10_000
         alone = Alone(100)
         before = alone._ledger.state_root
         assert alone.transfers_ns(hashing=hashing) > 0
@@ -88,7 +88,7 @@ def test_trace_level_and_dashboard_do_not_change_the_benchmark_digest() -> None:
     works = [
         network.decisions(7, 3, level="off"),
         network.decisions(7, 3, level="messages"),
-        network.watched(3),
+        network.time_with_dashboard(3),
     ]
     assert len({work.detail["digest"] for work in works}) == 1
     assert int(works[2].detail["frames"]) > 0
@@ -110,8 +110,8 @@ def _saved(**changes: object) -> BenchRow:
 
 def test_comparison_is_of_cpu_time_whatever_the_speed_of_the_reference_loop() -> None:
     assert table.change(_saved(heap_events_each=1430.0), _saved()) == 0
-    assert table.line(_saved(ms_each=1500.0), _saved()).endswith("+50%")
-    assert table.line(_saved(ms_each=500.0), _saved()).endswith("-50%")
+    assert table.format_bench_row(_saved(ms_each=1500.0), _saved()).endswith("+50%")
+    assert table.format_bench_row(_saved(ms_each=500.0), _saved()).endswith("-50%")
 
 
 def test_a_slow_spell_of_two_runs_changes_no_published_median() -> None:

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.cli.write_and_run.by_hand import for_dashboard, with_options
+from chainsim.cli.write_and_run.by_hand import lengthen_for_dashboard, with_options
 from scenarios.faults import FAULTS
 from scenarios.loader import brief_toml, load, load_text
-from scenarios.loading.stage1_read.by_hand import changed_by_hand, example
+from scenarios.loading.stage1_read.by_hand import example, with_advisory_expectations
 from scenarios.loading.stage1_read.fault_line import read_fault_line
 from scenarios.workload.trades import Trades
 from tests.unit.cli.conftest import Chainsim
@@ -61,7 +61,7 @@ def test_added_validators_share_the_cities_and_set_warns_of_losing_them() -> Non
 
 
 def test_options_and_dashboard_keep_an_expected_violation() -> None:
-    expect = changed_by_hand(load("colluders-fork")).expect
+    expect = with_advisory_expectations(load("colluders-fork")).expect
     assert (expect.safety, expect.min_height) == ("violated", None)
     assert load("colluders-fork", ["--fault=crash"]).expect == expect
 
@@ -81,7 +81,7 @@ def test_set_can_drop_the_old_faults_and_change_the_new_one() -> None:
 
 def test_sandbox_pays_for_half_an_hour_in_the_dashboard(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("chainsim.dashboard.drawing.terminal.usable", lambda: True)
-    assert load("sandbox", for_dashboard(())).workload[0].stop >= 30 * 60_000_000
+    assert load("sandbox", lengthen_for_dashboard(())).workload[0].stop >= 30 * 60_000_000
 
 
 @pytest.mark.slow
@@ -206,7 +206,7 @@ def test_live_programme_outlasts_a_late_fault(
     monkeypatch: pytest.MonkeyPatch, at: str, loads: int
 ) -> None:
     monkeypatch.setattr("chainsim.dashboard.drawing.terminal.usable", lambda: True)
-    scenario = load("programme", with_options(for_dashboard(()), [], [f"crash at={at}"]))
+    scenario = load("programme", with_options(lengthen_for_dashboard(()), [], [f"crash at={at}"]))
     assert scenario.duration > scenario.faults[0].at
     assert scenario.workload[0].stop >= 30 * 60_000_000
     assert sum(isinstance(each, Trades) for each in scenario.workload) == loads

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.chain.origin import describe_chain
+from chainsim.chain.origin import build_origin
 from chainsim.chain.writer import write_chain
 from consensus.declaring.lookup import declaration_of
 from scenarios import loader
@@ -18,7 +18,7 @@ from tests.unit.results.blocks import block
 
 KEYS = Keys(1, "fast")
 GENESIS = make_genesis(loader.load("quick"), KEYS)
-ORIGIN = describe_chain(GENESIS, "pbft", declaration_of("pbft"), KEYS.scheme, is_seeded=True)
+ORIGIN = build_origin(GENESIS, "pbft", declaration_of("pbft"), KEYS.scheme, is_seeded=True)
 OPENING = {
     ("sbp/cash", "PKR", "free"): 500,
     ("sbp/cash", "PKR", "reserved"): 3,

@@ -6,7 +6,7 @@ import pytest
 
 import chainsim as api
 from chainsim.api.chains import verify_folder
-from chainsim.chain.database import opened
+from chainsim.chain.database import open_database
 
 pytestmark = pytest.mark.slow
 
@@ -31,7 +31,7 @@ def test_each_payment_of_a_small_market_has_a_proof(chainsim, protocol, steps):
 
     chainsim("export", "@last", "--format", "genesis", "-o", "genesis.json")
     query = "SELECT sender, number FROM transactions WHERE type IN ('TRANSFER', 'DVP_SETTLE')"
-    with opened(run.folder / "chain.sqlite") as database:
+    with open_database(run.folder / "chain.sqlite") as database:
         payments = list(database.select(query))
     assert len(payments) >= 3
     for sender, number in payments:

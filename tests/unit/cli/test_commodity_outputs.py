@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.dashboard.model.money import SeriesStatus
-from chainsim.dashboard.panels.money import _series
+from chainsim.dashboard.panels.money import _series_row
 from nodes.ledger.values.records import OPEN_ENDED
 
 pytestmark = pytest.mark.slow
@@ -49,5 +49,5 @@ def test_summary_and_pages_count_wheat_in_tonnes(chainsim, tmp_path: Path) -> No
 
 
 def test_the_dashboard_gives_gold_no_maturity() -> None:
-    row = _series(SeriesStatus("GOLD", OPEN_ENDED, 0, None, "fine ounces"), None)
+    row = _series_row(SeriesStatus("GOLD", OPEN_ENDED, 0, None, "fine ounces"), None)
     assert "matures" not in str(row)

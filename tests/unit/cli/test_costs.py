@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from chainsim.cli.plan_network.costs_report import _traffic
 from chainsim.runs.build import build
 from chainsim.studies.planning.costs import measure, measure_trades
-from chainsim.studies.planning.disk_use import State, peak, stored_size
+from chainsim.studies.planning.disk_use import State, peak_disk_use, stored_size
 from chainsim.studies.planning.trades import SAMPLE, Kind, Trades
 from consensus.encoding import encode
 from nodes import wal
@@ -118,7 +118,7 @@ def test_disk_estimate_matches_a_compacted_file_with_a_growing_state(entries: in
             break
         file = list(compacted[0].records) if compacted else file
     state, growth = (State(count, 208 * count) for count in (keys.stop, len(keys)))
-    estimate = peak(scenario, appended, 0, state, growth)
+    estimate = peak_disk_use(scenario, appended, 0, state, growth)
     stored = [*file, *compacted[0].records]
     snapshots = [record for record in stored if getattr(record, "whole", False)]
     assert estimate.snapshot_bytes == pytest.approx(sum(map(stored_size, snapshots)), rel=0.05)

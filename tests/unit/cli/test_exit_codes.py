@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.support.exit_codes import ExitCode, decisive
+from chainsim.support.exit_codes import ExitCode, decisive_exit_code
 
 
 @pytest.mark.parametrize(
@@ -22,4 +22,4 @@ from chainsim.support.exit_codes import ExitCode, decisive
     ],
 )
 def test_exit_code_with_the_highest_precedence_wins(codes: tuple[int, ...], expected: int) -> None:
-    assert decisive(ExitCode(code) for code in codes) == expected
+    assert decisive_exit_code(ExitCode(code) for code in codes) == expected

@@ -91,7 +91,7 @@ def test_drawn_crashes_of_validators_without_a_disk_never_end():
 
 def test_the_name_of_an_external_process_keeps_the_feature_diskless():
     hello = wire.Greeting(1, "crash", "ordered", ("diskless",), resilience="3f+1")
-    name = commands.name_with("./node", hello)
+    name = commands.encode_protocol_name("./node", hello)
     assert (command_of(name), declaration_in(name).has_disk) == ("./node", False)
 
 

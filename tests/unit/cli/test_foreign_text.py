@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.support.text.foreign import as_cell, harmless, harmless_json
+from chainsim.support.text.foreign import sanitise_cell, sanitise_json, sanitise_text
 from tests.unit.cli.conftest import Chainsim
 
 TITLE = "\x1b[31mred\x1b]0;title\x07 \u202eabc\x9b2J [/x] [bold]:smile: </script><b>&"
@@ -63,11 +63,13 @@ def test_untrusted_text_is_sanitised_in_terminal_html_and_csv(
 
 @pytest.mark.slow
 def test_chart_labels_have_no_control_characters() -> None:
-    from chainsim.report.drawing.figure_files import literal  # the quick tests have no Matplotlib
+    from chainsim.report.drawing.figure_files import (
+        escape_for_matplotlib,  # the quick tests have no Matplotlib
+    )
 
-    assert literal(TITLE) == SHOWN
+    assert escape_for_matplotlib(TITLE) == SHOWN
     encoded = json.dumps([TITLE, "a\\b\\u001b\r\n"], ensure_ascii=False)
-    assert json.loads(harmless_json(encoded)) == [SHOWN, "a\\b\\u001b\n"]
+    assert json.loads(sanitise_json(encoded)) == [SHOWN, "a\\b\\u001b\n"]
 
 
 @pytest.mark.slow
@@ -88,14 +90,14 @@ def test_name_keeps_its_script_in_the_summary_and_exports(
 
 @pytest.mark.parametrize("text", ["=1+1", "+1", "-1", "@SUM(1)", "\t=1", "\r=1", "\x1b=1"])
 def test_csv_cell_that_looks_like_a_formula_is_escaped(text: str) -> None:
-    assert as_cell(text) == "'" + text.lstrip("\r\x1b")
+    assert sanitise_cell(text) == "'" + text.lstrip("\r\x1b")
 
 
 @pytest.mark.parametrize("value", [-5, 0, None, "1-1", "", "a=b"])
 def test_csv_cell_that_is_not_a_formula_is_unchanged(value: object) -> None:
-    assert as_cell(value) == value
+    assert sanitise_cell(value) == value
 
 
 def test_sanitising_keeps_printable_unicode_tabs_and_newlines() -> None:
     text = "مرحبا, 🏦, ünï\tcode\n"
-    assert harmless(text) == text
+    assert sanitise_text(text) == text

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.runs.build import build
-from chainsim.runs.folder_writing.recorded import Played, play, run_recorded
+from chainsim.runs.folder_writing.recorded import Played, run_recorded, run_timed
 from scenarios.loader import load
 from tests.unit.cli.conftest import Chainsim
 
@@ -73,7 +73,7 @@ def test_forensics_names_the_culprits_even_if_a_code_change_breaks_the_replay(
 def test_interrupted_run_stores_the_forks_up_to_its_end(chainsim: Chainsim, tmp_path: Path) -> None:
     def until_1500_ms(scenario, new_recorder) -> Played:
         simulation = build(scenario, new_recorder())
-        return Played(scenario, simulation, play(simulation, until_us=1_500_000)[0])
+        return Played(scenario, simulation, run_timed(simulation, until_us=1_500_000)[0])
 
     summary = run_recorded(load("colluders-fork"), tmp_path, "off", player=until_1500_ms)
     found = json.loads(chainsim("forensics", summary.run_dir, "--json").stdout)

@@ -17,7 +17,7 @@ import pytest
 import chainsim as api
 from chainsim.explore.sweep.pools import WithoutMain, Workers
 from chainsim.runs.paired_runs.child_processes import Forks
-from chainsim.runs.users_code.users_errors import origin_of
+from chainsim.runs.users_code.users_errors import error_origin
 from chainsim.studies.planning.variation import measure
 from chainsim.support.guard import TIMEOUT_VARIABLE
 from tests.unit.cli.conftest import Chainsim
@@ -142,7 +142,7 @@ def test_any_exception_leaves_a_worker_with_its_name_text_and_line(
         elsewhere(task)
     arrived = left.value
     assert (type(arrived).__name__, str(arrived)) == (error.partition("(")[0], str(raised.value))
-    origin = origin_of(arrived, {})
+    origin = error_origin(arrived, {})
     assert origin is not None
     assert origin.line == 5
 

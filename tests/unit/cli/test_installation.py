@@ -19,7 +19,7 @@ pytestmark = pytest.mark.usefixtures("children_without_coverage")
 
 
 def test_this_checkout_passes_the_startup_checks() -> None:
-    assert installation.problem() == ""
+    assert installation.installation_problem() == ""
 
 
 def test_startup_check_names_a_shadowed_or_missing_package() -> None:

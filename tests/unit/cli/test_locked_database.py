@@ -38,7 +38,10 @@ def test_a_locked_database_of_an_unfinished_run_is_called_locked(chain):
     chain.with_name("summary.json").unlink()
     with browser(chain) as connection:
         connection.execute("BEGIN EXCLUSIVE")
-        with pytest.raises(database.Unreadable, match="is locked; close"), database.opened(chain):
+        with (
+            pytest.raises(database.Unreadable, match="is locked; close"),
+            database.open_database(chain),
+        ):
             pass
 
 
@@ -93,5 +96,8 @@ def test_a_write_ahead_log_does_not_hide_that_a_copy_is_cut_short(chain, tmp_pat
         connection.executescript(GROWTH)
         shutil.copyfile(f"{chain}-wal", f"{copy}-wal")
         copy.write_bytes(chain.read_bytes()[:-lost_bytes])
-    with pytest.raises(database.Unreadable, match="cut short"), database.opened(copy, check=None):
+    with (
+        pytest.raises(database.Unreadable, match="cut short"),
+        database.open_database(copy, check=None),
+    ):
         pass

@@ -10,7 +10,7 @@ import chainsim as api
 from chainsim.testing import MissedExpectation, cluster
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml, load_text, resolved_toml
-from scenarios.loading.stage1_read.by_hand import changed_by_hand
+from scenarios.loading.stage1_read.by_hand import with_advisory_expectations
 
 pytestmark = pytest.mark.slow
 
@@ -93,7 +93,7 @@ def test_commands_show_a_missed_limit_and_exit_with_zero(chainsim):
 
 
 def test_a_typed_command_moves_the_same_expectations_as_an_option():
-    typed = changed_by_hand(changed_by_hand(load_text(MARKET + LIMITED)))
+    typed = with_advisory_expectations(with_advisory_expectations(load_text(MARKET + LIMITED)))
     assert typed.expect == load_text(MARKET + LIMITED, overrides=[CRASH, CRASH]).expect
 
 

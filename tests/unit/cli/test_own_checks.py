@@ -15,7 +15,7 @@ from chainsim.examples.paxos import Paxos
 from chainsim.explore.sweep.strategies import OFFERED
 from chainsim.explore.sweep.terminal import caveats
 from chainsim.runs.build import build
-from chainsim.runs.users_code.users_errors import origin_of
+from chainsim.runs.users_code.users_errors import error_origin
 from chainsim.studies.planning.variation import measure
 from chainsim.testing import CheckFailed, NoVerdict, Untested, WrongUse, cluster
 from chainsim.trace.records import Executed
@@ -225,7 +225,7 @@ def test_an_exception_names_the_check_and_its_line(chainsim: Chainsim, small: st
 def test_an_exception_keeps_its_line_when_it_leaves_a_worker() -> None:
     with pytest.raises(ValueError, match="unknown role") as raised:
         measure(api.load(SMALL, setting(Raises)), ())
-    origin = origin_of(pickle.loads(pickle.dumps(raised.value)), {})
+    origin = error_origin(pickle.loads(pickle.dumps(raised.value)), {})
     assert origin is not None
     assert origin.line == RAISING_LINE
 

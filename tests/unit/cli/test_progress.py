@@ -8,7 +8,12 @@ import signal
 import pytest
 
 from chainsim.cli.common import output
-from chainsim.cli.common.progress import LINE_NS, _completed, estimating, watching
+from chainsim.cli.common.progress import (
+    LINE_NS,
+    _bar_position_us,
+    estimating,
+    run_progress_callback,
+)
 from chainsim.cli.common.sweep_progress import watching_sweep
 from chainsim.explore.sweep.runner import Sweep
 from chainsim.runs.build import build
@@ -30,7 +35,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> list[int]:
 def test_progress_without_a_terminal_prints_one_line_per_interval(
     clock: list[int], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with watching(loader.load("quick")) as show:
+    with run_progress_callback(loader.load("quick")) as show:
         clock[0] += 29 * 10**9
         show(HERE)
         assert capsys.readouterr() == ("", "")
@@ -53,7 +58,7 @@ def test_progress_names_the_run_without_faults_and_counts_its_messages_anew(
         Progress(6_000_000, 8, 0, 900, baseline=BaselineProgress(4_000_000, 6_000_000, "last")),
         Progress(7_000_000, 9, 0, 1_500, baseline=BaselineProgress(4_000_000, 7_000_000, "last")),
     ]
-    with watching(loader.load("quick")) as show:
+    with run_progress_callback(loader.load("quick")) as show:
         for progress in reports:
             clock[0] += LINE_NS
             show(progress)
@@ -69,13 +74,13 @@ def test_progress_names_the_run_without_faults_and_counts_its_messages_anew(
 )
 def test_the_bar_covers_the_run_and_the_rest_of_its_baseline(now_us, baseline_us, turn, completed):
     progress = Progress(now_us, 0, 0, 0, baseline=BaselineProgress(60, baseline_us, turn))
-    assert _completed(progress, 100) == completed
+    assert _bar_position_us(progress, 100) == completed
 
 
 def test_progress_uses_qbft_terms_for_a_qbft_run(
     clock: list[int], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with watching(loader.load("quick", ["consensus.protocol=qbft"])) as show:
+    with run_progress_callback(loader.load("quick", ["consensus.protocol=qbft"])) as show:
         clock[0] += LINE_NS
         show(HERE)
     assert ", round 1, " in capsys.readouterr().err
@@ -84,7 +89,9 @@ def test_progress_uses_qbft_terms_for_a_qbft_run(
 def test_progress_of_a_dated_run_shows_the_date(
     clock: list[int], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with watching(loader.load("quick", ["calendar.start=2027-03-30", "calendar.day=24h"])) as show:
+    with run_progress_callback(
+        loader.load("quick", ["calendar.start=2027-03-30", "calendar.day=24h"])
+    ) as show:
         clock[0] += LINE_NS
         show(HERE)
     assert capsys.readouterr().err.startswith("2027-03-30 00:00:12 simulated, height 45")
@@ -112,7 +119,7 @@ def test_ctrl_c_ends_the_run_between_two_events() -> None:
 
 
 def _interrupt_twice() -> None:
-    with watching(loader.load("quick")) as show:
+    with run_progress_callback(loader.load("quick")) as show:
         show(HERE)
         os.kill(os.getpid(), signal.SIGINT)
         with pytest.raises(Interrupted):
@@ -127,7 +134,7 @@ def test_ctrl_c_before_the_first_event_interrupts_immediately() -> None:
     """Planning the workload may take minutes."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
-        with watching(loader.load("quick")), pytest.raises(KeyboardInterrupt):
+        with run_progress_callback(loader.load("quick")), pytest.raises(KeyboardInterrupt):
             os.kill(os.getpid(), signal.SIGINT)
     finally:
         signal.signal(signal.SIGINT, before)
@@ -136,9 +143,9 @@ def test_ctrl_c_before_the_first_event_interrupts_immediately() -> None:
 def test_a_dumb_terminal_is_not_animated(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sys.stderr.isatty", lambda: True, raising=False)
     monkeypatch.setenv("TERM", "xterm")
-    assert output.animated()
+    assert output.can_redraw_progress()
     monkeypatch.setenv("TERM", "dumb")
-    assert not output.animated()
+    assert not output.can_redraw_progress()
 
 
 def test_progress_names_a_violation_at_once_and_in_every_later_line(
@@ -155,7 +162,7 @@ def test_progress_names_a_violation_at_once_and_in_every_later_line(
         expect = {{ safety = "violated", liveness = "ignore" }}
     """)
     simulation = build(scenario)
-    with watching(scenario) as watch:
+    with run_progress_callback(scenario) as watch:
         show = estimating(watch, simulation)
         show(simulation.world.progress())
         assert capsys.readouterr().err == ""

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from chainsim.api.loading import load
-from chainsim.cli.write_and_run.real_run import business_note, length_note
+from chainsim.cli.write_and_run.real_run import first_transaction_note, length_note
 from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 
@@ -43,7 +43,7 @@ def test_shorter_days_are_not_advised_where_they_do_not_work(template):
 
 
 def test_the_opening_of_a_day_is_not_the_beginning_of_business(template):
-    said = business_note(build(load(template), Recorder()))
+    said = first_transaction_note(build(load(template), Recorder()))
     assert said == "Business begins after 9 h 30 min, at 2027-03-01 09:30 in the scenario."
 
 

@@ -150,7 +150,7 @@ def test_run_or_file_called_last_keeps_its_name(tmp_path, monkeypatch):
     newest = make_run(run_folder.RUNS, "quick-1-aaaa", written=9)
     assert run_folder.find("last") == newest
     Path("last").touch()
-    assert not run_folder.means_last("last")
+    assert not run_folder.means_last_run("last")
     Path("last").unlink()
     named = make_run(run_folder.RUNS, "last-day-1-aaaa")
     assert run_folder.find("last") == named

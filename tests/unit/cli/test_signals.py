@@ -66,7 +66,7 @@ def test_a_terminated_run_says_so(signal_before, small, tmp_path, capsys):
 
 
 def test_ctrl_c_during_start_up_exits_130(signal_before):
-    signal_before("chainsim.cli.common.installation.problem", signal.SIGINT)
+    signal_before("chainsim.cli.common.installation.installation_problem", signal.SIGINT)
     assert exit_code("list") == 130
 
 

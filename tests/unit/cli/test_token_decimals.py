@@ -12,7 +12,7 @@ from msgspec.structs import replace
 import chainsim as api
 from chainsim.dashboard.model.money import LedgerStatus, ledger_status
 from chainsim.explore.shrink.listing import step_lines
-from chainsim.report.pages.ledger import measures
+from chainsim.report.pages.ledger import read_ledger_measures
 from nodes.ledger.execution import Ledger
 from nodes.ledger.transactions import decode
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
@@ -132,7 +132,7 @@ def test_every_output_shows_a_token_with_its_decimals(
         ("a/bonds", "B", Decimal(50)),
         ("b/cash", "USDC", Decimal("2000000000.25")),
     } <= set(held)
-    report = measures(folder, scenario)
+    report = read_ledger_measures(folder, scenario)
     assert report is not None
     assert {f"{coupon} USDC", f"50.{zeros} USDC of B"} <= {it[3] for it in report.balances}
     assert chainsim("export", str(folder), "--format", "beancount").returncode == 0

@@ -18,7 +18,14 @@ from chainsim.cli.common import output
 from chainsim.cli.write_and_run.variation_table import COSTS, tables
 from chainsim.runs.build import build
 from chainsim.studies.planning.setting_labels import headings, labels
-from chainsim.studies.planning.variation import MAX_RUNS, RunRow, Search, grid, measure, parse_limit
+from chainsim.studies.planning.variation import (
+    MAX_RUNS,
+    RunRow,
+    Search,
+    measure,
+    parse_limit,
+    setting_combinations,
+)
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
 from scenarios.tables.metrics import METRICS, WHOLE_RUN_RATES
@@ -42,7 +49,10 @@ def _one_core(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_a_settings_grid_has_every_combination_of_the_given_values() -> None:
-    assert grid([("a", ("1", "2")), ("b", ("x",))]) == [("a=1", "b=x"), ("a=2", "b=x")]
+    assert setting_combinations([("a", ("1", "2")), ("b", ("x",))]) == [
+        ("a=1", "b=x"),
+        ("a=2", "b=x"),
+    ]
 
 
 @pytest.mark.parametrize(

@@ -115,7 +115,7 @@ def test_no_file_is_open_when_its_folder_is_renamed_or_removed(
 def test_unread_rows_do_not_keep_a_database_open(tmp_path):
     with closing(sqlite3.connect(tmp_path / "db")) as connection:
         connection.executescript("CREATE TABLE t (x); INSERT INTO t VALUES (1), (2), (3);")
-    with database.opened(tmp_path / "db") as opened:
+    with database.open_database(tmp_path / "db") as opened:
         rows = opened.rows("t")
         assert next(rows) == (1,)
     assert not open_files(tmp_path)

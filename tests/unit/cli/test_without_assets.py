@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from chainsim.explore.generate.declared import excluded_in
+from chainsim.explore.generate.declared import kinds_excluded_in
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.shrink.budget import ShrinkBudget
 from chainsim.explore.shrink.passes import PASSES, size_of
@@ -97,7 +97,7 @@ def test_generated_scenarios_have_numbered_nodes_and_no_assets(
         assert ids == [f"n{number + 1}" for number in range(len(ids))]
         assert not has_assets(scenario)
         assert not problems(scenario)
-        assert not {fault.kind for fault in scenario.faults} & excluded_in(base).keys()
+        assert not {fault.kind for fault in scenario.faults} & kinds_excluded_in(base).keys()
     assert any(
         name in ("c1", "c2") for it in scenarios for f in it.faults for name in f.selectors()
     )

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus.causes import Cause, cause_of
+from consensus.causes import Cause, parse_cause
 
 RECORDED = {
     Cause.REQUEST_TIMEOUT: ("request 17 of bank-a not executed in time", True),
@@ -24,10 +24,10 @@ RECORDED = {
 def test_each_event_cause_round_trips_through_the_text_that_released_versions_recorded(cause):
     text, is_timeout = RECORDED[cause]
     assert cause.text(number=17, client="bank-a", count=2, damage="no log") == text
-    assert cause_of(text) is cause
+    assert parse_cause(text) is cause
     assert cause.is_timeout == is_timeout
 
 
 @pytest.mark.parametrize("text", ["", "in time", "no others changed view", "invalid NEW-VIEW!"])
 def test_unknown_text_parses_to_no_cause(text):
-    assert cause_of(text) is None
+    assert parse_cause(text) is None

@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.runs.build import build
-from consensus.conduct import Conduct, configured
+from consensus.conduct import Conduct, configured_conduct
 from consensus.declaration import Declaration
 from consensus.parameters import Parameters
 from consensus.qbft.replica import Replica
@@ -35,7 +35,7 @@ def test_legacy_shows_attributes_are_the_negation_of_opaque(what: str) -> None:
 
 
 def test_default_settings_give_the_default_protocol_behaviour() -> None:
-    assert configured(Parameters()) == Conduct()
+    assert configured_conduct(Parameters()) == Conduct()
 
 
 class Relaying(Replica):

@@ -12,8 +12,8 @@ from itertools import takewhile
 
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.scene import Scene, properties
-from chainsim.dashboard.panels.lanes import state_of
-from chainsim.dashboard.panels.vote_table import letters_of
+from chainsim.dashboard.panels.lanes import state_label
+from chainsim.dashboard.panels.vote_table import version_letters
 from chainsim.dashboard.sentences import situation
 from chainsim.runs.build import Simulation
 from chainsim.trace.records import Agreed, Executed, Sent
@@ -103,7 +103,7 @@ class Audit:
         text = " ".join(" ".join(lines).split())
         if "…" in text:
             yield "a top line is cut off"
-        for sentence in (situation.leader(scene), situation.progress(scene)):
+        for sentence in (situation.leader(scene), situation.describe_progress(scene)):
             if sentence not in text:
                 yield f"missing: {sentence}"
         if bool(scene.fork) != ("FORKED" in text):
@@ -126,7 +126,7 @@ class Audit:
             first, *rest = body[starts[0] :]
             more = takewhile(lambda line: line.startswith("    "), rest)
             words = " ".join((first, *more)).split()
-            if not set(state_of(scene, node)[0].split()) <= set(words):
+            if not set(state_label(scene, node)[0].split()) <= set(words):
                 yield f"the state of {node.id} is cut off"
             yield from self._letters(scene, node.id, head, first)
         ballot = scene.ballot
@@ -140,7 +140,7 @@ class Audit:
         ballot = scene.ballot
         if ballot is None or not ballot.steps:
             return
-        letters = letters_of(scene, ballot)
+        letters = version_letters(scene, ballot)
         proposal, *votes = scene.info.protocol.agreement
         for heading, step in (("proposal", proposal), *zip(votes, votes, strict=True)):
             cell = line[head.index(heading) :].partition("  ")[0]

@@ -10,10 +10,10 @@ import pytest
 
 from chainsim.dashboard.actions.live_faults import LIVE_BEHAVIOURS, LIVE_FAULTS
 from chainsim.dashboard.app import KEYS, App
-from chainsim.dashboard.model.facts import stamp
+from chainsim.dashboard.model.facts import column_time
 from chainsim.dashboard.panels.footer import LEGEND
 from chainsim.dashboard.playback.breakpoints import EVENTS, BadBreakpoint, parse
-from chainsim.dashboard.sentences.view_causes import why
+from chainsim.dashboard.sentences.view_causes import view_change_cause
 from chainsim.dashboard.sentences.wording import bar
 from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed, FaultChanged, Reached
@@ -196,12 +196,12 @@ def test_view_change_records_its_first_requester_and_the_primarys_fault() -> Non
         run.simulation.recorder.record(record)
     (change,) = seen.view_changes
     assert (change.node, change.callers) == ("v2", {"v2", "v3"})
-    assert why(seen.history, change, Clock(), change.before) == "as v0 was Byzantine"
+    assert view_change_cause(seen.history, change, Clock(), change.before) == "as v0 was Byzantine"
     assert seen.notable == [5, 9]
 
 
 def test_times_and_bars_are_formatted_compactly() -> None:
-    assert [stamp(Clock(), 1_234_567, digits) for digits in (3, 6)] == ["1.234", "1.234567"]
+    assert [column_time(Clock(), 1_234_567, digits) for digits in (3, 6)] == ["1.234", "1.234567"]
     assert [bar(part, 4, 4) for part in (0, 1, 4, 9)] == ["□□□□", "■□□□", "■■■■", "■■■■"]
 
 

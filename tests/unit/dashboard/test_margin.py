@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.dashboard.model.margin import margin
+from chainsim.dashboard.model.margin import quorum_margin
 from chainsim.trace.quorums import groups
 
 SEVEN = "abcdefg"
@@ -17,48 +17,48 @@ def cut(one: str, other: str) -> set[tuple[str, str]]:
 
 
 def test_seven_healthy_validators_have_a_margin_of_three() -> None:
-    found = margin(SEVEN, "abcdefg", set())
+    found = quorum_margin(SEVEN, "abcdefg", set())
     assert (found.more, found.quorum, found.missing, found.halted) == (3, 5, (), False)
     assert found.critical == ()
 
 
 def test_each_failed_validator_lowers_the_margin_by_one() -> None:
-    assert margin(SEVEN, "abcdef", set()).more == 2
-    assert margin(SEVEN, "abcde", set()).more == 1
-    halted = margin(SEVEN, "abcd", set())
+    assert quorum_margin(SEVEN, "abcdef", set()).more == 2
+    assert quorum_margin(SEVEN, "abcde", set()).more == 1
+    halted = quorum_margin(SEVEN, "abcd", set())
     assert (halted.more, halted.halted, halted.missing) == (0, True, ("e", "f", "g"))
     assert halted.short == 1
 
 
 def test_partitioned_minority_is_excluded_from_the_margin() -> None:
-    found = margin(SEVEN, "abcdefg", cut("abcde", "fg"))
+    found = quorum_margin(SEVEN, "abcdefg", cut("abcde", "fg"))
     assert (found.more, found.taking_part, found.missing) == (1, tuple("abcde"), ("f", "g"))
 
 
 def test_partition_without_a_quorum_halts_the_network() -> None:
-    found = margin(SEVEN, "abcdefg", cut("abcd", "efg"))
+    found = quorum_margin(SEVEN, "abcdefg", cut("abcd", "efg"))
     assert (found.halted, found.missing, found.short) == (True, ("e", "f", "g"), 1)
 
 
 def test_validator_with_only_one_way_links_is_excluded_from_the_margin() -> None:
     deaf = {(other, "a") for other in "bcdefg"}
-    assert margin(SEVEN, "abcdefg", deaf).missing == ("a",)
+    assert quorum_margin(SEVEN, "abcdefg", deaf).missing == ("a",)
     mute = {("a", other) for other in "bcdefg"}
-    assert margin(SEVEN, "abcdefg", mute).missing == ("a",)
+    assert quorum_margin(SEVEN, "abcdefg", mute).missing == ("a",)
 
 
 def test_bridged_partition_counts_only_the_side_with_a_quorum() -> None:
     # d and e reach all nodes, but abc and fg can't reach each other.
-    found = margin(SEVEN, "abcdefg", cut("abc", "fg"))
+    found = quorum_margin(SEVEN, "abcdefg", cut("abc", "fg"))
     assert (found.taking_part, found.more) == (tuple("abcde"), 1)
 
 
 def test_one_cut_link_lowers_the_margin_without_excluding_a_validator() -> None:
     # If two other nodes fail, each end of the cut link hears only four of the remaining five.
-    found = margin(SEVEN, "abcdefg", cut("a", "b"))
+    found = quorum_margin(SEVEN, "abcdefg", cut("a", "b"))
     assert (found.more, found.taking_part) == (2, tuple("abcdefg"))
     # With six running, every node except the ends of the cut link is critical.
-    found = margin(SEVEN, "abcdef", cut("a", "b"))
+    found = quorum_margin(SEVEN, "abcdef", cut("a", "b"))
     assert (found.more, found.critical) == (1, tuple("cdef"))
 
 

@@ -12,7 +12,7 @@ from chainsim.dashboard.app import App
 from chainsim.dashboard.model import readings
 from chainsim.dashboard.panels.market import due
 from chainsim.results.figures.money.running import LOOK_AHEAD
-from chainsim.results.figures.money.totals import condense
+from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.runs.build import build
 from scenarios.loader import load, load_text
 from tests.simulation.studies.screened_day import DAY
@@ -39,7 +39,7 @@ def press(app: App, *keys: str) -> None:
 
 def assert_totals_match_the_whole_table(app: App) -> None:
     table = app.run.simulation.measurement.tables(app.run.now_us).settlements
-    assert set(app.scene().market.money.totals) == set(condense(table).totals)
+    assert set(app.scene().market.money.totals) == set(summarise_settlements(table).totals)
 
 
 def test_running_totals_equal_the_whole_table_also_after_a_rewind() -> None:

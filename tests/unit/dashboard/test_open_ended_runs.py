@@ -13,7 +13,7 @@ from chainsim.cli.common import dashboard
 from chainsim.dashboard.actions import scenario_file
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.live_run import LiveRun
-from chainsim.dashboard.model.scene import statements
+from chainsim.dashboard.model.scene import verdict_statements
 from chainsim.dashboard.playback.replay_check import ReplayCheck
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
@@ -101,7 +101,7 @@ def test_typed_verb_that_spoils_a_balance_warns_there_and_in_the_saved_file(tmp_
     press(app, ":", *"pay 1m USD BOND from bank-a to mallory", "enter")
     for result in (finish(app.run), saved(app.run, tmp_path)):
         assert result.exit_code == 0
-        assert "misses 1 expectation: balance mallory" in statements(result)[0].text
+        assert "misses 1 expectation: balance mallory" in verdict_statements(result)[0].text
 
 
 @pytest.mark.parametrize("name", ["sandbox", "programme"])
@@ -157,7 +157,7 @@ def test_rewinding_frees_earlier_executions_and_scans_nothing_older(
         folder = Path(run_recorded(scenario, tmp_path, "milestones").run_dir)
         dashboard.replay_live(scenario, folder, None, None)
     else:
-        dashboard.player(None)(scenario, Recorder)
+        dashboard.dashboard_player(None)(scenario, Recorder)
     assert observed == [(True, True), (True, True)]
 
 

@@ -6,13 +6,13 @@ import re
 
 import pytest
 
-from chainsim.dashboard.actions.command_help import examples, words_after
+from chainsim.dashboard.actions.command_help import examples, next_word_completions
 from chainsim.dashboard.actions.command_syntax import COMMANDS, read_verb
 from chainsim.dashboard.app import App
 from chainsim.dashboard.drawing.terminal import KeyReader
 from chainsim.dashboard.model.prompt import Prompt
 from scenarios.loader import load
-from scenarios.loading.stage1_read.fault_line import stated_table
+from scenarios.loading.stage1_read.fault_line import stated_fault_table
 from scenarios.syntax.typed_line import split_line
 from tests.unit.dashboard.support import finish, live, press, screen
 
@@ -96,7 +96,7 @@ def test_a_typed_value_is_a_number_only_if_its_field_takes_one() -> None:
 
 
 def test_a_fault_keeps_its_quoted_text() -> None:
-    assert stated_table('crash node = "a / b" for 1s')["node"] == "a / b"
+    assert stated_fault_table('crash node = "a / b" for 1s')["node"] == "a / b"
 
 
 @pytest.mark.slow
@@ -147,9 +147,9 @@ def test_help_for_every_command_leaves_the_digest_unchanged() -> None:
 def test_completion_and_forms_know_newcomers_until_they_are_undone() -> None:
     app = after_typing(":onboard htx as exchange; admit zed\r")
     for text in ("license ", "pay 1 USD to=", "heal;admit ", "crash "):
-        assert "htx" in words_after(app.run, text)
+        assert "htx" in next_word_completions(app.run, text)
     for text in ("expel ", "remove-validator node=", "partition groups=v0,"):
-        assert "zed" in words_after(app.run, text)
+        assert "zed" in next_word_completions(app.run, text)
     assert "EXCHANGE: exchange-a, exchange-b, htx" in examples(app.run, "revoke")
     press(app, "u", "u")
-    assert words_after(app.run, "license ") == ["exchange-a", "exchange-b"]
+    assert next_word_completions(app.run, "license ") == ["exchange-a", "exchange-b"]

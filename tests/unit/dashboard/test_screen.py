@@ -8,7 +8,7 @@ from rich.cells import cell_len
 from chainsim.dashboard.drawing.screen import BEGIN, END, Screen
 from chainsim.dashboard.drawing.terminal import KeyReader
 from chainsim.dashboard.panels import palette
-from chainsim.dashboard.panels.rows import PLAIN, Painter, cells, row, span, wrapped
+from chainsim.dashboard.panels.rows import PLAIN, Painter, cells, row, span, wrap_lines
 from chainsim.dashboard.playback.pacing import BadSpeed, Pace, parse_speed, show_speed
 
 SECOND_NS = 10**9
@@ -75,8 +75,8 @@ def test_ascii_painter_has_a_replacement_for_every_symbol() -> None:
 def test_text_is_padded_truncated_and_wrapped_by_cell_width() -> None:
     assert (cells("ab", 4), cells("abcde", 4)) == ("ab  ", "abc…")
     assert cells("日本語", 5) == "日本…"
-    assert wrapped("one two three", 7, 3) == ["one two", "three"]
-    assert wrapped("one two three", 7, 1) == ["one tw…"]
+    assert wrap_lines("one two three", 7, 3) == ["one two", "three"]
+    assert wrap_lines("one two three", 7, 1) == ["one tw…"]
 
 
 @pytest.mark.parametrize(
@@ -151,4 +151,4 @@ def test_any_name_is_painted_on_one_line_and_in_its_own_cells(name: str, unicode
 
 
 def test_wide_letters_wrap_by_their_cells() -> None:
-    assert wrapped("中国人民 银行 中国", 10, 3) == ["中国人民", "银行 中国"]
+    assert wrap_lines("中国人民 银行 中国", 10, 3) == ["中国人民", "银行 中国"]

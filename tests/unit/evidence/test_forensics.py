@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus.accountability.evidence import Rules, verify
-from consensus.accountability.forensics import Findings, Log, investigate
+from consensus.accountability.forensics import Findings, Log, investigate_forks
 from consensus.messages import (
     NULL_DIGEST,
     Batch,
@@ -46,7 +46,7 @@ def started(bench: Bench, voters: list[ViewChange], view: int = 1) -> NewViewRec
 def judged(bench: Bench, *logs: Log) -> Findings:
     """Investigate the logs, and verify each resulting proof as a third party would."""
     public: Rules = rules(bench)
-    findings = investigate(logs, lambda epoch: public if epoch == 0 else None, PBFT.forensics)
+    findings = investigate_forks(logs, lambda epoch: public if epoch == 0 else None, PBFT.forensics)
     assert all(verify(proof, public).holds for proof in findings.proofs)
     return findings
 
@@ -273,7 +273,7 @@ def test_rule_34_reporting_a_certificate_older_than_ones_commit_is_misbehaviour(
 def test_rule_34_fork_in_an_epoch_with_unknown_keys_is_reported_without_culprits() -> None:
     bench = Bench(4)
     logs = [log("r3", decision(bench, batch, ("r0", "r1", "r2"))) for batch in batches(bench)]
-    findings = investigate(logs, lambda _epoch: None, PBFT.forensics)
+    findings = investigate_forks(logs, lambda _epoch: None, PBFT.forensics)
     assert (len(findings.forks), findings.culprits) == (1, ())
 
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Usage
 from chainsim.explore.generate.model import cast_of, model_of
-from chainsim.explore.generate.options import with_drawn_cap
+from chainsim.explore.generate.options import with_drawn_timeout_cap
 from chainsim.explore.generate.strategies.bare_quorum import draw_bare_quorum
 from chainsim.explore.sweep.outcome import run_scenario
 from consensus.common.sources import Sources
@@ -73,7 +73,7 @@ def test_a_base_keeps_its_own_cap_and_entry_nodes():
 @pytest.mark.parametrize("value", ["true", "false"])
 def test_qbft_gets_a_cap_only_with_the_rules_that_bring_capped_rounds_together(rule, value):
     base = load("explore-base", ["consensus.protocol=qbft", f"consensus.qbft.{rule}={value}"])
-    drawn = (with_drawn_cap(replace(base, seed=seed)) for seed in range(10))
+    drawn = (with_drawn_timeout_cap(replace(base, seed=seed)) for seed in range(10))
     assert any(it.consensus.max_view_timeout for it in drawn) == (value == "true")
 
 

@@ -252,7 +252,7 @@ def test_a_late_worker_takes_over_and_losing_all_workers_suggests_resume(
                 late[0].kill()
 
         found = sweep(a_job(), 0, 1000 * CHUNK, executor, jobs=room, tell=tell)
-    assert found.lost == f"no workers are left; {cluster_workers.start_line(address)}"
+    assert found.lost == f"no workers are left; {cluster_workers.start_workers_hint(address)}"
     assert 3 * CHUNK <= found.runs < 1000 * CHUNK
     console = Console(width=300, file=StringIO())
     console.print(render([report(a_job(), 0, {}, found)], "shrink"))

@@ -14,7 +14,7 @@ from chainsim.explore.generate.strategies.timed import ADDITIONS
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import DEFAULT, drawn
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.loader import load
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
@@ -35,7 +35,7 @@ def extended(add: Addition, *settings: str, seeds: int = 40) -> Iterator[Scenari
 
 def test_a_nearly_silent_validator_sends_exactly_one_type_of_message():
     sent = [
-        set(declared(scenario).types) - set(scenario.faults[0].types)
+        set(protocol_declaration(scenario).types) - set(scenario.faults[0].types)
         for scenario in extended(combinations.with_one_type_sent)
     ]
     assert {len(types) for types in sent} == {1}

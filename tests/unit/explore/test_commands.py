@@ -12,7 +12,7 @@ from threading import Event
 
 import pytest
 
-from chainsim.cli.find_failures.explore import combinations, seed_range
+from chainsim.cli.find_failures.explore import parse_seed_range, vary_combinations
 from chainsim.explore.mutants import Planted, planted
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Refused
@@ -176,13 +176,13 @@ def test_invalid_explore_options_exit_2_with_a_message(
 
 
 def test_seeds_and_vary_options_parse_into_ranges_and_combinations() -> None:
-    assert (seed_range("3"), seed_range("5:9")) == ((0, 3), (5, 9))
-    assert combinations(()) == [{}]
-    assert combinations(("a=1,2", "b=[1,2],[3]")) == [
+    assert (parse_seed_range("3"), parse_seed_range("5:9")) == ((0, 3), (5, 9))
+    assert vary_combinations(()) == [{}]
+    assert vary_combinations(("a=1,2", "b=[1,2],[3]")) == [
         {"a": a, "b": b} for a in ("1", "2") for b in ("[1,2]", "[3]")
     ]
     with pytest.raises(Refused, match="twice"):
-        combinations(("a=1", "a=2"))
+        vary_combinations(("a=1", "a=2"))
 
 
 def test_the_error_for_an_invalid_value_names_the_option_or_file(

@@ -114,7 +114,7 @@ def test_missed_expect_within_deadline_stops_a_sweep_only_with_the_fail_late_opt
 
 def test_a_missed_expect_within_deadline_does_not_hide_a_later_liveness_finding():
     findings = tuple(Finding(1, "v0", 0, "", name) for name in ("late", "late", "no-quorum"))
-    found = outcome.unexpected(
+    found = outcome.unexpected_violations(
         quick_base(), [CheckResult("liveness", "liveness", False, "", findings)]
     )
     assert [each.category for each in found] == ["no-quorum", "late"]

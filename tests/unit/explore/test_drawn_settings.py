@@ -13,7 +13,7 @@ from msgspec.structs import fields, replace
 from chainsim.explore.generate import options
 from chainsim.explore.generate.delays import STEPS_PER_TIMEOUT
 from chainsim.explore.generate.model import FaultModel, model_of
-from chainsim.explore.shrink.passes import default_rules
+from chainsim.explore.shrink.passes import default_protocol_options
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.simulation.patching import swapped
@@ -87,7 +87,7 @@ def test_each_setting_is_either_randomised_in_sweeps_or_documented_as_fixed():
 def with_option(name):
     """Yield draws that change the option ``name``, and have no faults but those of options."""
     for seed in range(1_000):
-        scenario = options.with_drawn_rules(replace(QBFT, seed=seed), FaultModel())
+        scenario = options.with_drawn_options(replace(QBFT, seed=seed), FaultModel())
         if getattr(scenario.consensus.qbft or Qbft(), name) != getattr(Qbft(), name):
             yield scenario
 
@@ -108,14 +108,14 @@ def test_a_drawn_option_of_qbft_comes_with_its_fault_and_changes_a_run(name):
 
 def test_options_of_qbft_bring_no_fault_that_the_model_leaves_out():
     model = FaultModel(kinds=("isolate",))
-    runs = [options.with_drawn_rules(replace(QBFT, seed=seed), model) for seed in range(60)]
+    runs = [options.with_drawn_options(replace(QBFT, seed=seed), model) for seed in range(60)]
     assert {fault.kind for run in runs for fault in run.faults} == {"isolate"}
 
 
 def test_shrinking_resets_the_options_of_qbft_together_and_singly():
     rules = Qbft(gossip=True, late_commits=False)
     scenario = replace(QBFT, consensus=replace(QBFT.consensus, qbft=rules))
-    simpler = [candidate.consensus.qbft for candidate in default_rules(scenario)]
+    simpler = [candidate.consensus.qbft for candidate in default_protocol_options(scenario)]
     assert simpler == [None, Qbft(late_commits=False), Qbft(gossip=True)]
 
 

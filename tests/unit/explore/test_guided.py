@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 from chainsim.explore.generate.budget import Usage
-from chainsim.explore.generate.faults.fault_changes import mutated, within_budget
+from chainsim.explore.generate.faults.fault_changes import is_within_budget, mutated
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, model_of
 from chainsim.explore.generate.strategies import guided
 from chainsim.explore.generate.strategies.guided import Corpus
@@ -144,7 +144,7 @@ def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
         donor = drawn(base, COVERAGE, model, seed + 1000)
         changed = mutated(base, scenario, donor, model, Stream(seed, "test"))
         assert changed == mutated(base, scenario, donor, model, Stream(seed, "test"))
-        assert within_budget(changed)
+        assert is_within_budget(changed)
         assert changed.seed == scenario.seed
         assert load_text(resolved_toml(changed)) == changed
         different += changed.faults != scenario.faults

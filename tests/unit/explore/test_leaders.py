@@ -6,10 +6,10 @@ import json
 
 import pytest
 
-from chainsim.explore.generate.budget import Usage, explorable
+from chainsim.explore.generate.budget import Usage, scenario_for_search
 from chainsim.explore.generate.environment import size_problem
 from chainsim.explore.generate.model import cast_of, hostile_in, model_of, resized
-from chainsim.explore.shrink.passes import default_rules, fewer_validators
+from chainsim.explore.shrink.passes import default_protocol_options, fewer_validators
 from chainsim.explore.sweep.strategies import WITH_NETWORK, drawn
 from chainsim.testing.random_scenarios.generator import generate
 from scenarios.errors import ScenarioErrors
@@ -55,8 +55,8 @@ def test_progress_needs_an_honest_running_leader_in_every_set(leaders, faults, k
 
 def test_liveness_is_not_judged_if_some_seeds_crash_the_only_leader():
     crash = 'faults=[{kind="crash", node="random:1", at="1s"}]'
-    assert explorable(listing("v5", settings=[crash])).expect.liveness == "ignore"
-    assert explorable(listing("v5 v6", settings=[crash])).expect.liveness == "recovers"
+    assert scenario_for_search(listing("v5", settings=[crash])).expect.liveness == "ignore"
+    assert scenario_for_search(listing("v5 v6", settings=[crash])).expect.liveness == "recovers"
 
 
 @pytest.mark.parametrize("strategy", WITH_NETWORK)
@@ -96,7 +96,7 @@ def test_shrinking_can_drop_a_listed_validator_or_the_whole_list():
     candidates = list(fewer_validators(scenario))
     assert not any(map(problems, candidates))
     assert {each.consensus.leaders for each in candidates} == {("v6", "v2"), ("v6",), ("v2",)}
-    assert [each.consensus.leaders for each in default_rules(scenario)] == [None]
+    assert [each.consensus.leaders for each in default_protocol_options(scenario)] == [None]
 
 
 def runs_with_list(*settings):

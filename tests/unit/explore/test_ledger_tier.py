@@ -14,7 +14,7 @@ from chainsim.explore.generate.market import extremes
 from chainsim.explore.generate.market.fields import Fields
 from chainsim.explore.generate.market.ledger import as_script, ledger
 from chainsim.explore.sweep.coverage import optional_fields
-from chainsim.explore.sweep.ledger_run import Disturbance, needed_for, run_on_ledger
+from chainsim.explore.sweep.ledger_run import Disturbance, needed_disturbances, run_on_ledger
 from chainsim.simulation.patching import swapped
 from chainsim.support import stopping
 from nodes.ledger import transactions as tx
@@ -126,7 +126,7 @@ def test_plain_sweep_finds_a_bug_in_snapshots_and_names_the_command_that_repeats
         [group] = found["groups"]
         assert (code, group["ledger_only"], group["run_dir"]) == (3, True, "")
         small = load(group["shrunk"])
-        assert needed_for(run_on_ledger(small).failure(), small) == [Disturbance.SNAPSHOTS]
+        assert needed_disturbances(run_on_ledger(small).failure(), small) == [Disturbance.SNAPSHOTS]
         assert small.duration >= small.workload[0].steps[-1].at + 1_000_000
         command = shlex.split(group["repeat"])
         repeat = command[command.index("explore") + 1 :]

@@ -18,9 +18,9 @@ from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.shrink.likelihood import (
     Likelihood,
     Point,
-    likelihood,
-    measure,
-    reseeded,
+    failure_likelihood,
+    measure_point,
+    run_reseeded,
 )
 from chainsim.explore.sweep.outcome import NothingFails, run_scenario
 from chainsim.explore.sweep.pools import InProcessExecutor
@@ -56,7 +56,7 @@ def failing() -> Scenario:
 def curve() -> Likelihood:
     scenario = failing()
     with planted(FORK):
-        return likelihood(scenario, "agreement", InProcessExecutor(), **SMALL)
+        return failure_likelihood(scenario, "agreement", InProcessExecutor(), **SMALL)
 
 
 def trace(scenario: Scenario, begin: Any = None) -> list[Record]:
@@ -118,7 +118,7 @@ def test_measuring_a_point_again_gives_the_same_failure_count() -> None:
     with planted(FORK):
         failure = run_scenario(failing()).failure()
         task = Task(scenario=failing(), failure=failure, tries=4)
-        assert measure(task, point.at_us) == point
+        assert measure_point(task, point.at_us) == point
     low, high = point.interval
     assert 0 <= low <= point.share <= high <= 1
 
@@ -127,8 +127,8 @@ def test_measuring_a_point_again_gives_the_same_failure_count() -> None:
 def test_reseeded_run_ends_at_the_violation_and_fails_like_the_complete_run() -> None:
     busier = replace(failing(), duration=30_000_000, workload=(*failing().workload, LATE_TRAFFIC))
     with planted(FORK):
-        complete = reseeded(busier, curve().failed_us, 0)
-        stopped = reseeded(busier, curve().failed_us, 0, "agreement")
+        complete = run_reseeded(busier, curve().failed_us, 0)
+        stopped = run_reseeded(busier, curve().failed_us, 0, "agreement")
     assert stopped.fails_like(complete.failure("agreement"))
     assert stopped.deliveries < complete.deliveries / 2
 
@@ -143,11 +143,11 @@ def test_finding_ends_a_reseeded_run_unless_it_is_about_liveness(name: str, is_f
 
 @pytest.mark.slow
 def test_likelihood_rejects_a_run_that_does_not_violate_the_check() -> None:
-    assert reseeded(failing(), 100_000, 1).found == ()
+    assert run_reseeded(failing(), 100_000, 1).found == ()
     with pytest.raises(NothingFails, match="it violates nothing"):
-        likelihood(failing(), "", InProcessExecutor(), points=2, tries=1)
+        failure_likelihood(failing(), "", InProcessExecutor(), points=2, tries=1)
     with planted(FORK), pytest.raises(NothingFails, match="not money"):
-        likelihood(failing(), "money", InProcessExecutor(), points=2, tries=1)
+        failure_likelihood(failing(), "money", InProcessExecutor(), points=2, tries=1)
 
 
 @pytest.mark.slow
@@ -167,7 +167,7 @@ def test_an_interrupted_likelihood_curve_keeps_its_finished_points() -> None:
 
     scenario = failing()
     with planted(FORK):
-        found = likelihood(scenario, "", OneByOne(), points=3, tries=1, tell=enough)
+        found = failure_likelihood(scenario, "", OneByOne(), points=3, tries=1, tell=enough)
     assert found.interrupted
     assert [point.at_us for point in found.points] == [0]
 

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import asdict, replace
 
 from chainsim.explore.generate.faults import transfers
-from chainsim.explore.generate.limits import minimums, with_small_limits
+from chainsim.explore.generate.limits import minimum_limits, with_small_limits
 from chainsim.explore.generate.model import FaultModel, model_of
 from chainsim.explore.shrink.passes import default_limits
 from chainsim.runs.assembly.settings import parameters
@@ -31,7 +31,7 @@ def test_every_limit_is_lowered_in_some_seed_but_never_below_its_minimum() -> No
     lowered = set()
     for scenario in drawn():
         assert not problems(scenario)
-        least, limits = minimums(scenario), asdict(parameters(scenario).limits)
+        least, limits = minimum_limits(scenario), asdict(parameters(scenario).limits)
         small = {name for name, value in limits.items() if value < getattr(DEFAULT_LIMITS, name)}
         assert all(limits[name] >= least[name] for name in small)
         lowered |= small

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw, Usage
 from chainsim.explore.generate.strategies.aimed import Sending
-from chainsim.explore.generate.strategies.locks import Splitter, run_to_split
+from chainsim.explore.generate.strategies.locks import Splitter, locks_scenario
 from chainsim.explore.sweep.aimed_run import aim
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.trace.records import Reached
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 def split(seed, **model):
     """A scenario with the faults for one decided view and four more, each of three phases."""
     own = job("pbft", **model)
-    scenario = run_to_split(own.base, own.model, seed)
+    scenario = locks_scenario(own.base, own.model, seed)
     splitter, faults = Splitter(scenario, own.model), list(scenario.faults)
     for view in range(5):
         for step, phase in enumerate(("pre-prepare", "prepare", "commit"), 1):
@@ -48,7 +48,7 @@ def test_cuts_keep_to_the_kinds_of_the_fault_model():
 def lone_locks(seed):
     """Height -> the validators that alone prepared in one of its rounds, in a saved run."""
     own = job("qbft", kinds=("mangle",))
-    outcome, scenario = aim(own, run_to_split(own.base, own.model, seed), Splitter)
+    outcome, scenario = aim(own, locks_scenario(own.base, own.model, seed), Splitter)
     records, prepared, alone = [], defaultdict(set), defaultdict(set)
     saved = load_text(resolved_toml(scenario))
     again = run_scenario(saved, listen=lambda it: it.subscribe(Reached, records.append))

@@ -21,7 +21,7 @@ from chainsim.explore.sweep.strategies import drawn
 from chainsim.runs.build import build
 from chainsim.simulation.host_base import Kind
 from chainsim.trace.records import Reached
-from nodes.observer import blamed
+from nodes.observer import blamed_node
 from scenarios.faults.process import Crash
 from scenarios.loader import load
 from scenarios.schema import Scenario
@@ -89,7 +89,7 @@ def test_some_light_observers_outlive_their_trust_and_stop_without_an_alarm() ->
 
 def test_some_light_observer_catches_two_forgers() -> None:
     def catches_two(scenario: Scenario) -> bool:
-        caught = {(it.node, blamed(it.cause)) for it in milestones(scenario, "liar-caught")}
+        caught = {(it.node, blamed_node(it.cause)) for it in milestones(scenario, "liar-caught")}
         return len(caught) > len({observer for observer, _ in caught})
 
     assert any(catches_two(it) for it in sample() if it.observers and len(hostile_in(it)) > 1)

@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from chainsim.explore.generate.budget import Budget, explorable
+from chainsim.explore.generate.budget import Budget, scenario_for_search
 from chainsim.explore.generate.environment import size_problem
 from chainsim.explore.generate.faults.fault_changes import mutated
 from chainsim.explore.generate.model import MODELS, FaultModel, hostile_in, model_of, resized
@@ -137,8 +137,8 @@ def test_a_base_whose_quorum_depends_on_the_seed_is_explored_for_safety_only():
     own = CRASH, fault("crash", "random:1")
     base = base_with(4, *own)
     assert drawn(base, "random", FaultModel(), 0).expect.liveness == "ignore"
-    assert Budget(explorable(base)).spare == 1
-    assert explorable(base_with(7, *own)).expect.liveness == "recovers"
+    assert Budget(scenario_for_search(base)).spare == 1
+    assert scenario_for_search(base_with(7, *own)).expect.liveness == "recovers"
 
 
 @pytest.mark.slow

@@ -73,7 +73,7 @@ def test_small_market_has_fewer_accounts_and_at_most_two_series(seed):
 def test_saved_script_reproduces_the_blocks_of_a_run_with_probe_transactions(seed):
     first = run_probed(BASE, seed)
     assert (first.found, first.scenario) == ((), "")
-    with swapped((ledger_run, "unexpected", lambda *_: (Found("any", "money", ""),))):
+    with swapped((ledger_run, "unexpected_violations", lambda *_: (Found("any", "money", ""),))):
         saved = load_text(run_probed(BASE, seed).scenario)
     assert run_on_ledger(ledger(saved, seed)).digest == first.digest
 

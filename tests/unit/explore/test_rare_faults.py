@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import msgspec
 import pytest
 
-from chainsim.explore.generate.declared import excluded_in
+from chainsim.explore.generate.declared import kinds_excluded_in
 from chainsim.explore.generate.faults import rare_faults
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.rare_faults import INTRUDER, LINGERING, RARE, with_outsider
@@ -146,7 +146,7 @@ def test_requested_view_changes_are_drawn_while_messages_are_held(protocol: str)
 
 def test_no_view_change_is_requested_of_a_protocol_that_takes_no_request() -> None:
     base = load("explore-base", ["consensus.protocol=raft"])
-    assert "change-view" in excluded_in(base)
+    assert "change-view" in kinds_excluded_in(base)
     with chance(1_000_000):
         faults = STRATEGIES["random"].draw(base, FaultModel(), 0).faults
     assert "change-view" not in {fault.kind for fault in faults}

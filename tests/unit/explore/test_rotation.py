@@ -9,7 +9,7 @@ from chainsim import load
 from chainsim.explore.generate.faults.rotation import turn_of
 from chainsim.explore.generate.model import behaviours_of, model_of, possible
 from chainsim.explore.sweep.strategies import drawn
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 
 
 def base_of(protocol):
@@ -35,7 +35,7 @@ def test_48_consecutive_seeds_draw_every_attack(protocol, first):
     for seed in range(first, first + 48):
         faults = drawn(base, "swarm", model, seed).faults
         behaviours |= {fault.behaviour for fault in faults if fault.kind == "byzantine"}
-    assert behaviours >= {"collude", *possible(behaviours_of(model), declared(base))}
+    assert behaviours >= {"collude", *possible(behaviours_of(model), protocol_declaration(base))}
 
 
 @pytest.mark.parametrize(("share_ppm", "turns"), [(0, 0), (250_000, 25), (1_000_000, 100)])

@@ -14,7 +14,7 @@ from chainsim.examples import tendermint
 from chainsim.explore.generate.model import CRASH_SIZES, model_of
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
-from chainsim.explore.sweep.journal import Journal, as_begun, folder_of
+from chainsim.explore.sweep.journal import Journal, folder_of, resumable_job
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import Sweep
@@ -50,16 +50,16 @@ def test_own_sizes_stay_even_if_a_shipped_base_has_the_same():
 def test_journal_with_the_sizes_of_an_older_release_resumes(tmp_path, overrides, sizes):
     today = job(*overrides)
     older = replace(today, model=replace(today.model, sizes=sizes))
-    assert as_begun(tmp_path, today) == today
+    assert resumable_job(tmp_path, today) == today
     Journal(folder_of(tmp_path, older), older, resume=False).close()
-    assert as_begun(tmp_path, today) == older
-    assert as_begun(tmp_path, today, any_sizes=False) == today
+    assert resumable_job(tmp_path, today) == older
+    assert resumable_job(tmp_path, today, any_sizes=False) == today
 
 
 def test_journal_resumes_after_its_scenario_gained_a_comparison(tmp_path):
     older = job()
     Journal(folder_of(tmp_path, older), older, resume=False).close()
-    assert as_begun(tmp_path, job("expect.beside=undisturbed")) == older
+    assert resumable_job(tmp_path, job("expect.beside=undisturbed")) == older
 
 
 @pytest.mark.slow

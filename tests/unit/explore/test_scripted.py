@@ -12,7 +12,7 @@ from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import DEFAULT, STRATEGIES, drawn
-from nodes.byzantine import traits_of
+from nodes.byzantine import behaviour_traits
 from scenarios.loader import load, load_text
 
 pytestmark = pytest.mark.slow
@@ -48,7 +48,7 @@ def test_an_attack_that_needs_the_lead_acts_in_the_run_that_its_turn_adds(protoc
     model, acted = model_of(base), set()
     for seed in range(48):
         attack = turn_of(base, model, seed).attack
-        if attack and traits_of(attack).AS_PRIMARY:
+        if attack and behaviour_traits(attack).AS_PRIMARY:
             *others, scenario = scripted_runs(base, model, seed, ())
             assert list(scripted_runs(base, model, seed, (attack,))) == others
             outcome = run_scenario(scenario)

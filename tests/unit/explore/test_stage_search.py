@@ -84,7 +84,7 @@ def test_search_continues_from_the_riskiest_of_the_rarest_states(
 ) -> None:
     monkeypatch.setattr(stage_search, "RUNS", 2)
     own = base("raft")
-    (first, _), (second, _) = stage_search.searched(own, model_of(own), 3, ())
+    (first, _), (second, _) = stage_search.run_stage_schedules(own, model_of(own), 3, ())
     reached = states(first)
     rarest = min(reached, key=lambda it: (reached.count(it), -it.risk))
     kept = reached.index(rarest) + 1

@@ -194,7 +194,7 @@ def test_block_without_checkpoints_is_abandoned_even_if_it_catches_that(clock, m
             while True:
                 pass
 
-    with pytest.raises(stopping.Abandoned), stopping.time_limit(1), stopping.abandonable():
+    with pytest.raises(stopping.Abandoned), stopping.time_limit(1), stopping.periodic_checkpoints():
         spin()
 
 
@@ -202,7 +202,7 @@ def test_only_a_later_second_ctrl_c_stops_at_once(clock):
     with interruptible():
         signal.raise_signal(signal.SIGINT)
         signal.raise_signal(signal.SIGINT)
-        assert stopping.left_s() == 0
+        assert stopping.time_left_s() == 0
         clock[0] += ECHO_NS
         with pytest.raises(KeyboardInterrupt):
             signal.raise_signal(signal.SIGINT)

@@ -12,7 +12,7 @@ from rich.console import Console
 
 from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.chunks import CHUNK, Chunk, run_chunk
-from chainsim.explore.sweep.determinism import CHECK, Twice, compared
+from chainsim.explore.sweep.determinism import CHECK, Twice, with_digest_mismatches
 from chainsim.explore.sweep.executors import workers
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import job_digest
@@ -76,10 +76,10 @@ def test_a_digest_mismatch_is_added_to_a_chunks_failures() -> None:
     other = list(chunk.digests)
     odd = next(seed for seed in range(MORE_SEEDS) if seed not in chunk.failing)
     other[odd] = "another"
-    found = compared(chunk, replace(chunk, digests=tuple(other)))
+    found = with_digest_mismatches(chunk, replace(chunk, digests=tuple(other)))
     assert found.failing == tuple(sorted((*chunk.failing, odd)))
     assert found.failures == chunk.failures + 1
-    assert compared(chunk, chunk) is chunk
+    assert with_digest_mismatches(chunk, chunk) is chunk
 
 
 class Waiting(InProcessExecutor):
@@ -127,7 +127,7 @@ def test_a_digest_mismatch_is_not_offered_for_shrinking_and_names_no_faults() ->
         deliveries_by_bucket={}, busy_ns=0, digests=("one",),
     )  # fmt: skip
     found = Sweep()
-    found.merge(compared(passed, replace(passed, digests=("another",))))
+    found.merge(with_digest_mismatches(passed, replace(passed, digests=("another",))))
     done = report(a_job(), 0, {}, found)
     done.groups[0].run_dir = "runs/timed"
     console = Console(width=200)

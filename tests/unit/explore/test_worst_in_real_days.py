@@ -13,7 +13,7 @@ from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies.attacks import Attacks
 from chainsim.explore.sweep import search
 from chainsim.explore.sweep.outcome import run_scenario
-from scenarios.faults.windows import windows
+from scenarios.faults.windows import active_windows
 from scenarios.loader import load, load_text
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.plan.submissions import plan_of
@@ -81,7 +81,7 @@ def test_timed_attacks_are_valid_hit_a_step_and_leave_the_nights_skippable(proto
             assert not problems(scenario)
             hit = set()
             for fault in scenario.faults:
-                [window] = windows(fault, base.duration)
+                [window] = active_windows(fault, base.duration)
                 active = range(window.from_us, (window.until_us or base.duration) + 1)
                 hit |= {at_us for at_us in steps_us if at_us in active}
                 piles_up = (method, protocol) == ("pause", "raft")

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis, OpeningBalance
 from nodes.ledger.instruments import bonds
-from nodes.ledger.instruments.pricing import CONTEXT, round_half_up, share_of_face
+from nodes.ledger.instruments.pricing import CONTEXT, round_half_up, unrounded_cash_value
 from nodes.ledger.issuance.allotment import RankedBid, allot
 from nodes.ledger.issuance.auction_report import AuctionReport, BidRow, auction_reports
 from nodes.ledger.values.records import Account
@@ -76,7 +76,7 @@ def test_bid_payment_is_rounded_once_half_up() -> None:
     accrued_e4 = bonds.accrued_e4(PIB, SETTLEMENT_DAY)
     for row in report.rows:
         price_e4 = int(row.bid_price_per_100.scaleb(4))
-        assert row.paid == round_half_up(share_of_face(row.allotted, price_e4 + accrued_e4))
+        assert row.paid == round_half_up(unrounded_cash_value(row.allotted, price_e4 + accrued_e4))
     # Bid 1 by hand: 1,000,000 x (0.956713 + 0.035 x 12/181) = 959,033.4420 rupees.
     assert report.rows[0].paid == 95_903_344
 
@@ -382,7 +382,7 @@ def test_noncompetitive_bids_pay_the_price_of_the_weighted_average_yield() -> No
     desk.ok("sbp", "AUCTION_SETTLE", auction="a")
     assert desk.ledger.balance("sara/main", "pib-51-3y") == 20 * MILLION
     accrued_e4 = bonds.accrued_e4(PIB, SETTLEMENT_DAY)
-    cost = round_half_up(share_of_face(20 * MILLION, int(price.scaleb(4)) + accrued_e4))
+    cost = round_half_up(unrounded_cash_value(20 * MILLION, int(price.scaleb(4)) + accrued_e4))
     assert desk.ledger.balance("sara/main", "PKR") == 1_000 * MILLION - cost
 
 

@@ -153,7 +153,7 @@ def test_random_bonds_have_the_dates_coupons_and_prices_of_quantlib(seeds: range
         for index in range(len(dates)):
             paid = bonds.coupon_amount(series, FACE, bonds.coupon_e4(series, index + 1))
             assert abs(paid - reference.coupon(index) / 100 * FACE) < 1, series
-            assert paid == model.rounded(series, FACE * model.coupon_rate(series, index + 1))
+            assert paid == model.round_payment(series, FACE * model.coupon_rate(series, index + 1))
         for index in (0, stream.below(len(dates)), len(dates) - 1):
             check_quote(series, reference, index, stream)
 

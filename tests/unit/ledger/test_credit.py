@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from consensus.encoding import encode
 from nodes.ledger.conventions.terms import Tax, Terms
 from nodes.ledger.genesis import OpeningBalance
-from nodes.ledger.store.kinds import entry_of
+from nodes.ledger.store.kinds import decode_entry
 from nodes.ledger.store.state import key_bytes, value_bytes
 from nodes.ledger.values.records import Account, Balance
 from tests.unit.checks.ledger_story import TracedDesk
@@ -209,4 +209,4 @@ def test_balance_encodes_its_pledged_part_only_if_it_has_one():
     key = ("balance", BONDS, "A")
     for fields in ((1, 2, 3, 4), (1, 2, 3, 4, 5)):
         assert value_bytes(Balance(*fields)) == encode(fields)
-        assert entry_of(key_bytes(key), encode(fields)) == (key, Balance(*fields))
+        assert decode_entry(key_bytes(key), encode(fields)) == (key, Balance(*fields))

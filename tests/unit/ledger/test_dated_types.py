@@ -6,7 +6,7 @@ import inspect
 from types import CodeType
 
 from nodes.ledger.request_execution import HANDLERS
-from nodes.ledger.transactions import TRANSFERS, types_with
+from nodes.ledger.transactions import TRANSFERS, types_with_trait
 
 # fmt: off
 FOLLOWS_A_DATED_TYPE = {
@@ -50,5 +50,5 @@ def reads_the_date(handler) -> bool:
 def test_every_type_that_reads_the_business_date_says_whether_it_needs_one():
     readers = {name for name, handler in HANDLERS.items() if reads_the_date(handler)}
     explained = FOLLOWS_A_DATED_TYPE | DATED_BY_A_RULE | WORKS_WITHOUT_A_DAY
-    assert readers - explained == types_with("dated")
+    assert readers - explained == types_with_trait("dated")
     assert explained <= readers

@@ -18,7 +18,7 @@ from nodes.ledger import transactions
 from nodes.ledger.outcomes.deals import STEPS
 from nodes.ledger.request_checks import access
 from nodes.ledger.request_execution import HANDLERS
-from nodes.ledger.transactions import BODIES, Body, Trait, types_with
+from nodes.ledger.transactions import BODIES, Body, Trait, types_with_trait
 from nodes.ledger.values.bodies import OneLeg
 from nodes.ledger.values.receipts import SYSTEM_TYPES
 from nodes.ledger.values.records import Licence, Role
@@ -79,8 +79,8 @@ def test_modules_with_handlers_export_only_data_types() -> None:
 
 def test_released_types_keep_their_traits() -> None:
     released = {name for name, body in BODIES.items() if body.SINCE <= RULES_V9}
-    selected = {trait: sorted(types_with(trait) & released) for trait in get_args(Trait)}
-    selected["operator"] = sorted(released - types_with("operator"))  # The others are fewer.
+    selected = {trait: sorted(types_with_trait(trait) & released) for trait in get_args(Trait)}
+    selected["operator"] = sorted(released - types_with_trait("operator"))  # The others are fewer.
     assert {trait: " ".join(names) for trait, names in selected.items()} == {
         "payment": "CASH_BURN CASH_MINT COMMODITY_MINT COMMODITY_REDEEM FORCED_TRANSFER "
         "PAYMENT_QUEUE TRANSFER",

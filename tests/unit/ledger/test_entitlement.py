@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from consensus.encoding import encode
 from nodes.ledger.conventions.calendar import next_business_day
 from nodes.ledger.genesis import OpeningBalance
-from nodes.ledger.store.kinds import DAY, entry_of
+from nodes.ledger.store.kinds import DAY, decode_entry
 from nodes.ledger.values.records import Account, FederalAsset, FxFix, Series
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.samples import bid_body
@@ -388,4 +388,4 @@ def test_entitlement_entries_round_trip_through_their_encoding() -> None:
     values = story.ledger._state.values
     assert {"market-claims", "income", "recorded"} <= {key[0] for key in values}
     for key, value in values.items():
-        assert entry_of(encode(key), encode(value)) == (key, value)
+        assert decode_entry(encode(key), encode(value)) == (key, value)

@@ -15,7 +15,7 @@ from consensus.messages import NULL_BATCH, Batch, CoSignature
 from nodes import merkle, state_tree
 from nodes.ledger.execution import Ledger
 from nodes.ledger.request_execution import Result
-from nodes.ledger.transactions import AnyBody, body_of, decode, type_of
+from nodes.ledger.transactions import AnyBody, body_of, decode, operation_type_name
 from nodes.ledger.values.replies import MAX_NUMBER, ReplyTable
 from tests.unit.ledger.support import GENESIS, Desk, key, money, with_policies
 
@@ -217,7 +217,7 @@ def test_a_wrong_genesis_is_refused() -> None:
 @given(st.binary(max_size=60))
 def test_decoding_an_arbitrary_operation_never_raises(operation: bytes) -> None:
     transaction = decode(operation)
-    assert (type_of(operation) == "?") == (transaction is None)
+    assert (operation_type_name(operation) == "?") == (transaction is None)
 
 
 def test_executing_a_block_out_of_order_asserts() -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from consensus.messages import Request
 from nodes.ledger.execution import Ledger
-from nodes.ledger.store.kinds import entry_of
+from nodes.ledger.store.kinds import decode_entry
 from nodes.ledger.store.state import key_bytes
 from tests.unit.ledger.samples import ALL, Sample, envelope
 from tests.unit.ledger.support import GENESIS, Desk
@@ -33,7 +33,7 @@ def test_rule_22_every_kind_of_value_is_read_back_from_its_bytes(
     assert desk.block(request_of(desk, type_name, sample)).receipts[0].code == "OK"
     entries, _ = desk.ledger.trees
     values = desk.ledger._state.values
-    found = dict(entry_of(key, value) for key, value in entries.items())
+    found = dict(decode_entry(key, value) for key, value in entries.items())
     assert found == values
     assert {key_bytes(key) for key in values} == {key for key, _ in entries.items()}
 

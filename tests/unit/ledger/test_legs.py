@@ -12,7 +12,11 @@ from tests.sources import ROOT
 from tests.unit.ledger.samples import ALL, envelope
 from tests.unit.ledger.support import Desk
 
-DECIDED_BY_STATE = tx.types_with("meets obligations") | {"CREDIT_DRAW", "CREDIT_REPAY", "DVP_MATCH"}
+DECIDED_BY_STATE = tx.types_with_trait("meets obligations") | {
+    "CREDIT_DRAW",
+    "CREDIT_REPAY",
+    "DVP_MATCH",
+}
 """The types that move amounts which their bodies don't state."""
 
 

@@ -10,18 +10,18 @@ from msgspec.structs import replace
 
 from consensus.messages import CoSignature
 from nodes.ledger.compliance.licensing import EDGES
-from nodes.ledger.compliance.parties import valid_lei
+from nodes.ledger.compliance.parties import is_valid_lei
 from tests.unit.ledger.support import AUCTION_DAY, GENESIS, REAL_LEI, Desk, key, money, with_party
 
 
 def test_lei_with_one_changed_character_is_invalid() -> None:
     lei = REAL_LEI
-    assert valid_lei(lei)
+    assert is_valid_lei(lei)
     for index, digit in enumerate(lei):
         other = "1" if digit != "1" else "2"
-        assert not valid_lei(lei[:index] + other + lei[index + 1 :])
-    assert not valid_lei(lei.lower())
-    assert not valid_lei(lei[:-1])
+        assert not is_valid_lei(lei[:index] + other + lei[index + 1 :])
+    assert not is_valid_lei(lei.lower())
+    assert not is_valid_lei(lei[:-1])
 
 
 def register(**changes: Any) -> dict[str, Any]:

@@ -276,8 +276,8 @@ def test_round_half_up_rounds_ties_away_from_zero(value: Fraction, rounded: int)
 
 def test_bill_price_with_half_a_paisa_rounds_up() -> None:
     """PKR 5,000 at 95.6713 is 4,783.565 rupees: half a paisa, which goes up."""
-    assert pricing.share_of_face(500_000, 956_713) == Fraction(956_713, 2)
-    assert pricing.round_half_up(pricing.share_of_face(500_000, 956_713)) == 478_357
+    assert pricing.unrounded_cash_value(500_000, 956_713) == Fraction(956_713, 2)
+    assert pricing.round_half_up(pricing.unrounded_cash_value(500_000, 956_713)) == 478_357
 
 
 @pytest.mark.parametrize(

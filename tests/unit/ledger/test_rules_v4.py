@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.conventions.terms import MAX_HOLDER_RATES
-from nodes.ledger.outcomes.later_rules import advice
+from nodes.ledger.outcomes.later_rules import upgrade_advice
 from nodes.ledger.transactions import Transaction, body_of
 from nodes.ledger.values.records import OPEN_ENDED, Party
 from tests.unit.checks.ledger_story import TracedDesk
@@ -80,7 +80,7 @@ def test_advice_names_an_upgrade_only_if_that_lifts_the_refusal(
 ) -> None:
     genesis = replace(GENESIS, rules_version=version, currencies=("PKR", "USD"))
     receipt = Desk(genesis).do(sender, kind, **fields)
-    text = advice(genesis, sender, Transaction(body_of(kind, fields)), receipt.detail)
+    text = upgrade_advice(genesis, sender, Transaction(body_of(kind, fields)), receipt.detail)
     assert receipt.code == code
     assert text.endswith(f"RULES_UPGRADE with version = {needed}") if needed else not text
     upgraded = Desk(replace(genesis, rules_version=needed or 4)).do(sender, kind, **fields)
@@ -121,6 +121,6 @@ def test_advice_names_version_3_for_offers_of_metal_or_through_banks(sender, kin
     desk.open_day()
     desk.ok("mof", "OFFER_OPEN", "sbp", **OFFER | {"id": "o"})
     detail = desk.do(sender, kind, "sbp", **fields).detail
-    assert advice(genesis, sender, Transaction(body_of(kind, fields)), detail).endswith(
+    assert upgrade_advice(genesis, sender, Transaction(body_of(kind, fields)), detail).endswith(
         "version = 3"
     )

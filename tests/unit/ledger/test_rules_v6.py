@@ -14,7 +14,7 @@ from chainsim.checks.money.versions import AuditRules, readable
 from nodes.ledger.conventions.terms import COUPON_TERMS, Terms
 from nodes.ledger.instruments.bonds import yield_of
 from nodes.ledger.instruments.validation import term_problems
-from nodes.ledger.issuance.series import SeriesDefine, from_body
+from nodes.ledger.issuance.series import SeriesDefine, series_from_body
 from nodes.ledger.transactions import RulesUpgrade, Transaction
 from tests.unit.ledger.coupon_steps import QUORUM
 from tests.unit.ledger.support import GENESIS, Desk
@@ -62,8 +62,8 @@ def test_term_is_an_unknown_field_until_the_upgrade(name: str, value) -> None:
     ],
 )
 def test_ledger_and_checks_accept_the_same_terms(body: SeriesDefine, is_valid: bool) -> None:
-    assert (not term_problems(from_body(body))) == is_valid
-    assert (not list(invalid_terms(from_body(body), AuditRules(6)))) == is_valid
+    assert (not term_problems(series_from_body(body))) == is_valid
+    assert (not list(invalid_terms(series_from_body(body), AuditRules(6)))) == is_valid
 
 
 @pytest.mark.parametrize(
@@ -72,7 +72,7 @@ def test_ledger_and_checks_accept_the_same_terms(body: SeriesDefine, is_valid: b
     ids=["no time", "too high", "too low", "negative dirty price"],
 )
 def test_impossible_price_in_the_last_period_has_no_yield(day, price_e4, skipped) -> None:
-    series = from_body(bond(day_count="30/360", last_period_yield="simple"))
+    series = series_from_body(bond(day_count="30/360", last_period_yield="simple"))
     assert not Pricer(series, MATURITY.replace(day=day), skipped).has_yield(price_e4)
     with pytest.raises(ValueError, match="no yield"):
         yield_of(series, MATURITY.replace(day=day), Decimal(price_e4).scaleb(-4), skipped)

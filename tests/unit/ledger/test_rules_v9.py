@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import asdict, replace
 
 from nodes.ledger.due import steps_due
-from nodes.ledger.outcomes.later_rules import advice
+from nodes.ledger.outcomes.later_rules import upgrade_advice
 from nodes.ledger.transactions import SeriesDefine, Transaction, body_of
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.support import COUPON_DAY, GENESIS, MILLION, PIB, RECORD_DAY, key, money
@@ -150,7 +150,7 @@ def test_an_exchange_subscribes_for_an_account_that_it_opened_from_version_9(gen
     desk.ok("mof", "OFFER_OPEN", "sbp", id="o", settlement_date=TUESDAY, **terms)
     assert order(desk, account) == code
     sent = Transaction(subscription(account))
-    hint = advice(genesis, "exchange-b", sent, desk.receipts[-1].detail)
+    hint = upgrade_advice(genesis, "exchange-b", sent, desk.receipts[-1].detail)
     assert ("needs rules version 9" in hint) == (code != "OK")
     advance(desk, TUESDAY)
     settle(desk)

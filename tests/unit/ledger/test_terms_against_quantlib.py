@@ -186,7 +186,7 @@ def check_quote(series: Series, stream: Stream) -> None:
     assert abs(accrued_e4 / 10**4 - accrued) < TOLERANCE
     assert abs(float(ours) - price) < TOLERANCE
     assert abs(bonds.yield_of(series, day, ours, skipped) - yield_pct) < Decimal("1e-30")
-    assert model.forgone(series, day, HOLIDAYS) == skipped
+    assert model.forgone_coupon_count(series, day, HOLIDAYS) == skipped
     assert model.accrued(series, day, skipped) * 10**6 == accrued_e4
     modelled = model.Pricer(series, day, skipped).price(float(yield_pct) / 100)
     assert abs(modelled / 10**4 - price) < TOLERANCE

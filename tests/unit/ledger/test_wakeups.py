@@ -137,13 +137,13 @@ def retry_everything(patch: pytest.MonkeyPatch) -> None:
         for payment in waiting(block, "payment", "QUEUED"):
             ctx = TxContext(block, None)
             if queue_cycle.queue.is_overdue(ctx, payment):
-                queue_cycle.queue.finish(ctx, payment, "EXPIRED")
+                queue_cycle.queue.finish_payment(ctx, payment, "EXPIRED")
                 yield "PAYMENT_EXPIRE", ctx
         for number in () if block.get(("paused",)) else range(1, queue_cycle.MAX_PASSES + 1):
-            yield from queue_cycle._net(block, agenda)
+            yield from queue_cycle._settle_by_netting(block, agenda)
             yield from retry(block, number)
 
-    patch.setattr(queue_cycle, "_cycle", cycle)
+    patch.setattr(queue_cycle, "_run_cycle", cycle)
 
 
 def reinstall(desk: Market) -> None:
@@ -167,7 +167,7 @@ def test_selective_retries_settle_the_same_items_as_retrying_the_whole_queue(
 def could_settle(books: Books) -> list[str]:
     """What the audit's rules allow to settle, by trying everything."""
     in_turn = sorted(books.payments, key=lambda id_: not books.payments[id_].order.urgent)
-    ready = [] if books.paused_since_us else queues._largest_set(books, in_turn)
+    ready = [] if books.paused_since_us else queues._largest_settleable_set(books, in_turn)
     for id_ in books.matched:
         with suppress(Unknown):
             trial = AuditStep(books, queues._TRIAL, None)
@@ -206,7 +206,7 @@ def work(monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
     counted(matching, "shortfall")
     counted(payment_lines._Line, "drop")
     counted(entitlement, "schedule")
-    counted(queues, "_put_to_sleep")
+    counted(queues, "_suspend_if_blocked")
     counted(wakeups._Trial, "_strike")
     counted(coupon_books, "record_due")
     return calls

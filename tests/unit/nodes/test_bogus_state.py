@@ -61,7 +61,7 @@ def test_rule_22_state_transfer_rejects_a_forged_piece_and_uses_honest_sources()
 def test_rule_22_forged_pieces_corrupt_the_state_if_hashes_are_not_checked(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(tree_pieces, "is_right", lambda found, wanted: True)
+    monkeypatch.setattr(tree_pieces, "is_expected_hash", lambda found, wanted: True)
     for seed in range(4):
         bench = TransferBench()
         for name in ("r0", "r1", "r2"):

@@ -31,7 +31,7 @@ from nodes.byzantine.behaviours.equivocate import Equivocate
 from nodes.byzantine.behaviours.stale_replay import StaleReplay
 from nodes.byzantine.behaviours.usurp_view import UsurpView
 from nodes.byzantine.behaviours.wrong_field import WrongField
-from nodes.byzantine.forging.one_change import changed, changes_in, changes_of
+from nodes.byzantine.forging.one_change import changed, changes_of, protocol_corruptions
 from scenarios.support.rng import PPM, Stream
 
 SCHEME = FastScheme()
@@ -173,7 +173,7 @@ def test_field_changes_are_derived_for_a_custom_message_type() -> None:
 
 
 def test_field_changes_cover_nested_fields_of_pbft_messages() -> None:
-    known = changes_in(declaration_of("pbft"))
+    known = protocol_corruptions(declaration_of("pbft"))
     for name in (
         "new-view.view=far",
         "new-view.view_changes.1=another",

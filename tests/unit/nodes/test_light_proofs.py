@@ -13,7 +13,7 @@ from consensus.messages import (
     BalanceProof,
     FetchBalance,
 )
-from nodes.light_proofs import balance_under, chained, evidence_of, receipt_under
+from nodes.light_proofs import chained, evidence_of, proven_balance, receipt_under
 from nodes.merkle import root
 from tests.unit.nodes.observer_bench import ACCOUNT, World
 
@@ -73,7 +73,7 @@ def test_rule_29_tampered_balance_proof_never_yields_a_different_balance(
     server._answers.forget()
     proof = server.answer(FetchBalance(HISTORY.chain, 0, "auditor", 5, ACCOUNT, "PKR"), 0, 0)
     assert isinstance(proof, BalanceProof)
-    held = balance_under(tip, proof)
+    held = proven_balance(tip, proof)
     assert held is not None
     levels = list(proof.levels)
     level %= len(levels)
@@ -84,8 +84,8 @@ def test_rule_29_tampered_balance_proof_never_yields_a_different_balance(
     else:
         damaged = flipped(others[place], at)
         levels[level] = (bitmap, (*others[:place], damaged, *others[place + 1 :]))
-    assert balance_under(tip, replace(proof, levels=tuple(levels))) is None
-    told = balance_under(tip, replace(proof, value=flipped(proof.value, at)))
+    assert proven_balance(tip, replace(proof, levels=tuple(levels))) is None
+    told = proven_balance(tip, replace(proof, value=flipped(proof.value, at)))
     assert told is None or told == held
 
 

@@ -12,7 +12,7 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 from consensus.limits import BATCH_BYTES
 from consensus.messages import Request
 from consensus.parameters import Parameters
-from nodes.mempool import Mempool, limit_reached
+from nodes.mempool import Mempool, reached_limit_name
 from tests.cases import sized
 
 
@@ -272,4 +272,4 @@ TestMempoolModel.settings = settings(
 @pytest.mark.parametrize(("count", "limit"), [(2, ""), (3, "block_max_txs")])
 def test_block_is_full_once_it_has_the_maximum_number_of_requests(count: int, limit: str) -> None:
     requests = [request("a", number) for number in range(count)]
-    assert limit_reached(Parameters(block_max_txs=3), requests) == limit
+    assert reached_limit_name(Parameters(block_max_txs=3), requests) == limit

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from chainsim.runs.build import build
 from nodes.block import Block
-from nodes.store_file import SnapshotRecord, _leading
+from nodes.store_file import SnapshotRecord, _blocks_up_to
 from scenarios.loader import load
 from tests.unit.pbft.transfer_bench import TransferBench
 
@@ -23,11 +23,11 @@ def test_rule_11_only_ancestors_of_the_stable_checkpoint_block_are_kept() -> Non
     own, others = _chain(1), _chain(2)
     assert own[3].header.height == others[3].header.height
     assert own[3].header != others[3].header
-    assert _leading(own, own[3].header) == own[:4]
-    assert _leading(own, others[3].header) == []
-    assert _leading([*own[:3], others[3]], others[3].header) == [others[3]]
-    assert _leading([*own, *others], others[3].header) == others[:4]
-    assert _leading([*others, *own], others[3].header) == others[:4]
+    assert _blocks_up_to(own, own[3].header) == own[:4]
+    assert _blocks_up_to(own, others[3].header) == []
+    assert _blocks_up_to([*own[:3], others[3]], others[3].header) == [others[3]]
+    assert _blocks_up_to([*own, *others], others[3].header) == others[:4]
+    assert _blocks_up_to([*others, *own], others[3].header) == others[:4]
 
 
 def test_snapshot_with_the_wrong_root_is_dropped_and_no_later_boot_loses_a_block() -> None:

@@ -88,7 +88,7 @@ def test_rule_25_blocks_are_read_as_they_were_written() -> None:
 
 def test_rule_25_any_flipped_bit_in_the_synced_part_of_a_log_is_reported_as_damage() -> None:
     records, data, mark = small()
-    ends = wal.ends(data)
+    ends = wal.frame_end_offsets(data)
     for bit in range(len(data) * 8):
         flipped = bytearray(data)
         flipped[bit // 8] ^= 1 << bit % 8
@@ -111,11 +111,11 @@ def test_rule_25_an_unsynced_log_tail_torn_at_any_byte_is_truncated_to_whole_rec
     for log in real_logs()[1], real_logs()[-1]:
         payloads = [encode(record) for record in log]
         data = wal.new_file(ID, payloads)
-        start = wal.ends(data)[0]
+        start = wal.frame_end_offsets(data)[0]
         fresh = wal.new_file(ID)
         tail = data[start:]  # what was appended to a new file and never synced
         mark = Mark(ID.generation, 0, len(fresh))
-        ends = [end - start for end in wal.ends(data)]
+        ends = [end - start for end in wal.frame_end_offsets(data)]
         for kept in range(len(tail) + 1):
             reading = wal.read(fresh + tail[:kept], ID.owner, ID.area, mark, LOG)
             whole = sum(1 for end in ends[1:] if end <= kept)
@@ -129,7 +129,7 @@ def test_rule_25_an_unsynced_log_tail_torn_at_any_byte_is_truncated_to_whole_rec
 
 def test_rule_25_reordered_or_duplicated_frames_are_reported_as_damage() -> None:
     records, data, mark = small()
-    header, one, two, three = wal.ends(data)
+    header, one, two, three = wal.frame_end_offsets(data)
     frames = [data[header:one], data[one:two], data[two:three]]
     for order in ((1, 0, 2), (0, 0, 2), (0, 1, 1), (0, 2, 1)):
         moved = data[:header] + b"".join(frames[n] for n in order)
@@ -148,7 +148,7 @@ def test_rule_25_log_frame_copied_from_another_file_is_reported_as_damage(other:
     foreign = wal.new_file(other, [encode(record) for record in records])
     assert len(foreign) == len(data)
     assert read(foreign, mark).damage
-    ends = wal.ends(data)
+    ends = wal.frame_end_offsets(data)
     mixed = data[: ends[1]] + foreign[ends[1] : ends[2]] + data[ends[2] :]
     assert read(mixed, mark).records == records[:1]
     assert read(mixed, mark).damage
@@ -208,7 +208,7 @@ def test_arbitrary_edits_of_a_log_never_raise_nor_invent_a_record(data: st.DataO
     log = real_logs()[1]
     whole = wal.new_file(ID, [encode(record) for record in log])
     marked = data.draw(st.integers(0, len(log)))
-    mark = Mark(ID.generation, marked, wal.ends(whole)[marked])
+    mark = Mark(ID.generation, marked, wal.frame_end_offsets(whole)[marked])
     garbled = bytearray(whole)
     for _ in range(data.draw(st.integers(1, 4))):
         at = data.draw(st.integers(0, len(garbled)))
@@ -236,7 +236,7 @@ def test_arbitrary_edits_of_a_log_never_raise_nor_invent_a_record(data: st.DataO
 
 
 def superblock(booted: bool = True, **marks: Mark) -> bytes:
-    return durable.write_superblock(Superblock("r1", booted, dict(marks)))
+    return durable.encode_superblock(Superblock("r1", booted, dict(marks)))
 
 
 def test_rule_25_corrupt_or_truncated_superblock_counts_as_amnesia() -> None:
@@ -284,7 +284,7 @@ def test_rule_25_damaged_vote_log_counts_as_amnesia_but_a_damaged_block_file_is_
     blocks = wal.new_file(FileId("r1", "blocks", 3), [encode(record) for record in records])
     sound = {SUPERBLOCK: superblock(log=mark, blocks=mark), "log": log, "blocks": blocks}
     assert not durable.find(sound, "r1", known).repaired  # type: ignore[arg-type]
-    ends = wal.ends(log)
+    ends = wal.frame_end_offsets(log)
     rotten = bytearray(sound["log"])
     rotten[ends[1] + 5] ^= 1
     found = durable.find({**sound, "log": bytes(rotten)}, "r1", known)  # type: ignore[arg-type]

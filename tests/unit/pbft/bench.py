@@ -35,7 +35,7 @@ from consensus.misbehaviour import Misbehaviour
 from consensus.pbft.replica import Replica
 from consensus.protocol import Environment, Parameters
 from consensus.records import ExecutedBlock
-from consensus.replica_state.configurations import boundary_after
+from consensus.replica_state.configurations import epoch_end_after
 from consensus.types import ZERO_DIGEST, Committee, Member, ScheduledChange
 from nodes.mempool import Mempool
 from nodes.wal import FileId, Mark, frame, new_file, read
@@ -165,7 +165,7 @@ class Host:
             change = self.bench.changes.get(request.number)
             if change is not None and scheduled is None:
                 parameters = self.bench.parameters
-                last = boundary_after(
+                last = epoch_end_after(
                     order.sequence, parameters.checkpoint_interval, parameters.window
                 )
                 scheduled = ScheduledChange(last, change)

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.common.ballot import Ballot
-from consensus.common.self_checks.invariants import invalid
+from consensus.common.self_checks.invariants import batch_defects
 from consensus.messages import Batch, Checkpoint, Commit, Message, Prepare, PrePrepare, signed
 from consensus.pbft.invariants import violations
 from consensus.pbft.view_entrance import PendingNewView
@@ -212,7 +212,7 @@ def test_accepted_proposal_with_an_invalid_batch_is_reported() -> None:
 
     def defects(batch: Batch, digest: bytes = b"") -> list[str]:
         proposal = PrePrepare(CHAIN, 0, "r0", 0, 1, digest or batch.digest, batch=batch)
-        texts = invalid(bench["r1"].replica.core, proposal)
+        texts = batch_defects(bench["r1"].replica.core, proposal)
         return [text.removeprefix("accepted a proposal for height 1 ") for text in texts]
 
     assert defects(Batch(0, (request,))) == []

@@ -18,7 +18,7 @@ from consensus.messages import (
     ViewChange,
     signed,
 )
-from consensus.replica_state.configurations import boundary_after
+from consensus.replica_state.configurations import epoch_end_after
 from consensus.types import Committee, Member
 from tests.unit.pbft.bench import CHAIN, Bench
 from tests.unit.pbft.epochs import old, order
@@ -36,7 +36,7 @@ def bench() -> Bench:
 def test_rule_27_epoch_ends_at_the_first_checkpoint_beyond_all_slots_in_flight(
     at: int, interval: int, window: int, wanted: int
 ) -> None:
-    assert boundary_after(at, interval, window) == wanted
+    assert epoch_end_after(at, interval, window) == wanted
     assert wanted >= at + window - 1 > wanted - interval
     assert wanted % interval == 0
 

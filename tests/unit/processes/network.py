@@ -11,8 +11,8 @@ import trio.testing
 from chainsim.processes.deployed.deploy import deploy
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.history import History
-from chainsim.processes.deployed.service import Service, role_of
-from chainsim.processes.deployed.submit import OperatorClient, Result, client_of, operation_of
+from chainsim.processes.deployed.service import Service, validator_role
+from chainsim.processes.deployed.submit import OperatorClient, Result, client_role, operation_of
 from chainsim.support import wall_clock
 from scenarios.loader import load_text
 from tests.cases import sized
@@ -89,7 +89,7 @@ class Network:
 
     async def _live(self, name: str) -> None:
         folder = self.folders[name]
-        with Service.opened(folder, role_of(folder)) as service:
+        with Service.opened(folder, validator_role(folder)) as service:
             async with trio.open_nursery() as life:
                 self.services[name], self._lives[name] = service, life
                 service.start(life)
@@ -113,7 +113,7 @@ class Network:
 
     async def submit(self, party: str, operation: bytes | None, *cosigners: str, wait_s=30):
         folder = self.folders[party]
-        role = client_of(folder, [self.folders[name] for name in cosigners])
+        role = client_role(folder, [self.folders[name] for name in cosigners])
         with OperatorClient.opened(folder, role) as client:
             await client.serve(operation, cosigners, round(wait_s * 1e6))
         return client.result

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from chainsim.cli.real_nodes.collect import command
 from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.orders import order_of
-from chainsim.processes.deployed.submit import OperatorClient, client_of
+from chainsim.processes.deployed.submit import OperatorClient, client_role
 from chainsim.processes.recovery.definition import MEMBER
 from chainsim.processes.recovery.move import new_member
 from chainsim.trace.recorder import Recorder
@@ -51,7 +51,7 @@ def payment(network, reference, rupees=1, party="dealer-a"):
 
 async def send(network, orders, party="dealer-a", wait_s=30):
     folder = network.folders[party]
-    with OperatorClient.opened(folder, client_of(folder, ())) as client:
+    with OperatorClient.opened(folder, client_role(folder, ())) as client:
         await client.serve(orders, (), wait_s * 10**6)
     return client.results
 

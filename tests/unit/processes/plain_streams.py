@@ -54,5 +54,5 @@ def _certificate(_side: int, file: str) -> bytes:
 
 
 def without_tls(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("chainsim.processes.certificates._context", _certificate)
+    monkeypatch.setattr("chainsim.processes.certificates._tls_context", _certificate)
     monkeypatch.setattr(trio, "SSLStream", PlainStream)

@@ -11,7 +11,7 @@ import trio
 
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.join import join
-from chainsim.processes.deployed.keys import renew
+from chainsim.processes.deployed.keys import renew_node_key
 from chainsim.processes.deployed.monitoring import health_problems
 from chainsim.processes.deployed.orders import operation_of
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
@@ -42,7 +42,7 @@ async def test_collect_checks_liveness_only_for_nodes_admitted_to_the_network(
         network.folders[name] = Folder(join(network.root / "v0", name, network.root, ["x"], 1).path)
     elif waiting == "new key":
         shutil.rmtree(network.root / "v3/data")
-        renew(network.folders[name])
+        renew_node_key(network.folders[name])
     else:
         network.folders[name].addresses.clear()
     await network.start(name)

@@ -21,8 +21,8 @@ from chainsim.processes.deployed import archiving, backfill
 from chainsim.processes.deployed.archive import ARCHIVE, Archive
 from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Folder, Unusable
-from chainsim.processes.deployed.keys import renew
-from chainsim.processes.deployed.service import Service, role_of
+from chainsim.processes.deployed.keys import renew_node_key
+from chainsim.processes.deployed.service import Service, validator_role
 from chainsim.processes.deployed.stored_chain import StoredChain
 from chainsim.processes.deployed.submit import operation_of
 from chainsim.trace.recorder import Recorder
@@ -220,7 +220,7 @@ async def test_validator_fills_an_archive_gap_that_spans_a_key_rotation(
     network, autojump_clock
 ) -> None:
     await network.start("v0", "v1", "v2")
-    key, _ = renew(network.folders["v3"])
+    key, _ = renew_node_key(network.folders["v3"])
     body = f'change = "rotate", validator = "v3", public_key = "{key.hex()}"'
     result = await network.submit("v0", operation_of("VALIDATOR_UPDATE", body), "v1", "v2")
     assert result.code == "OK"
@@ -286,10 +286,10 @@ async def test_validator_restored_from_an_old_backup_stops_and_needs_a_new_key(
     folder = network.folders["v1"]
     with (
         pytest.raises(Unusable, match=r"restored from a backup.*--new-key.*--recover"),
-        Service.opened(folder, role_of(folder)),
+        Service.opened(folder, validator_role(folder)),
     ):
         pass
-    assert renew(folder)[1]
+    assert renew_node_key(folder)[1]
 
 
 async def test_differing_settings_are_logged_with_both_values(
@@ -307,10 +307,10 @@ def test_a_changed_protocol_or_genesis_is_named_and_the_data_is_left_alone(root)
     other = "qbft" if own == "pbft" else "pbft"
     edit(root / "v0/scenario.toml", f'protocol = "{own}"', f'protocol = "{other}"')
     with pytest.raises(Unusable, match=f'protocol is "{other}", but .* written by "{own}"'):
-        role_of(Folder(root / "v0"))
+        validator_role(Folder(root / "v0"))
     edit(root / "v1/genesis.json", '"amount": ', '"amount": 1')
     with pytest.raises(Unusable, match=r"genesis\.json was changed"):
-        role_of(Folder(root / "v1"))
+        validator_role(Folder(root / "v1"))
 
 
 def test_files_are_synced_with_fullfsync_on_platforms_that_have_it(tmp_path, monkeypatch) -> None:

@@ -12,7 +12,7 @@ from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.join import join
 from chainsim.processes.deployed.monitoring import Monitor, health_problems
 from chainsim.processes.deployed.orders import operation_of
-from chainsim.processes.deployed.submit import WARNING_S, OperatorClient, client_of
+from chainsim.processes.deployed.submit import WARNING_S, OperatorClient, client_role
 from consensus.messages import CertifiedBatch
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
 from tests.unit.processes.operations import broken, judged
@@ -144,7 +144,7 @@ async def test_submit_warns_of_another_key_in_time_for_the_operator_to_send_noth
     await list_candidate(network)
     folder, warnings = network.folders["v0"], []
     body = f'change = "add", validator = "new", public_key = "{folder.peers["v3"].hex()}"'
-    with OperatorClient.opened(folder, client_of(folder, ())) as client:
+    with OperatorClient.opened(folder, client_role(folder, ())) as client:
         client.on_warning = warnings.append
         with trio.move_on_after(ASK_S + WARNING_S - 1):
             await client.serve(operation_of("VALIDATOR_UPDATE", body), (), 30 * 10**6)

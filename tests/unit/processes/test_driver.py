@@ -12,10 +12,10 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from chainsim.processes import driver
 from chainsim.processes.deployed.folder import Folder, Unusable
-from chainsim.processes.deployed.keys import renew, save
+from chainsim.processes.deployed.keys import renew_node_key, save
 from chainsim.processes.deployed.monitoring import health_problems
-from chainsim.processes.deployed.service import Service, role_of
-from chainsim.processes.deployed.submit import OperatorClient, client_of, operation_of
+from chainsim.processes.deployed.service import Service, validator_role
+from chainsim.processes.deployed.submit import OperatorClient, client_role, operation_of
 from chainsim.trace.records import Persisted, Signed, Submitted
 from consensus.encoding import encode
 from consensus.messages import Request
@@ -64,7 +64,7 @@ async def test_backpressure_blocks_only_the_peer_with_too_many_unhandled_bytes(
 ) -> None:
     monkeypatch.setattr(driver, "MAX_BUFFERED_BYTES", 10_000)
     payload, taken = encode(Request(b"", 0, "c", 1, bytes(1000), b"")), 0
-    with Service.opened(network.folders["v0"], role_of(network.folders["v0"])) as idle:
+    with Service.opened(network.folders["v0"], validator_role(network.folders["v0"])) as idle:
         with trio.move_on_after(1):
             while taken < 100:
                 await idle.take("v1", payload)
@@ -141,7 +141,7 @@ async def test_payments_continue_when_a_validator_clock_is_set_back(
 
 async def rotate(network, name: str) -> None:
     await network.kill(name)
-    key, _ = renew(network.folders[name])
+    key, _ = renew_node_key(network.folders[name])
     await network.start(name)
     body = f'change = "rotate", validator = "{name}", public_key = "{key.hex()}"'
     proposer, *others = (each for each in VALIDATORS if each != name)
@@ -226,7 +226,7 @@ async def test_an_open_request_blocks_new_ones_until_it_is_abandoned(
     with pytest.raises(ExceptionGroup) as refusal:
         await network.pay()
     assert refusal.group_contains(Unusable, match=f"{waiting.number} .*--abandon")
-    with OperatorClient.opened(folder, client_of(folder, ())) as client:
+    with OperatorClient.opened(folder, client_role(folder, ())) as client:
         client.abandon()
     await network.kill("v1")
     await network.start()
@@ -241,7 +241,7 @@ async def test_a_party_is_admitted_by_its_key_in_the_ledger(network, autojump_cl
     new = Folder(shutil.copytree(old.path, network.root / "new"))
     save(new.path / "party.key", key := Ed25519PrivateKey.generate())
     body = f'new_public_key = "{key.public_key().public_bytes_raw().hex()}"'
-    with OperatorClient.opened(old, client_of(old, [new])) as client:
+    with OperatorClient.opened(old, client_role(old, [new])) as client:
         await client.serve(operation_of("KEY_ROTATE", body), ("dealer-a",), 10**7)
     assert client.result.code == "OK"
     await trio.sleep(1)

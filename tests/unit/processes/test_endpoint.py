@@ -15,7 +15,7 @@ from chainsim.processes import endpoint as module
 from chainsim.processes.certificates import Identity
 from chainsim.processes.deployed.folder import MEMBERS, Folder, Members
 from chainsim.processes.deployed.members import members_toml
-from chainsim.processes.deployed.submit import client_of
+from chainsim.processes.deployed.submit import client_role
 from chainsim.processes.endpoint import HANDSHAKE_S, HANDSHAKES, STALLED_S, Endpoint, SendQueue
 from chainsim.processes.frames import Frames, InvalidFrame, frame
 from chainsim.processes.gate import Gate
@@ -30,7 +30,7 @@ REQUEST = encode(Request(b"", 0, "dealer-b", 1, b"", b""))
 
 async def connect_peer(network, signer=None, name="dealer-b", wanted="v0", **how) -> Endpoint:
     """Connects a peer to v0 that reads only its first message."""
-    role = client_of(network.folders["dealer-b"], ())
+    role = client_role(network.folders["dealer-b"], ())
     gate = Gate(role.node, role.spec, role.peers, lambda: 0)
     identity = Identity(name, [signer] if signer else role.signers)
     endpoint = Endpoint(identity, gate, lambda *_: trio.sleep_forever(), lambda *_: None)

@@ -12,7 +12,7 @@ import trio
 from msgspec.structs import replace
 
 from chainsim.checks import CHECKS, CheckSuite
-from chainsim.checks.money.stored import differences
+from chainsim.checks.money.stored import state_differences
 from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Intents, Result
@@ -188,7 +188,7 @@ def inherited_findings(seed: int, every: int, *settings: str) -> list[str]:
             record = _record(block)
             suite.audit.on_block(record, block)
         found = [str(it) for check in suite.checks for it in check.findings]
-        found += differences(books, ledger.entries())
+        found += state_differences(books, ledger.entries())
         later = simulation.measurement.settlements.register.rows(books.today)
         if missing := _owed(register.rows(books.today)) - _owed(later):
             found.append(f"invents the obligations {missing}")

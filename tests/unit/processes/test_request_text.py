@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 from msgspec.structs import replace
 
-from chainsim.processes.deployed.cosigning.request_text import describe
+from chainsim.processes.deployed.cosigning.request_text import transaction_rows
 from chainsim.processes.deployed.outcomes import Result, named
 from nodes.ledger.transactions import SeriesRestrict, Transaction
 from nodes.ledger.values.records import Rules
@@ -17,7 +17,7 @@ FOLDER = SimpleNamespace(spec=SimpleNamespace(genesis=GENESIS))
 
 
 def fields(body) -> dict[str, str]:
-    return {label.strip(): text for label, text in describe(FOLDER, Transaction(body))[1:]}
+    return {label.strip(): text for label, text in transaction_rows(FOLDER, Transaction(body))[1:]}
 
 
 def test_a_signer_sees_which_limits_are_set_and_lifted():

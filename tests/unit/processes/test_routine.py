@@ -28,7 +28,7 @@ from chainsim.processes.deployed.deploy import deploy
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.monitoring import metrics
 from chainsim.processes.deployed.orders import order_of, read_orders
-from chainsim.processes.deployed.submit import OperatorClient, client_of
+from chainsim.processes.deployed.submit import OperatorClient, client_role
 from chainsim.report.wording.settlements import obligations as wording
 from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
@@ -52,7 +52,7 @@ FUNDED = replace(UNFUNDED, balances=(*GENESIS.balances, CASH))
 def run_routine(desk: Desk, until: date, party: str = "sbp") -> list[tuple[str, str]]:
     """Sends the party's file, and returns each line's type and code."""
     steps = routine.due_on(desk.ledger, until).ready_for(party)
-    lines = routine.file_text(steps, desk.ledger.height).splitlines() if steps else []
+    lines = routine.submit_file_text(steps, desk.ledger.height).splitlines() if steps else []
     orders = map(json.loads, lines)
     return [(it["type"], desk.do(party, it["type"], **it["body"]).code) for it in orders]
 
@@ -76,12 +76,12 @@ def test_missed_days_are_opened_in_order_each_with_its_own_payments() -> None:
 
 def test_refused_and_partly_paid_coupon_is_listed_again_under_a_new_reference() -> None:
     desk = Desk(UNFUNDED)
-    first = routine.file_text(routine.due_on(desk.ledger, COUPON_DAY).ready_for("sbp"), 0)
+    first = routine.submit_file_text(routine.due_on(desk.ledger, COUPON_DAY).ready_for("sbp"), 0)
     assert run_routine(desk, COUPON_DAY)[-1] == ("COUPON_PAY", "E_FUNDS")
     desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(7 * MILLION))
     desk.ok("sbp", "COUPON_PAY", series=PIB.id, number=2, limit=1)
     steps = routine.due_on(desk.ledger, COUPON_DAY).ready_for("sbp")
-    assert json.loads(routine.file_text(steps, desk.ledger.height))["reference"] not in first
+    assert json.loads(routine.submit_file_text(steps, desk.ledger.height))["reference"] not in first
     assert run_routine(desk, COUPON_DAY) == [("COUPON_PAY", "OK")]
     assert desk.ledger.balance("mof/proceeds", "PKR") == 0
 
@@ -147,7 +147,7 @@ def test_cost_of_a_partly_paid_coupon_is_the_rest_and_is_hidden_from_holders() -
     desk.ok("sbp", "COUPON_PAY", series=PIB.id, number=2, limit=1)
     due, rest = routine.due_on(desk.ledger, COUPON_DAY), desk.ledger.balance("mof/proceeds", "PKR")
     for party, costs in (("mof", [(rest, 0)]), ("ali", [])):
-        steps = routine.with_costs(desk.ledger, due, party).steps
+        steps = routine.with_amounts_owed(desk.ledger, due, party).steps
         assert [(it.cost.amount, it.cost.shortfall) for it in steps if it.cost] == costs
 
 
@@ -171,7 +171,7 @@ def test_listing_shows_the_shortfall_and_warns_of_steps_after_today(
     day, bank = date(2027, 1, 1), tmp_path / "net/sbp"
     deploy(load_text(BOND.format(day=day).replace("2000.00", "600.00")), bank.parent, (), 7000)
     ledger = Ledger(Folder(bank).spec.genesis)
-    found = routine.with_costs(ledger, routine.due_on(ledger, day))
+    found = routine.with_amounts_owed(ledger, routine.due_on(ledger, day))
     monkeypatch.setattr(reading, "due", lambda *_, **__: (0, found))
     monkeypatch.setattr(routine, "local_date", lambda: day - timedelta(days_ahead))
     words = [str(bank), "--due", "--out", str(tmp_path / "due.jsonl")]
@@ -238,9 +238,9 @@ async def test_deployment_lists_an_overdue_coupon_and_measures_its_lateness_in_r
     await trio.sleep(45)
     assert "chainsim_overdue_steps 3\n" in metrics(network.services["v0"])
     for count in (3, 0):
-        with OperatorClient.opened(bank, client_of(bank, ())) as client:
+        with OperatorClient.opened(bank, client_role(bank, ())) as client:
             answer = await client.ask("due", "2021-03-08", 10**7, settles=True)
-        file.write_text(routine.file_text(answer.due.ready_for("sbp"), answer.height))
+        file.write_text(routine.submit_file_text(answer.due.ready_for("sbp"), answer.height))
         orders = read_orders(bank, file)
         assert len(orders) == count
         if orders:
@@ -297,7 +297,7 @@ async def test_lateness_follows_the_real_calendar_although_the_ledger_is_behind(
         outcome != "on-time"
     }
     if pays:
-        file.write_text(routine.file_text(due.ready_for("sbp"), 0))
+        file.write_text(routine.submit_file_text(due.ready_for("sbp"), 0))
         assert (await network.submit("sbp", read_orders(bank, file))).ok
     await network.stop(*VALIDATORS)
     found = Collection([network.root], 100_000)

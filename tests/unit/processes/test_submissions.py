@@ -13,7 +13,7 @@ from chainsim.processes.deployed import queries
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.intents import INTENTS
 from chainsim.processes.deployed.orders import operation_of, order_of, read_orders
-from chainsim.processes.deployed.submit import OperatorClient, client_of
+from chainsim.processes.deployed.submit import OperatorClient, client_role
 from chainsim.support import wall_clock
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.receipts import readable
@@ -24,7 +24,7 @@ from tests.unit.processes.operations import FIRST_RULES, broken, cash, judged, p
 
 async def ask(network, kind, subject, party="dealer-a"):
     folder = network.folders[party]
-    with OperatorClient.opened(folder, client_of(folder, ())) as client:
+    with OperatorClient.opened(folder, client_role(folder, ())) as client:
         return await client.ask(kind, subject, 5 * 10**6)
 
 

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.orders import Order
-from chainsim.processes.deployed.service import Service, role_of
-from chainsim.processes.deployed.submit import OperatorClient, client_of, operation_of
+from chainsim.processes.deployed.service import Service, validator_role
+from chainsim.processes.deployed.submit import OperatorClient, client_role, operation_of
 from chainsim.processes.gate import Release
 from chainsim.report.wording.outcome.verdict import headline
 from chainsim.runs.folder_writing.recorded import summarise
@@ -40,7 +40,7 @@ async def network(tmp_path: Path, nursery, autojump_clock, monkeypatch) -> Netwo
 
 async def send(network: Network, orders: list[Order], *without: str) -> list[str | None]:
     folders = network.folders
-    role = client_of(folders["v0"], [folders["v1"], folders["v2"]])
+    role = client_role(folders["v0"], [folders["v1"], folders["v2"]])
     with OperatorClient.opened(folders["v0"], role) as client:
         client.without = without
         await client.serve(orders, ("v1", "v2"), 30_000_000)
@@ -85,7 +85,7 @@ async def run_until_it_stops(network: Network, name: str) -> None:
     stops = pytest.RaisesExc(Unusable, match="Install a release of chainsim that supports version")
     with (
         pytest.RaisesGroup(stops, flatten_subgroups=True),
-        Service.opened(folder, role_of(folder)) as service,
+        Service.opened(folder, validator_role(folder)) as service,
         trio.fail_after(30),
     ):
         async with trio.open_nursery() as life:
@@ -224,7 +224,7 @@ async def test_stored_block_that_differs_without_an_upgrade_stops_the_node_with_
     monkeypatch.setattr(request_execution, "decode_under", lambda *_: None)
     folder = network.folders["v3"]
     with (
-        Service.opened(folder, role_of(folder)) as service,
+        Service.opened(folder, validator_role(folder)) as service,
         pytest.raises(Unusable, match=r"block 1 on the disk differs .* --new-key"),
     ):
         service.boot(0)

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from consensus.accountability.evidence import Verdict, public_rules, verify
-from consensus.accountability.forensics import Log, investigate
+from consensus.accountability.forensics import Log, investigate_forks
 from consensus.messages import Message
 from consensus.misbehaviour import Misbehaviour
 from consensus.qbft.declaration import QBFT
@@ -86,7 +86,7 @@ def test_rule_15_fork_convicts_those_that_committed_one_block_and_prepared_anoth
     )
     rules = public_rules(CHAIN, bench.committee, None, 10, bench.verifier, KINDS)
     log = Log(node="r3", decisions=decisions, records=proposals)
-    findings = investigate([log], lambda _epoch: rules, QBFT.forensics)
+    findings = investigate_forks([log], lambda _epoch: rules, QBFT.forensics)
     assert findings.culprits == ("r1", "r2")
     assert {proof.kind for proof in findings.proofs} == {"contradicted-commit"}
 

@@ -7,7 +7,7 @@ import pytest
 from matplotlib import font_manager
 from matplotlib.figure import Figure
 
-from chainsim.report.drawing.chart_fonts import reporting_missing
+from chainsim.report.drawing.chart_fonts import reporting_missing_glyphs
 from chainsim.report.drawing.figure_files import svg
 
 pytestmark = pytest.mark.slow
@@ -35,7 +35,7 @@ def test_character_is_drawn_in_an_installed_font_that_has_it():
 
 def test_characters_without_a_font_give_one_warning_for_all_charts():
     notes = []
-    with reporting_missing(notes.append):
+    with reporting_missing_glyphs(notes.append):
         chart("北京")
         chart("上海")
     [note] = notes

@@ -37,10 +37,10 @@ def test_the_diagram_highlights_the_lane_of_the_current_proposer_across_epochs(
 ) -> None:
     pytest.importorskip("bokeh", reason="Bokeh draws the report: the extra `report`")
     from chainsim.report.pages.backdrop import lanes_of
-    from chainsim.report.pages.spacetime import diagram
+    from chainsim.report.pages.spacetime import draw_spacetime_diagram
 
     lanes = lanes_of(changing)
-    band = diagram(changing).model.select_one({"name": "primaries"}).data_source.data
+    band = draw_spacetime_diagram(changing).model.select_one({"name": "primaries"}).data_source.data
     spans = list(zip(band["left"], band["right"], band["top"], band["bottom"], strict=True))
     proposals = [f for f in changing.messages.flights.values() if f.type == "pre-prepare"]
     assert {flight.sender for flight in proposals} == {"v0", "v1"}

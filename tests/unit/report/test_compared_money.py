@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 import chainsim as api
 from chainsim.report.comparison.compared_halts import changed_halts, halt_sentences
-from chainsim.report.comparison.comparison_words import change_between, in_words
+from chainsim.report.comparison.comparison_words import comparison_text, effect_of_change
 from chainsim.results.values.money.totals import Line, Sum
 from chainsim.results.values.service.periods import Outage, Period
 from chainsim.support.text.moments import Clock
@@ -32,7 +32,7 @@ def run():
 
 def told(before, after, settings=CHANGE):
     runs = [before, after]
-    return in_words("ab", runs, settings, effect=change_between(runs, settings))
+    return comparison_text("ab", runs, settings, effect=effect_of_change(runs, settings))
 
 
 @pytest.mark.slow

@@ -2,8 +2,8 @@
 
 import pytest
 
-from chainsim.report.comparison.compared_settings import ABSENT, aligned, describe, edits_of
-from chainsim.report.comparison.differences import _flat
+from chainsim.report.comparison.compared_settings import ABSENT, align_documents, describe, edits_of
+from chainsim.report.comparison.differences import _flatten
 from chainsim.report.wording.variants.settings import Settings
 from chainsim.support.text.moments import clock_of
 from scenarios.loader import load_text
@@ -15,8 +15,8 @@ def crash(node, at, length="2s"):
 
 
 def told(*lists, array="faults", clock=None):
-    documents = aligned([{array: entries} for entries in lists])
-    runs = [dict(_flat(document)) for document in documents]
+    documents = align_documents([{array: entries} for entries in lists])
+    runs = [dict(_flatten(document)) for document in documents]
     paths = dict.fromkeys(path for run in runs for path in run)
     settings = [(path, *(run.get(path, ABSENT) for run in runs)) for path in paths]
     edits = edits_of([setting for setting in settings if len(set(setting[1:])) > 1])

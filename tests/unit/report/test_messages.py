@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from chainsim.report.replay.messages import BEFORE_US, NEAR_US, MessageLog, shown
+from chainsim.report.replay.messages import BEFORE_US, NEAR_US, MessageLog, to_display_json
 from chainsim.trace.records import MessageMoved
 from consensus.messages import Batch, Commit, CommitCertificate, Prepare, PrePrepare, Request
 
@@ -106,7 +106,7 @@ def test_message_record_keeps_its_first_arrival_its_duplicates_and_its_loss() ->
 
 
 def test_displayed_content_truncates_digests_and_omits_the_chain_id() -> None:
-    content = shown(VOTE)
+    content = to_display_json(VOTE)
     assert content["sender"] == "a"
     assert content["digest"] == "64" * 8 + "…"
     assert "chain" not in content
@@ -115,15 +115,15 @@ def test_displayed_content_truncates_digests_and_omits_the_chain_id() -> None:
 def test_displayed_requests_have_their_operation_decoded() -> None:
     operation = b"\x81\xa4type\xa3PAY"
     request = Request(b"chain", 0, "pd-1", 4, operation, b"k" * 32)
-    assert shown(request)["operation"] == {"type": "PAY"}
-    assert shown(Request(b"chain", 0, "x", 4, b"\xc1", b""))["operation"] == "c1"
+    assert to_display_json(request)["operation"] == {"type": "PAY"}
+    assert to_display_json(Request(b"chain", 0, "x", 4, b"\xc1", b""))["operation"] == "c1"
     batch = Batch(1, (request,) * 30)
-    content = shown(PrePrepare(b"chain", 0, "a", 0, 1, b"d", b"", batch))
+    content = to_display_json(PrePrepare(b"chain", 0, "a", 0, 1, b"d", b"", batch))
     assert content["batch"]["requests"][0]["operation"] == {"type": "PAY"}
     assert content["batch"]["requests"][-1] == "… and 18 more"
 
 
 def test_displayed_certificates_have_one_line_per_vote() -> None:
     votes = tuple(Commit(b"chain", 0, name, 3, 9, b"d") for name in "abc")
-    content = shown({"certificate": CommitCertificate(0, 3, 9, b"d", votes)})
+    content = to_display_json({"certificate": CommitCertificate(0, 3, 9, b"d", votes)})
     assert content["certificate"]["commits"][0] == "commit by a, view 3, sequence 9"

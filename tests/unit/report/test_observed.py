@@ -79,7 +79,7 @@ def test_cpu_time_by_kind_adds_up_to_busy_time(observed: Observed) -> None:
 def test_ledger_measures_cover_the_receipts_in_the_summary(
     observed: Observed, summary: Any
 ) -> None:
-    found = ledger.measures(observed.folder, observed.scenario)
+    found = ledger.read_ledger_measures(observed.folder, observed.scenario)
     assert found is not None
     codes: dict[str, int] = {}
     for type_, code, count in found.receipts:
@@ -87,12 +87,12 @@ def test_ledger_measures_cover_the_receipts_in_the_summary(
             codes[code] = codes.get(code, 0) + count
     assert codes["OK"] >= summary["transactions"]["by_code"]["OK"]
     assert found.totals
-    assert ledger.measures(observed.folder / "nowhere", observed.scenario) is None
+    assert ledger.read_ledger_measures(observed.folder / "nowhere", observed.scenario) is None
 
 
 def test_a_series_that_a_transaction_defines_is_shown_in_major_units(shipped_run) -> None:
     folder = Path(shipped_run("wrong-allotment").run_dir)
-    found = ledger.measures(folder, load(str(folder / "scenario.toml")))
+    found = ledger.read_ledger_measures(folder, load(str(folder / "scenario.toml")))
     assert found is not None
     assert any(type_ == "SERIES_DEFINE" for type_, _, _ in found.receipts)
     assert [text for _, text, _ in found.totals if "minor units" in text] == []

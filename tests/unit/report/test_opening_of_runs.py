@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from chainsim.report.comparison.comparison_words import in_words
+from chainsim.report.comparison.comparison_words import comparison_text
 from chainsim.report.wording.names import Names
 from chainsim.results.values.money.market import Auction, AuctionRow, LateBid, Settlement
 from tests.unit.cli.printed import full, told
@@ -41,4 +41,4 @@ def test_summary_does_not_count_never_sent_transactions_as_answered_later() -> N
 
 
 def test_a_comparison_does_not_hide_a_fork_that_both_runs_have() -> None:
-    assert "ownership is uncertain" in in_words("ab", [FORKED, FORKED], [])
+    assert "ownership is uncertain" in comparison_text("ab", [FORKED, FORKED], [])

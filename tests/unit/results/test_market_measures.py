@@ -17,7 +17,7 @@ from chainsim.results.tables.settlements.movement import Due, Lateness, Movement
 from chainsim.results.values.money.clock import BusinessClock, starts_of
 from chainsim.results.values.money.ending import Ending
 from chainsim.results.values.money.obligations import ValueDate
-from chainsim.support.text.quantities import ppm_percent
+from chainsim.support.text.quantities import format_ppm_percent
 from tests.unit.results.traces import measured
 
 DAY_US = 20_000_000
@@ -111,4 +111,4 @@ def test_stranded_reservations_are_counted_from_check_findings() -> None:
 
 @pytest.mark.parametrize(("ppm", "shown"), [(1_000_000, "100.00 %"), (999_590, "99.95 %")])
 def test_ppm_percent_truncates_to_two_decimals(ppm: int, shown: str) -> None:
-    assert ppm_percent(ppm) == shown
+    assert format_ppm_percent(ppm) == shown

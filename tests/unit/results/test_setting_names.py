@@ -2,7 +2,7 @@
 
 import pytest
 
-from chainsim.report.wording.variants.setting_values import distinct_words
+from chainsim.report.wording.variants.setting_values import distinct_value_phrases
 from chainsim.report.wording.variants.settings import Settings
 from chainsim.support.text.moments import clock_of
 from scenarios.loader import load_text
@@ -97,7 +97,7 @@ def test_a_setting_is_named_through_its_entries(path, text, name, value):
 )
 def test_tables_and_arrays_are_described_in_words_that_tell_them_apart(path, phrases):
     values = list(map(parse_value, phrases))
-    assert distinct_words(Settings(DOCUMENT), path, values) == list(phrases.values())
+    assert distinct_value_phrases(Settings(DOCUMENT), path, values) == list(phrases.values())
 
 
 def test_a_face_value_is_formatted():

@@ -7,14 +7,14 @@ import tomllib
 from pathlib import Path
 from typing import Any
 
-from scenarios.files.advice import merged
+from scenarios.files.advice import merge_options
 from scenarios.files.options import answered
 from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.workload.auction import Auction, log_of
 
 BOND, BILL, ISIN = "PIB-5Y-05MAR2024", "MTB-84D-05MAR2021", "US0378331005"
@@ -92,11 +92,11 @@ def remedy(refusal: ScenarioErrors, mapping: str = "t.csv", **meanings: str) -> 
     for header in answered(asked, is_open=True).get("meanings", ()):
         usual = (key for key, words in MEANINGS.items() if header.split()[0] in words.split())
         meaning = meanings.get(header) or next(usual, "ignore")
-        options = merged(options, {"meanings": {header: meaning}})
+        options = merge_options(options, {"meanings": {header: meaning}})
     for example in (_table(f"{{ {it} }}") for it in (*advised, *examples)):
         if example.get("columns", {}).keys().isdisjoint(options.get("meanings", {}).values()):
-            options = merged(options, example)
-    return inline(options)
+            options = merge_options(options, example)
+    return to_inline_toml(options)
 
 
 def _table(mapping: str) -> dict[str, Any]:

@@ -9,7 +9,7 @@ import pytest
 
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.places.cities import client_cities, default_city
-from scenarios.plan.selectors import selected
+from scenarios.plan.selectors import selected_node_ids
 from tests.unit.scenarios.registers import MARKET
 from tests.unit.scenarios.small_scenarios import BARE, SHORT, SMALL
 
@@ -75,7 +75,7 @@ def test_selector_names_a_city_in_any_spelling(tmp_path: Path, name: str) -> Non
     scenario = load_text(
         BARE + MATRIX + 'cities = ["São Paulo", "Lima"]\n' + fault, folder=tmp_path
     )
-    assert selected(scenario, scenario.faults[0].node) == ["v0", "v2"]
+    assert selected_node_ids(scenario, scenario.faults[0].node) == ["v0", "v2"]
 
 
 def test_validators_without_a_city_get_one_error_with_a_remedy(tmp_path: Path) -> None:

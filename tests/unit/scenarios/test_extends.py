@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.loader import ScenarioErrors, files_of, load, load_text, resolved_toml
+from scenarios.loader import ScenarioErrors, data_files_of, load, load_text, resolved_toml
 
 BASE = """name = "base"
 duration = "10s"
@@ -60,7 +60,7 @@ def test_data_files_of_a_chain_of_bases_are_found(tmp_path: Path) -> None:
     variant(tmp_path, "")
     (tmp_path / "deep").mkdir()
     (tmp_path / "deep/last.toml").write_text('extends = "../own.toml"', encoding="utf-8")
-    [file] = files_of(str(tmp_path / "deep/last.toml"))
+    [file] = data_files_of(str(tmp_path / "deep/last.toml"))
     assert file.samefile(tmp_path / "common/rtt.csv")
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from scenarios.errors import did_you_mean, typing_hint
+from scenarios.errors import did_you_mean, typo_hint
 
 
 @pytest.mark.parametrize(
@@ -37,7 +37,7 @@ def test_one_typing_error_gets_a_hint(wrong, known, meant):
     ],
 )
 def test_another_word_gets_the_valid_names_instead(wrong, known):
-    assert not typing_hint(wrong, known)
+    assert not typo_hint(wrong, known)
     assert did_you_mean(wrong, known) == f"; known: {', '.join(known)}"
 
 

@@ -37,7 +37,7 @@ def replayed(scenario: Scenario) -> tuple[dict[str, Any], Any]:
         line.reference: line
         for line in log_lines(simulation.scenario, result.measures.tables, result.chain)
     }
-    return lines, final_state.agreed_balance(result.end, result.chain, {})
+    return lines, final_state.agreed_balance_lookup(result.end, result.chain, {})
 
 
 def generated(seed: int) -> tuple[str, Counter[tuple[str, str]]]:

@@ -9,7 +9,7 @@ from rich.console import Console
 
 from chainsim.report.terminal.scenario import ScenarioView
 from chainsim.report.terminal.timeline import horizon_us, planned, tick_us
-from scenarios.faults.windows import Window, windows
+from scenarios.faults.windows import Window, active_windows
 from scenarios.loader import load_text
 
 S = 1_000_000
@@ -18,7 +18,7 @@ BASE = 'schema = 1\nname = "t"\nduration = "60s"\nvalidators = 4\n'
 
 def fault(text: str) -> list[Window]:
     scenario = load_text(BASE + "[[faults]]\n" + text)
-    return list(windows(scenario.faults[0], scenario.duration))
+    return list(active_windows(scenario.faults[0], scenario.duration))
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from chainsim.examples.one_leader import OneLeader
-from chainsim.runs.assembly.settings import own_tuning
+from chainsim.runs.assembly.settings import protocol_tuning
 from consensus import protocol
 from scenarios.json_schema import json_schema
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
@@ -16,12 +16,12 @@ OWN = 'consensus.protocol="chainsim.examples.one_leader:OneLeader"'
 
 
 def test_tuning_setting_is_converted_to_the_protocols_unit() -> None:
-    assert own_tuning(load("quick", [OWN])).gather_us == 50_000
+    assert protocol_tuning(load("quick", [OWN])).gather_us == 50_000
     scenario = load("quick", [OWN, "consensus.tuning.gather=1.5ms"])
-    assert own_tuning(scenario).gather_us == 1500
+    assert protocol_tuning(scenario).gather_us == 1500
     again = load_text(resolved_toml(scenario))
-    assert own_tuning(again) == own_tuning(scenario)
-    assert own_tuning(load("quick")) is None
+    assert protocol_tuning(again) == protocol_tuning(scenario)
+    assert protocol_tuning(load("quick")) is None
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import pytest
 from hypothesis import given
 
-from chainsim.simulation.mangling import corrupted
+from chainsim.simulation.mangling import corrupt_field
 from consensus.effects import Broadcast, Effect, SetTimer
 from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import BalanceProof, Message, Prepare
@@ -192,7 +192,7 @@ def test_corrupting_link_damages_one_field_of_each_message() -> None:
 @given(MESSAGES)
 def test_every_field_of_every_message_can_be_damaged(message: Message) -> None:
     for field in message.__struct_fields__:
-        damaged = corrupted(message, field)
+        damaged = corrupt_field(message, field)
         assert type(damaged) is type(message)
         if getattr(message, field) not in ((), None):
             assert damaged != message, field
@@ -200,7 +200,7 @@ def test_every_field_of_every_message_can_be_damaged(message: Message) -> None:
 
 def test_damage_to_a_pair_keeps_its_length_as_any_decoder_demands() -> None:
     proof = BalanceProof(b"chain", 0, "a", 1, "a/cash", "USD", b"", (), ("path", b"\x02"))
-    assert corrupted(proof, "neighbour").neighbour == ("path", b"\x03")
+    assert corrupt_field(proof, "neighbour").neighbour == ("path", b"\x03")
 
 
 @pytest.mark.parametrize("kind", [Clog, Flapping])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from scenarios.support.rng import Stream, derive
+from scenarios.support.rng import Stream, derive_bytes
 
 
 def test_random_stream_matches_golden_vectors() -> None:
@@ -17,7 +17,7 @@ def test_random_stream_matches_golden_vectors() -> None:
     stream.shuffle(items)
     assert "".join(items) == GOLDEN_SHUFFLE
     assert stream.pick("abcdefgh") == GOLDEN_PICK
-    assert derive(7, "golden", 8).hex() == GOLDEN_DERIVED
+    assert derive_bytes(7, "golden", 8).hex() == GOLDEN_DERIVED
 
 
 GOLDEN_BITS = [3012406967, 4164271272, 2378571263]
@@ -78,7 +78,7 @@ def test_sample_has_no_repeats_and_takes_all_if_there_are_too_few() -> None:
 
 
 def test_derive_rejects_sizes_out_of_range() -> None:
-    assert len(derive(1, "x", 32)) == 32
+    assert len(derive_bytes(1, "x", 32)) == 32
     for size in (0, 33):
         with pytest.raises(ValueError, match="1 to 32"):
-            derive(1, "x", size)
+            derive_bytes(1, "x", size)

@@ -11,7 +11,7 @@ import pytest
 
 from chainsim.benchmark.network import steady
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import identify
+from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
 from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Effect, Send, SetTimer
@@ -178,6 +178,6 @@ def test_bottleneck_distinguishes_the_tcp_window_from_the_link_bandwidth(
     simulation = build(load_text(WAN.format(network=network)))
     measured = Utilisation(simulation, 2 * SECOND, 4 * SECOND)
     simulation.world.run(4 * SECOND)
-    found = identify(measured)
+    found = bottleneck_without_trial(measured)
     assert found.settings[0] == setting
     assert ("TCP window" in found.description) == (setting == "network.loss")

@@ -3,26 +3,26 @@ import warnings
 import pytest
 
 from chainsim import Advice, ScenarioWarning
-from chainsim.api.arguments import warn_of
-from chainsim.support.advisories import Inconclusive, advise, exempt_from_blanket_errors
+from chainsim.api.arguments import issue_loader_warnings
+from chainsim.support.advisories import Inconclusive, exempt_from_blanket_errors, issue_advisory
 from scenarios.errors import Advisory
 
 
 def test_a_blanket_filter_shows_an_advisory_at_its_caller_and_does_not_raise_it():
     with warnings.catch_warnings(record=True, action="error") as caught:
-        warn_of([Advisory("doubt")])
+        issue_loader_warnings([Advisory("doubt")])
     assert [(each.category, each.filename) for each in caught] == [(ScenarioWarning, __file__)]
 
 
 def test_a_filter_that_names_the_class_raises_an_advisory():
     named = warnings.catch_warnings(action="error", category=ScenarioWarning)
     with named, pytest.raises(ScenarioWarning, match="doubt"):
-        warn_of([Advisory("doubt")])
+        issue_loader_warnings([Advisory("doubt")])
 
 
 def test_a_blanket_filter_raises_any_other_warning_of_the_loader():
     with warnings.catch_warnings(action="error"), pytest.raises(UserWarning, match="doubt"):
-        warn_of(["doubt"])
+        issue_loader_warnings(["doubt"])
 
 
 def test_advice_is_no_warning_of_an_earlier_release():
@@ -34,7 +34,7 @@ def issue_as_pytest_passes_it_on(warning):
     warnings.warn(warning, stacklevel=1)
 
 
-@pytest.mark.parametrize("issue", [advise, issue_as_pytest_passes_it_on])
+@pytest.mark.parametrize("issue", [issue_advisory, issue_as_pytest_passes_it_on])
 @pytest.mark.parametrize("category", [Advice, Inconclusive])
 @pytest.mark.parametrize(
     ("options", "expected"),
@@ -73,8 +73,8 @@ def test_only_an_error_filter_without_the_class_is_skipped(issue, category, opti
 
 
 def issue_two_warnings():
-    advise(ScenarioWarning("expected"))
-    advise(Advice("new"))
+    issue_advisory(ScenarioWarning("expected"))
+    issue_advisory(Advice("new"))
 
 
 @pytest.mark.filterwarnings("error")

@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 import chainsim
-from chainsim.support.output_files import replacing, write_file, write_new, write_private
+from chainsim.support.output_files import replace_atomically, write_file, write_new, write_private
 from tests.unit.folders import contents, size_limit
 
 
@@ -30,7 +30,7 @@ def test_full_disk_changes_nothing_and_names_the_file(file, write, name):
 
 
 def test_interrupt_leaves_no_draft(file):
-    with pytest.raises(KeyboardInterrupt), replacing(file):
+    with pytest.raises(KeyboardInterrupt), replace_atomically(file):
         raise KeyboardInterrupt
     assert contents(file.parent) == {"old": "earlier"}
 

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.support.exit_codes import ExitCode
 from chainsim.testing.random_scenarios.generator import draw_scenario, ends_without_quorum, generate
-from chainsim.testing.random_scenarios.machines import with_machines
+from chainsim.testing.random_scenarios.machines import with_random_machines
 from chainsim.testing.strategies import scenarios
 from consensus.types import max_faulty, quorum_size
 from scenarios.derived_facts import conduct
@@ -96,7 +96,7 @@ def test_all_hardware_settings_are_randomised_without_changing_workload_or_fault
     written = ""
     for seed in range(40):
         plain = draw_scenario(Stream(seed, "generator"))
-        full = with_machines(Stream(seed, "generator/machines"), plain)
+        full = with_random_machines(Stream(seed, "generator/machines"), plain)
         assert (full.workload, full.faults, full.seed) == (plain.workload, plain.faults, plain.seed)
         written += repr((full.cpu, full.network, full.validators, full.clients, full.consensus))
     for name in ("cores", "downlink", "replies", "payload_bytes", "block_max_bytes"):

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from chainsim.runs.build import build
-from chainsim.runs.folder_writing.recorded import play
+from chainsim.runs.folder_writing.recorded import run_timed
 from chainsim.runs.replay import Comparison
 from chainsim.testing import cluster
 from chainsim.testing.failure_reports import kept_runs
@@ -42,13 +42,13 @@ def test_trace_interrupted_during_an_fsync_is_a_prefix_of_the_complete_trace(
     for step in range(1, STEPS, 3):
         trace = tmp_path / f"{step}.jsonl.gz"
         recorder = Recorder("milestones", trace)
-        result, _ = play(build(kit.scenario, recorder), None, until_us=step * 100)
+        result, _ = run_timed(build(kit.scenario, recorder), None, until_us=step * 100)
         recorder.close()
         assert result.ended == "interrupted"
         complete = Recorder()
         comparison = Comparison(trace, prefix=True)
         comparison.listen_to(complete)
-        play(build(kit.scenario, complete), None, None)
+        run_timed(build(kit.scenario, complete), None, None)
         assert comparison.finish() is None
 
 

@@ -13,18 +13,18 @@ import chainsim
 from chainsim.testing import WrongUse, cluster
 from chainsim.testing.false_passes import used_clusters
 from consensus.pbft.replica import Replica
-from scenarios.errors import typing_hint
+from scenarios.errors import typo_hint
 from tests.sources import ROOT
 
 
 @pytest.mark.parametrize("word", ["revok", "rrevoke", "rewoke", "ervoke", "revoek", "REVOKE"])
 def test_one_typing_error_gets_a_suggestion(word):
-    assert typing_hint(word, ["revoke", "redeem"]) == '; did you mean "revoke"?'
+    assert typo_hint(word, ["revoke", "redeem"]) == '; did you mean "revoke"?'
 
 
 @pytest.mark.parametrize("word", ["revive", "unrevoke", "revo", "", "fell"])
 def test_a_distant_or_ambiguous_word_gets_no_suggestion(word):
-    assert typing_hint(word, ["revoke", "sell", "full"]) == ""
+    assert typo_hint(word, ["revoke", "sell", "full"]) == ""
 
 
 @pytest.mark.slow

@@ -6,7 +6,7 @@ from chainsim.dashboard.actions.command_syntax import read_verb
 from chainsim.explore.generate.model import resized
 from chainsim.processes.local.feasibility import Impossible, possible
 from chainsim.studies.stress.outages.targets import used_entry_nodes
-from chainsim.studies.stress.screening.refusals import obstacle_in
+from chainsim.studies.stress.screening.refusals import screening_obstacle
 from chainsim.testing import Inconclusive, NoVerdict, WrongUse, cluster
 from chainsim.trace.records import Final
 from scenarios.errors import ScenarioErrors
@@ -152,7 +152,7 @@ def test_real_processes_refuse_via():
 def test_stress_test_takes_the_nodes_down_and_runs_in_full():
     scenario = load_text(SCRIPT)
     assert used_entry_nodes(scenario) == ["v1", "v4"]
-    assert "entry node of its own" in obstacle_in(scenario)
+    assert "entry node of its own" in screening_obstacle(scenario)
 
 
 def test_prompt_reads_via():

@@ -45,10 +45,10 @@ def last_claims(steps: Iterable[Step]) -> tuple[tuple[str, str], ...]:
         latest.pop(family, None)  # moves the family to the end of the dict
         latest[family] = claim
     claims = list(latest.values())[-MAX_FAMILIES:]
-    return tuple(sorted((claim.key, _text(claim.value)) for claim in claims))
+    return tuple(sorted((claim.key, _json_text(claim.value)) for claim in claims))
 
 
-def conflicts(steps: list[Step]) -> tuple[Conflict, ...]:
+def vote_conflicts(steps: list[Step]) -> tuple[Conflict, ...]:
     """The first and the last few votes for which validators gave different values.
 
     A vote is a claim with the rule ``same`` (a node must never change its value). If there are no
@@ -59,8 +59,8 @@ def conflicts(steps: list[Step]) -> tuple[Conflict, ...]:
         (claim.key, node, claim.value) for node, claim in _own_claims(steps) if claim.rule == "same"
     ]
     voters: dict[str, dict[str, set[NodeId]]] = defaultdict(lambda: defaultdict(set))
-    for key, node, value in claimed or _sent_values(steps):
-        voters[key][_text(value)].add(node)
+    for key, node, value in claimed or _sent_votes(steps):
+        voters[key][_json_text(value)].add(node)
     split = [
         Conflict(key, tuple((value, tuple(sorted(nodes))) for value, nodes in values.items()))
         for key, values in voters.items()
@@ -77,7 +77,7 @@ def _own_claims(steps: Iterable[Step]) -> Iterator[tuple[NodeId, Claim]]:
                 yield node, claim
 
 
-def _sent_values(steps: Iterable[Step]) -> Iterator[Vote]:
+def _sent_votes(steps: Iterable[Step]) -> Iterator[Vote]:
     for _, node, _, effects in steps:
         for effect in effects:
             if isinstance(effect, Send) and isinstance(packet := effect.message, Packet):
@@ -95,5 +95,5 @@ def _votes_in(packet: Packet, sender: NodeId) -> Iterator[Vote]:
             yield f"{slot}/{name}", sender, value
 
 
-def _text(value: object) -> str:
+def _json_text(value: object) -> str:
     return json.encode(value, order="deterministic").decode()

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterState
-from chainsim.checks.liveness.facts.claims import conflicts, last_claims
+from chainsim.checks.liveness.facts.claims import last_claims, vote_conflicts
 from chainsim.checks.liveness.facts.messages import Traffic, kind_of
 from chainsim.checks.liveness.facts.timers import Timers
 from chainsim.checks.stall_facts import (
@@ -79,14 +79,14 @@ class Collector:
             waits = *cluster.requests.oldest(), *cluster.laggards()
             # A wait begins with (node, request number).
             running = (wait[:2] for wait in waits if wait[0] in cluster.connectivity.running)
-            starts_us = (self._progress_us(*wait) for wait in running)
+            starts_us = (self._last_progress_us(*wait) for wait in running)
             self._activity.trim(min(starts_us, default=cluster.block_us[cluster.top]))
 
     def _on_skip(self, record: Skipped) -> None:
         if not record.node:  # the simulator skipped idle time; that gap would look like silence
             self._activity.steps = []
 
-    def _progress_us(self, node: NodeId, number: int) -> int:
+    def _last_progress_us(self, node: NodeId, number: int) -> int:
         """The time from which to describe a wait. For a validator, that is when its latest block
         was decided. For a client, it is the last block or its request, whichever came first."""
         cluster = self._cluster
@@ -100,7 +100,7 @@ class Collector:
         """Capture the present state, which is cheap. Return a function that does the slow analysis
         of the steps, to be called only if the stall is reported."""
         cluster, steps = self._cluster, self._activity.steps
-        from_us = self._progress_us(wait.node, wait.number)
+        from_us = self._last_progress_us(wait.node, wait.number)
         observed_us = steps[0][0] if steps else wait.now_us
         recent_us = max(observed_us, wait.recent_us)
         ended = (period for period in self._ended if (period.until_us or 0) >= from_us)
@@ -114,7 +114,7 @@ class Collector:
             observed_us=observed_us,
             quorum=committee.quorum,
             faults=tuple(faults),
-            nodes=tuple(self._nodes(wait)),
+            nodes=tuple(self._node_facts(wait)),
             byzantine=tuple(node for node in committee.ids if node not in self._context.honest),
             loss_ppm=cluster.bounds.loss_ppm(wait.since_us),
             mostly_copies=cluster.requests.excess_copies > 0 and cluster.filled_us > recent_us,
@@ -129,9 +129,9 @@ class Collector:
             for client, number in waiting
             if client in parties and not cluster.requests.is_ordered(client, number)
         }
-        return partial(self._derive, state, wait, undecided, self._activity.snapshot())
+        return partial(self._add_step_facts, state, wait, undecided, self._activity.snapshot())
 
-    def _nodes(self, wait: Wait) -> Iterator[NodeFacts]:
+    def _node_facts(self, wait: Wait) -> Iterator[NodeFacts]:
         """Yield the present state of each honest validator that runs."""
         for node, status in wait.statuses.items():
             if node in self._context.honest and node in self._cluster.connectivity.running:
@@ -144,7 +144,7 @@ class Collector:
                     restarts_us=tuple(self._boots_us[node][1:]),
                 )
 
-    def _derive(
+    def _add_step_facts(
         self, state: StallFacts, wait: Wait, requests: Requests, read: Callable[[], list[Step]]
     ) -> StallFacts:
         """Complete ``state`` with the facts from the steps that ``read`` returns."""
@@ -170,11 +170,11 @@ class Collector:
         return replace(
             state,
             nodes=tuple(nodes),
-            acts=tuple(_acts(byzantine_steps)),
-            leaders=_elected(step for step in steps if step[0] >= state.recent_us),
+            acts=tuple(_byzantine_acts(byzantine_steps)),
+            leaders=_elected_leaders(step for step in steps if step[0] >= state.recent_us),
             ongoing=tuple(traffic.ongoing(honest, state.decided_us)),
             stopped=tuple(traffic.stopped(honest)),
-            conflicts=conflicts(undecided),
+            conflicts=vote_conflicts(undecided),
             request=self._request(wait, requests, traffic),
             delay_us=traffic.delay_us(),
             sync_us=sync_us,
@@ -201,7 +201,7 @@ class Collector:
         return RequestFacts(len(requests), tuple(sorted({node for node, _ in submitted})), carriers)
 
 
-def _elected(steps: Iterable[Step]) -> Nodes:
+def _elected_leaders(steps: Iterable[Step]) -> Nodes:
     """The validators that became leader."""
     leaders = {
         node
@@ -212,7 +212,7 @@ def _elected(steps: Iterable[Step]) -> Nodes:
     return tuple(sorted(leaders))
 
 
-def _acts(steps: Iterable[Step]) -> Iterator[ByzantineActs]:
+def _byzantine_acts(steps: Iterable[Step]) -> Iterator[ByzantineActs]:
     """Summarise the misbehaviour of Byzantine validators, by node and kind of message. Such a node
     emits a note on each act, just before the message that the act affects, if there is one."""
     notes: dict[tuple[NodeId, str], list[tuple[int, str]]] = defaultdict(list)

@@ -19,7 +19,7 @@ from msgspec import DecodeError, json
 from msgspec.structs import asdict
 
 from chainsim.checks.stall_facts import LastMessage, Nodes, OngoingKind, StoppedKind
-from chainsim.support.text.outline import cut, outline
+from chainsim.support.text.outline import abbreviate_json, cut
 from chainsim.trace.activity import Step
 from consensus.declaring.external import LOOPBACK, TOKEN, Packet
 from consensus.effects import AwaitSync, Broadcast, Send, SetTimer, TimerKey
@@ -60,13 +60,13 @@ class Traffic:
         """(node, timer key) -> the message that the node is still handling. A disk sync and a
         message to oneself are timers, so what is sent when they fire is a reaction to it too."""
         for step in steps:
-            self._follow(step)
+            self._record_step(step)
 
-    def _follow(self, step: Step) -> None:
+    def _record_step(self, step: Step) -> None:
         at_us, node, event, effects = step
         cause = None
         if isinstance(event, Receive):
-            cause = self._arrive(at_us, node, event.message)
+            cause = self._record_arrival(at_us, node, event.message)
         elif isinstance(event, TimerFired):
             cause = self._continued.pop((node, event.key), None)
         for effect in effects:
@@ -87,7 +87,7 @@ class Traffic:
         if cause is not None:
             cause.reactions.add(kind_of(message))
 
-    def _arrive(self, at_us: int, node: NodeId, message: Message) -> Flight | None:
+    def _record_arrival(self, at_us: int, node: NodeId, message: Message) -> Flight | None:
         for flight in reversed(self._under_way.get((node, message.signing_bytes), ())):
             if flight.message is message:  # an equal message may be a retransmission
                 flight.arrived_us = flight.arrived_us or at_us
@@ -132,7 +132,7 @@ class Traffic:
                         is_repeated=is_repeated,
                         reactions=self._reactions(recent),
                         lapsed=self._lapsed(by_group, recent) if is_routine else (),
-                        last=tuple(_last_of_each(recent)),
+                        last=tuple(_last_message_per_sender(recent)),
                     )
 
     def _reactions(self, flights: list[Flight]) -> tuple[tuple[NodeId, tuple[str, ...]], ...]:
@@ -163,7 +163,7 @@ class Traffic:
         for kind, flights in self._kinds.items():
             from_honest = [sent for sent in flights if sent.sender in honest]
             if from_honest and all(sent.at_us < self._recent_us for sent in from_honest):
-                yield StoppedKind(kind, tuple(_last_of_each(from_honest)))
+                yield StoppedKind(kind, tuple(_last_message_per_sender(from_honest)))
 
     def delay_us(self) -> tuple[int, int] | None:
         """The median and the longest delay of recent messages; None if none has arrived."""
@@ -198,7 +198,7 @@ def _senders(flights: Iterable[Flight]) -> Nodes:
     return tuple(sorted({sent.sender for sent in flights}))
 
 
-def _last_of_each(flights: list[Flight]) -> Iterator[LastMessage]:
+def _last_message_per_sender(flights: list[Flight]) -> Iterator[LastMessage]:
     """Yield the last message of each sender, the latest first."""
     for sender in dict.fromkeys(sent.sender for sent in reversed(flights)):
         from_sender = [sent for sent in flights if sent.sender == sender]
@@ -212,11 +212,11 @@ def _content(message: Message) -> str:
     """An outline of a packet's data, or of the numbers and flags of any other message."""
     if not isinstance(message, Packet):
         fields = (item for item in asdict(message).items() if item[0] not in LABELS)
-        return outline({key: n for key, n in fields if isinstance(n, int)}, CONTENT_LENGTH)
+        return abbreviate_json({key: n for key, n in fields if isinstance(n, int)}, CONTENT_LENGTH)
     try:
         data = json.decode(message.data)
     except (DecodeError, ValueError, RecursionError):  # such as a number that is out of range
         return cut(message.text(), CONTENT_LENGTH)
     if isinstance(data, dict):
         data = {key: value for key, value in data.items() if value != message.KIND}
-    return outline(data, CONTENT_LENGTH)
+    return abbreviate_json(data, CONTENT_LENGTH)

@@ -110,7 +110,7 @@ class Timers:
         timers = dict(self._timers)
         for key, due_us in running.items():
             if key not in HOST_TIMERS and key not in self._syncs:
-                timers.setdefault(_name(key), _Timer({key: due_us}))
+                timers.setdefault(_timer_group_name(key), _Timer({key: due_us}))
         return tuple(timers[name].facts(name, len(self._slots)) for name in sorted(timers))
 
     def _on_send(self, message: Message) -> None:
@@ -127,13 +127,13 @@ class Timers:
             if is_recent:
                 self.sync_us = max(self.sync_us, at_us - self._syncs[event.key])
         elif isinstance(event, TimerFired) and self._end(event.key, ("fired", at_us, NO_TRIGGER)):
-            self._timers[_name(event.key)].has_fired_recently = is_recent
+            self._timers[_timer_group_name(event.key)].has_fired_recently = is_recent
 
     def _on_effect(self, at_us: int, event: Event, effect: SetTimer | CancelTimer) -> None:
         if isinstance(effect, CancelTimer):
             self._end(effect.key, ("cancelled", at_us, self._trigger(event)))
             return
-        timer = self._timers[_name(effect.key)]
+        timer = self._timers[_timer_group_name(effect.key)]
         timer.due_us[effect.key], timer.last_length_us = at_us + effect.delay_us, effect.delay_us
         timer.set_us = at_us
         if at_us >= self._recent_us:
@@ -142,7 +142,7 @@ class Timers:
 
     def _end(self, key: TimerKey, end: tuple[TimerState, int, Trigger]) -> bool:
         """End the timer ``key``, and return whether it was running."""
-        timer = self._timers.get(_name(key))
+        timer = self._timers.get(_timer_group_name(key))
         if timer is None or timer.due_us.pop(key, None) is None:
             return False
         timer.end = end
@@ -155,10 +155,10 @@ class Timers:
             return "its start" if isinstance(event, Boot) else "a change of a link", ""
         if event.key in self._syncs:
             return "a disk sync", ""
-        return HOST_TIMERS.get(event.key, f"timer {_name(event.key)}"), ""
+        return HOST_TIMERS.get(event.key, f"timer {_timer_group_name(event.key)}"), ""
 
 
-def _name(key: TimerKey) -> str:
+def _timer_group_name(key: TimerKey) -> str:
     """A timer's name with numbers replaced by "#", so that "round-3" and "round-4" are grouped."""
     return NUMBER.sub("#", key[0])
 

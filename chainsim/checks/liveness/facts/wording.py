@@ -19,7 +19,7 @@ from chainsim.checks.stall_facts import (
     StallFacts,
     TimerFacts,
 )
-from chainsim.support.text.foreign import harmless
+from chainsim.support.text.foreign import sanitise_text
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import names
 from chainsim.support.text.outline import cut
@@ -52,26 +52,26 @@ class Wording:
         """The headings that have entries, each with its sentences."""
         facts, recent = self._facts, self._at(self._facts.recent_us)
         parts = {
-            "Honest nodes that stand out": self._silent_nodes(),
-            "History": self._history(),
-            "Byzantine acts": self._byzantine_acts(),
-            f"Messages still sent after {recent}": self._ongoing_messages(),
-            "Messages that honest nodes no longer send": self._stopped_messages(),
+            "Honest nodes that stand out": self._describe_silent_nodes(),
+            "History": self._describe_history(),
+            "Byzantine acts": self._describe_byzantine_acts(),
+            f"Messages still sent after {recent}": self._describe_ongoing_messages(),
+            "Messages that honest nodes no longer send": self._describe_stopped_messages(),
             f"Timers after {recent}": self._timers(),
             "Last claims": self._claims(),
-            "Votes that differ": self._conflicts(),
+            "Votes that differ": self._describe_conflicts(),
             "Waiting requests": self._request(),
         }
-        sections = (Section(title, _limited(list(lines))) for title, lines in parts.items())
+        sections = (Section(title, _cap_lines(list(lines))) for title, lines in parts.items())
         return tuple(section for section in sections if section.lines and facts.nodes)
 
-    def _silent_nodes(self) -> Iterator[str]:
+    def _describe_silent_nodes(self) -> Iterator[str]:
         """Name the honest nodes that sent nothing recently, or not what their peers sent."""
         facts, recent = self._facts, self._at(self._facts.recent_us)
         senders = {node for kind in facts.ongoing for node in kind.senders}
         if silent := [node.node for node in facts.nodes if node.node not in senders]:
             yield f"{names(silent)} sent nothing after {recent}."
-        unsent_kinds = _grouped(
+        unsent_kinds = _group_by_key(
             (node, kind.kind + ("" if last_us is None else f" (last at {self._at(last_us)})"))
             for kind in facts.ongoing
             for node, last_us in kind.lapsed
@@ -80,7 +80,7 @@ class Wording:
         for node, kinds in unsent_kinds.items():
             yield f"Unlike its peers, {node} sent no {' or '.join(kinds)} after {recent}."
 
-    def _history(self) -> Iterator[str]:
+    def _describe_history(self) -> Iterator[str]:
         """Yield sentences on the last decision, and on faults, restarts and leaders."""
         facts, at = self._facts, self._at
         last = f"The last decision was height {facts.height} at {at(facts.decided_us)}"
@@ -94,10 +94,10 @@ class Wording:
         if dormant := [node for node in facts.byzantine if node not in affected]:
             line += f" A fault at another time makes {names(dormant)} count as Byzantine."
         yield line
-        if restarts := _grouped((n.restarts_us, n.node) for n in facts.nodes if n.restarts_us):
+        if restarts := _group_by_key((n.restarts_us, n.node) for n in facts.nodes if n.restarts_us):
             lines = (f"{names(who)} at {_latest(map(at, when))}" for when, who in restarts.items())
             yield f"Restarts: {'; '.join(lines)}."
-        if named := _grouped((n.leader, n.node) for n in facts.nodes if n.leader):
+        if named := _group_by_key((n.leader, n.node) for n in facts.nodes if n.leader):
             leaders = "; ".join(
                 f"{leader} according to {names(who)}" for leader, who in named.items()
             )
@@ -106,17 +106,17 @@ class Wording:
         if facts.observed_us > facts.from_us:
             yield f"Messages, timers and claims before {at(facts.observed_us)} were not kept."
 
-    def _byzantine_acts(self) -> Iterator[str]:
+    def _describe_byzantine_acts(self) -> Iterator[str]:
         for acts in self._facts.acts:
             what = plural(acts.count, "act")
             what += f" on {acts.kind} to {names(acts.receivers)}" if acts.kind else ""
-            when = _span(self._at(acts.first_us), self._at(acts.last_us))
+            when = _range_text(self._at(acts.first_us), self._at(acts.last_us))
             yield f'{acts.node}: {what} at {when}, last "{cut(acts.last, NOTE_LENGTH)}".'
 
     def _faults(self, faults: Iterable[FaultPeriod]) -> str:
         """List faults by kind, as in "crash (v1, v2) 2 times from 3 s to 9 s"."""
         listed = []
-        for kind, periods in _grouped((f.behaviour or f.kind, f) for f in faults).items():
+        for kind, periods in _group_by_key((f.behaviour or f.kind, f) for f in faults).items():
             nodes = names(sorted({node for period in periods for node in period.nodes}))
             end_us = max(period.until_us or 0 for period in periods)
             end = f" to {self._at(end_us)}" if end_us else ""
@@ -125,7 +125,7 @@ class Wording:
             listed.append(" ".join(filter(None, (kind, nodes and f"({nodes})", count, when))))
         return "; ".join(listed)
 
-    def _ongoing_messages(self) -> Iterator[str]:
+    def _describe_ongoing_messages(self) -> Iterator[str]:
         facts = self._facts
         honest = {kind.kind for kind in facts.ongoing if not kind.is_byzantine}
         # A kind that honest nodes send too is described once; its Byzantine senders come last.
@@ -136,14 +136,14 @@ class Wording:
         received = (kind for kind in facts.ongoing if kind.reactions and kind not in shared)
         if unknown := [k.kind for k in received if k.answered_us is None and not k.is_one_way]:
             yield f"No response was ever seen to: {', '.join(unknown)}."
-        for nodes, kinds in _grouped((kind.senders, kind.kind) for kind in shared).items():
+        for nodes, kinds in _group_by_key((kind.senders, kind.kind) for kind in shared).items():
             yield f"Byzantine {names(nodes)} also sent {', '.join(kinds)}."
 
     def _describe_kind(self, kind: OngoingKind) -> Iterator[str]:
         """Yield sentences on one kind of message: its senders, the responses, and an example."""
         # Each sender's term and index matter only if it keeps repeating the same message. Otherwise
         # they differ merely because the nodes last sent at different times.
-        senders = _senders(kind.last) if kind.is_repeated else names(kind.senders)
+        senders = _senders_text(kind.last) if kind.is_repeated else names(kind.senders)
         to_all = all(node.node in kind.receivers for node in self._facts.nodes)
         to = "" if to_all else f" to {names(kind.receivers)}"
         count = f"{kind.count:,}, mostly repeats," if kind.is_repeated else f"{kind.count:,}"
@@ -160,7 +160,7 @@ class Wording:
             yield f"No response since {self._at(kind.answered_us)}."
         yield f"Last from {kind.last[0].sender}: {kind.last[0].content}"
 
-    def _stopped_messages(self) -> Iterator[str]:
+    def _describe_stopped_messages(self) -> Iterator[str]:
         from_us, earlier = self._facts.from_us, []
         for kind in sorted(self._facts.stopped, key=lambda kind: kind.last[0].at_us):
             if shown := [last for last in kind.last if last.at_us >= from_us]:
@@ -172,14 +172,14 @@ class Wording:
 
     def _describe_last(self, messages: list[LastMessage]) -> Iterator[str]:
         """Yield clauses on the last messages of a kind that is no longer sent (latest first)."""
-        when = _span(self._at(messages[-1].at_us), self._at(messages[0].at_us))
-        yield f"last from {_senders(messages)} at {when}"
-        losses = _grouped((last.missed, last.sender) for last in messages if last.missed)
+        when = _range_text(self._at(messages[-1].at_us), self._at(messages[0].at_us))
+        yield f"last from {_senders_text(messages)} at {when}"
+        losses = _group_by_key((last.missed, last.sender) for last in messages if last.missed)
         clauses = []
         for missed, senders in losses.items():
             whose = f"that of {names(sorted(senders))}" if len(messages) > 1 else "it"
             clauses.append(f"{whose} never reached {names(missed)}")
-        yield from _limited(clauses)
+        yield from _cap_lines(clauses)
         yield messages[0].content
 
     def _timers(self) -> Iterator[str]:
@@ -187,12 +187,12 @@ class Wording:
         facts = self._facts
         if idle := [n.node for n in facts.nodes if not any(t.is_pending for t in n.timers)]:
             yield f"No timer is pending at {names(idle)}."
-        timers = _grouped((t.name, (n.node, t)) for n in facts.nodes for t in n.timers)
+        timers = _group_by_key((t.name, (n.node, t)) for n in facts.nodes for t in n.timers)
         for name, owners in timers.items():
-            alike = _grouped(
+            alike = _group_by_key(
                 ((t.state, t.trigger, t.sender, self._last_set(t)), (node, t)) for node, t in owners
             ).values()
-            yield f"{name}: {'; '.join(_limited([self._timer(dict(group)) for group in alike]))}."
+            yield f"{name}: {'; '.join(_cap_lines([self._timer(dict(group)) for group in alike]))}."
         if facts.delay_us:
             median, longest = map(seconds, facts.delay_us)
             line = f"For comparison, a message took {median} (median), at most {longest}"
@@ -208,7 +208,7 @@ class Wording:
         """Describe a timer that is in the same state at all the nodes of ``group``."""
         timers = list(group.values())
         times = sorted(timer.at_us for timer in timers)
-        when, trigger = _span(self._at(times[0]), self._at(times[-1])), timers[0].trigger
+        when, trigger = _range_text(self._at(times[0]), self._at(times[-1])), timers[0].trigger
         trigger += f" from {timers[0].sender}" if timers[0].sender else ""
         state = {
             "firing": "keeps firing",
@@ -221,7 +221,7 @@ class Wording:
         }[timers[0].state]
         lengths = sorted(length for timer in timers for length in timer.lengths_us)
         if lengths and (timers[0].is_pending or timers[0].state == "firing"):
-            length = _span(seconds(lengths[0]), seconds(lengths[-1]))
+            length = _range_text(seconds(lengths[0]), seconds(lengths[-1]))
             if timers[0].state == "firing":
                 is_growing = any(timer.trend == "growing" for timer in timers)
                 length += ", growing" if is_growing else ", not growing"
@@ -230,8 +230,8 @@ class Wording:
 
     def _claims(self) -> Iterator[str]:
         """Yield each node's last claims, with those that most nodes share first."""
-        holders = _grouped((claim, n.node) for n in self._facts.nodes for claim in n.claims)
-        groups = _grouped((tuple(nodes), claim) for claim, nodes in holders.items())
+        holders = _group_by_key((claim, n.node) for n in self._facts.nodes for claim in n.claims)
+        groups = _group_by_key((tuple(nodes), claim) for claim, nodes in holders.items())
         for nodes in sorted(groups, key=lambda nodes: (-len(nodes), nodes)):
             claims = (
                 f"{cut(key, VALUE_LENGTH)}={cut(value, VALUE_LENGTH)}"
@@ -239,10 +239,10 @@ class Wording:
             )
             yield f"{names(nodes)}: {', '.join(claims)}"
 
-    def _conflicts(self) -> Iterator[str]:
+    def _describe_conflicts(self) -> Iterator[str]:
         for conflict in self._facts.conflicts:
             sides = [f"{cut(v, VALUE_LENGTH)} by {names(nodes)}" for v, nodes in conflict.values]
-            yield f"{cut(conflict.key, VALUE_LENGTH)}: {'; '.join(_limited(sides))}"
+            yield f"{cut(conflict.key, VALUE_LENGTH)}: {'; '.join(_cap_lines(sides))}"
 
     def _request(self) -> Iterator[str]:
         """Yield sentences on where the waiting requests went, and which messages carried them."""
@@ -262,16 +262,16 @@ class Wording:
             )
 
 
-def _grouped(pairs: Iterable[tuple[K, V]]) -> dict[K, list[V]]:
+def _group_by_key(pairs: Iterable[tuple[K, V]]) -> dict[K, list[V]]:
     groups: dict[K, list[V]] = {}
     for key, value in pairs:
         groups.setdefault(key, []).append(value)
     return groups
 
 
-def _limited(lines: list[str]) -> tuple[str, ...]:
+def _cap_lines(lines: list[str]) -> tuple[str, ...]:
     """Cut ``lines`` down to ``MAX_LINES`` entries, and make each safe to print."""
-    return tuple(map(harmless, capped(lines, MAX_LINES)))
+    return tuple(map(sanitise_text, capped(lines, MAX_LINES)))
 
 
 def _latest(times: Iterable[str]) -> str:
@@ -281,14 +281,14 @@ def _latest(times: Iterable[str]) -> str:
     return ", ".join(listed[-MAX_TIMES:]) + more
 
 
-def _span(low: str, high: str) -> str:
+def _range_text(low: str, high: str) -> str:
     """Write a range as "low to high", or as one value if both are equal."""
     return " to ".join(dict.fromkeys((low, high)))
 
 
-def _senders(messages: Iterable[LastMessage]) -> str:
+def _senders_text(messages: Iterable[LastMessage]) -> str:
     """Name the senders, with the term and index of their last messages where they have any."""
-    slots = _grouped(((last.view, last.sequence), last.sender) for last in messages)
+    slots = _group_by_key(((last.view, last.sequence), last.sender) for last in messages)
     listed = []
     for (view, sequence), nodes in slots.items():
         position = ""
@@ -297,4 +297,4 @@ def _senders(messages: Iterable[LastMessage]) -> str:
         elif sequence:  # a protocol without terms has term 0 throughout
             position = f" (index {sequence})"
         listed.append(names(sorted(nodes)) + position)
-    return ", ".join(_limited(listed))
+    return ", ".join(_cap_lines(listed))

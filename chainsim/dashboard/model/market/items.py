@@ -53,7 +53,7 @@ class Item(NamedTuple):
         return step is not None and step.type in ROUTINE and (step.succeeded or not step.code)
 
 
-def of_rows(
+def items_of_rows(
     rows: Iterable[Movement], steps: Mapping[int, RequestRow], valuation: Valuation
 ) -> Iterator[Item]:
     """Yields the items for the rows that are due or were, and for planned ones that will be.
@@ -77,7 +77,7 @@ def of_rows(
         yield Item(group, step, planned_us, ended_us, first.asset, value, worth)
 
 
-def of_steps(steps: Mapping[int, RequestRow], listed: Iterable[Item]) -> Iterator[Item]:
+def items_of_steps(steps: Mapping[int, RequestRow], listed: Iterable[Item]) -> Iterator[Item]:
     """Yields an item for each step that no item in ``listed`` stands for."""
     known = {item.step.step for item in listed if item.step}
     for position, step in steps.items():

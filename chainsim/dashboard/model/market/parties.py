@@ -59,9 +59,9 @@ def read_parties(
         )
         for client, id_ in run.simulation.context.clients.items()
     }
-    return dict(sorted(parties.items(), key=lambda entry: _rank(entry[1])))
+    return dict(sorted(parties.items(), key=lambda entry: _party_sort_key(entry[1])))
 
 
-def _rank(party: Party) -> tuple[bool, int, str]:
+def _party_sort_key(party: Party) -> tuple[bool, int, str]:
     """The sort key: disconnected parties first, then those that have the most to pay."""
     return not party.absence, -party.to_pay.value, party.id

@@ -16,9 +16,9 @@ import msgspec
 from chainsim.checks.money.books import Books
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.market.day import Day, Days
-from chainsim.dashboard.model.market.items import Item, of_rows, of_steps
+from chainsim.dashboard.model.market.items import Item, items_of_rows, items_of_steps
 from chainsim.dashboard.model.market.parties import Party, read_parties
-from chainsim.dashboard.model.market.standing import Standing, standing_of
+from chainsim.dashboard.model.market.standing import Standing, value_by_state
 from chainsim.results.figures.money.running import RunningTable, Update
 from chainsim.results.figures.money.value_date import value_date
 from chainsim.results.history.request_log import RequestRow
@@ -131,12 +131,12 @@ class MarketReader:
         suite.catch_up()
         finished_rows, table, steps, money = self._update()
         self._note_delays((*finished_rows, *table.rows))
-        finished = list(of_rows(finished_rows, steps, self._valuation))
-        items = list(of_rows(table.rows, steps, self._valuation))
-        items += of_steps(steps, (*finished, *items))
+        finished = list(items_of_rows(finished_rows, steps, self._valuation))
+        items = list(items_of_rows(table.rows, steps, self._valuation))
+        items += items_of_steps(steps, (*finished, *items))
         # The current interval of the day's chart and the two before it count as recent.
         recent_us = max(0, now_us // self._days.interval_us - 2) * self._days.interval_us
-        self._keep(finished, recent_us)
+        self._update_finished(finished, recent_us)
         ended, held, under_way, upcoming = [], [], [], []
         for item in items:
             waited_us = 0 if item.planned_us is None else now_us - item.planned_us
@@ -161,7 +161,7 @@ class MarketReader:
             currency=self._currency,
             day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held + under_way),
             money=money,
-            standing=standing_of(money, held, is_over=run.over),
+            standing=value_by_state(money, held, is_over=run.over),
             is_late=self._is_late,
             is_delayed=self._is_delayed,
             extended_until_us=None if run.over else _extended_until_us(table),
@@ -195,7 +195,7 @@ class MarketReader:
                 self._is_late |= row.outcome == "late"
                 self._is_delayed |= row.is_delayed
 
-    def _keep(self, finished: list[Item], recent_us: int) -> None:
+    def _update_finished(self, finished: list[Item], recent_us: int) -> None:
         """Counts newly finished payments, and forgets those that are too old to be shown."""
         self._days.add(finished)
         self._finished.extend(sorted(finished, key=_ended_us))

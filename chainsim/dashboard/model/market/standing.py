@@ -25,7 +25,7 @@ def waiting_state(item: Item, *, is_over: bool) -> State:
     return "overdue" if item.is_overdue else "held"
 
 
-def standing_of(money: Settlements, waiting: Sequence[Item], *, is_over: bool) -> Standing:
+def value_by_state(money: Settlements, waiting: Sequence[Item], *, is_over: bool) -> Standing:
     """Splits the totals of a run, given the items that have waited longer than is normal."""
 
     def value(state: State) -> dict[str, Sum]:

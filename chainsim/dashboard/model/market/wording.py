@@ -19,7 +19,7 @@ from chainsim.results.figures.money.worst_rows import summarise
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.wording.settlements import LABELS as OUTCOME_LABELS
 from chainsim.results.wording.settlements import on_time
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.refusals import REFUSALS
 from chainsim.support.text.scales import spoken
@@ -66,32 +66,34 @@ def subject(market: Market, item: Item) -> str:
     """Names an item: ``Bank A to Bank C``, ``auction pib-51`` or ``coupon 4 of PIB-5Y``."""
     if not item.rows:
         assert item.step is not None
-        return _step(market, item.step)
+        return _describe_step(market, item.step)
     row = item.rows[0]
     if row.is_urgent:
-        return f"urgent, {_sides(market, item)}"
+        return f"urgent, {_payers_to_payees(market, item)}"
     if row.kind in ("payment", "transfer"):
-        return _sides(market, item)
+        return _payers_to_payees(market, item)
     if row.kind == "auction":
         return f"auction {row.reference} (face value)"
     if row.kind == "allotment" and row.reference in market.books.auctions:
         return f"auction {row.reference}"
     if row.kind in ("trade", "mint", "burn", "seizure"):
-        return f"{row.kind}, {_sides(market, item)}"
+        return f"{row.kind}, {_payers_to_payees(market, item)}"
     return row_wording.subject(summarise(item.rows, market.table.clock.day_us).totals[0])
 
 
-def _owners(market: Market, item: Item, side: int) -> str:
+def _side_names(market: Market, item: Item, side: int) -> str:
     """Names an item's payers (side 0) or payees (side 1)."""
     accounts = (row.sides(account)[side] for row in item.rows for account in row.amounts)
-    return listed(first_few(market.name(market.table.owner(account)) for account in accounts))
+    return join_with_and(
+        first_few(market.name(market.table.owner(account)) for account in accounts)
+    )
 
 
-def _sides(market: Market, item: Item) -> str:
-    return " to ".join(filter(None, (_owners(market, item, 0), _owners(market, item, 1))))
+def _payers_to_payees(market: Market, item: Item) -> str:
+    return " to ".join(filter(None, (_side_names(market, item, 0), _side_names(market, item, 1))))
 
 
-def _step(market: Market, step: RequestRow) -> str:
+def _describe_step(market: Market, step: RequestRow) -> str:
     sender = party_of(step.client)
     if step.plan is None:
         return f"{market.name(sender)} sends {step.type}"
@@ -120,7 +122,7 @@ def result(market: Market, item: Item) -> tuple[str, str]:
         return ("accepted", "ok") if item.step.succeeded else (refusal, "bad")
     row = item.rows[0]
     if row.settled_us is None:
-        payers = f" for {_owners(market, item, 0)}" if row.kind == "allotment" else ""
+        payers = f" for {_side_names(market, item, 0)}" if row.kind == "allotment" else ""
         return (
             f"{OUTCOME_LABELS[row.outcome]}{payers}: {REFUSALS.get(row.reason, row.reason)}",
             "bad",
@@ -134,7 +136,7 @@ def result(market: Market, item: Item) -> tuple[str, str]:
     return "settled", "ok"
 
 
-def obstacle(market: Market, item: Item) -> str:
+def describe_obstacle(market: Market, item: Item) -> str:
     """Says what a waiting item waits for, such as ``waits for Bank A (down)``."""
     step = item.step
     # If no transaction for the item is due yet, report the last attempt, if there was one.
@@ -144,7 +146,7 @@ def obstacle(market: Market, item: Item) -> str:
             f"refused ({attempt.code})" if attempt and attempt.code else "no attempt is under way"
         )
     if step.succeeded and item.rows[0].kind == "payment":
-        return f"queued until {_owners(market, item, 0)} can pay"
+        return f"queued until {_side_names(market, item, 0)} can pay"
     if step.succeeded:
         return "accepted, not yet settled"
     if step.is_faked:
@@ -154,7 +156,7 @@ def obstacle(market: Market, item: Item) -> str:
     if step.code or step.reason:
         return f"refused ({step.code or step.reason})"
     # The step has no result yet. Follow the steps that it waits for, to the first obstacle.
-    for earlier in _awaited(market, step):
+    for earlier in _awaited_steps(market, step):
         # A step can be blocked by its own client, or by another party's that it depends on.
         absent = "" if earlier.step is None else market.absent.get(earlier.step, "")
         for client in (earlier.client, absent):
@@ -169,7 +171,7 @@ def obstacle(market: Market, item: Item) -> str:
     return "waits for an earlier step"
 
 
-def _awaited(market: Market, step: RequestRow) -> Iterator[RequestRow]:
+def _awaited_steps(market: Market, step: RequestRow) -> Iterator[RequestRow]:
     """Yields an unfinished step, then the unfinished step that it waits for, and so on."""
     seen = set()
     while step.open and step.step not in seen:
@@ -178,7 +180,7 @@ def _awaited(market: Market, step: RequestRow) -> Iterator[RequestRow]:
         step = step if step.waited_for is None else market.steps.get(step.waited_for, step)
 
 
-def sales(market: Market) -> Iterator[str]:
+def open_sale_lines(market: Market) -> Iterator[str]:
     """Yields the state of each auction and offer that has opened and not yet settled."""
     decimals = market.table.decimals
     for id_, auction in market.books.auctions.items():

@@ -30,9 +30,9 @@ from consensus.messages.proofs import (
     Headers,
     ReceiptProof,
 )
-from nodes.byzantine import BEHAVIOURS, traits_of
+from nodes.byzantine import BEHAVIOURS, behaviour_traits
 from nodes.byzantine.behaviours.silent import Silent
-from nodes.byzantine.forging.one_change import changes_in
+from nodes.byzantine.forging.one_change import protocol_corruptions
 from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
@@ -89,7 +89,7 @@ def draw_hostile(draw: Draw) -> list[Fault]:
     """Generate faults that make up to ``draw.budget`` validators Byzantine from the start."""
     if draw.budget < 1 or not draw.stream.chance(draw.model.byzantine):
         return []
-    byzantine = [_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
+    byzantine = [_draw_byzantine(draw) for _ in range(draw.stream.between(1, draw.budget))]
     joint = coalition_behaviours(draw.model, draw.cast.protocol)
     chance = COALITIONS * len(joint)
     if joint and len(byzantine) > 1 and draw.later is not None and draw.later.chance(chance):
@@ -103,15 +103,15 @@ def draw_attack(draw: Draw, behaviour: str) -> list[Fault]:
     with shared keys, all Byzantine validators may run it as a coalition."""
     if draw.budget < 1:
         return []
-    traits = traits_of(behaviour)
+    traits = behaviour_traits(behaviour)
     needs_coalition = traits.SAMPLING.drawn is Drawn.IN_COALITION
     if draw.budget > 1 and traits.SHARES_KEYS and (needs_coalition or draw.stream.chance(PPM // 2)):
-        members = [draw.make_byzantine(_eligible(draw, behaviour))["node"]]
+        members = [draw.make_byzantine(_attacker_candidates(draw, behaviour))["node"]]
         members += [draw.make_byzantine()["node"] for _ in range(draw.budget)]
         return [ByzantineFault(nodes=draw.ordered(members), behaviour=behaviour)]
     others = draw.stream.below(draw.budget)
-    id_ = draw.make_byzantine(_eligible(draw, behaviour))["node"]
-    return [draw_behaviour(draw, behaviour, id_), *(_byzantine(draw) for _ in range(others))]
+    id_ = draw.make_byzantine(_attacker_candidates(draw, behaviour))["node"]
+    return [draw_behaviour(draw, behaviour, id_), *(_draw_byzantine(draw) for _ in range(others))]
 
 
 def coalition_behaviours(model: FaultModel, protocol: Declaration) -> tuple[str, ...]:
@@ -121,43 +121,43 @@ def coalition_behaviours(model: FaultModel, protocol: Declaration) -> tuple[str,
     # Add the behaviours that only coalitions have, unless the user has narrowed the choice.
     if drawn_as(Drawn.SOMETIMES, allowed):
         fitting += drawn_as(Drawn.IN_COALITION, BEHAVIOURS)
-    return tuple(name for name in fitting if traits_of(name).SHARES_KEYS)
+    return tuple(name for name in fitting if behaviour_traits(name).SHARES_KEYS)
 
 
-def _byzantine(draw: Draw) -> Fault:
+def _draw_byzantine(draw: Draw) -> Fault:
     """Make one more validator Byzantine, with a random behaviour."""
     known = possible(behaviours_of(draw.model), draw.cast.protocol) or (Silent.NAME,)
     rare = drawn_as(Drawn.RARELY, known)
     occasional = drawn_as(Drawn.SOMETIMES, known)
     main = drawn_as(Drawn.USUALLY, known) or (*rare, *occasional) or known
-    weighted = [name for name in main for _ in range(traits_of(name).SAMPLING.weight)]
+    weighted = [name for name in main for _ in range(behaviour_traits(name).SAMPLING.weight)]
     behaviour = draw.stream.pick(weighted)
-    id_ = draw.make_byzantine(_eligible(draw, behaviour))["node"]
+    id_ = draw.make_byzantine(_attacker_candidates(draw, behaviour))["node"]
     # An occasional behaviour gets random options only from its own stream, below.
-    options = {} if behaviour in occasional else _options(draw, draw.stream, behaviour, id_)
+    options = {} if behaviour in occasional else _draw_options(draw, draw.stream, behaviour, id_)
     # A rare or occasional behaviour may replace the first choice.
     if rare and draw.rare.chance(RARE_CHANCE):
         behaviour = draw.rare.pick(rare)
-        options = _options(draw, draw.rare, behaviour, id_)
+        options = _draw_options(draw, draw.rare, behaviour, id_)
     if occasional and draw.later is not None and draw.later.chance(SOMETIMES_CHANCE):
         behaviour = draw.later.pick(occasional)
-        options = _options(draw, draw.later, behaviour, id_)
+        options = _draw_options(draw, draw.later, behaviour, id_)
     return ByzantineFault(node=id_, behaviour=behaviour, **options)
 
 
 def draw_behaviour(draw: Draw, behaviour: str, id_: str) -> Fault:
     """Build a fault that gives validator ``id_`` a Byzantine behaviour with random options."""
-    options = _options(draw, draw.stream, behaviour, id_)
+    options = _draw_options(draw, draw.stream, behaviour, id_)
     return ByzantineFault(node=id_, behaviour=behaviour, **options)
 
 
-def _options(draw: Draw, stream: Stream, behaviour: str, id_: str) -> dict[str, Any]:
+def _draw_options(draw: Draw, stream: Stream, behaviour: str, id_: str) -> dict[str, Any]:
     """Draw the options that the behaviour's ``SAMPLING`` names, except ``changes``."""
-    sampling = traits_of(behaviour).SAMPLING
+    sampling = behaviour_traits(behaviour).SAMPLING
     options: dict[str, Any] = {}
     others = [other for other in draw.cast.ids if other != id_]
     if "groups" in sampling.varies and stream.chance(700_000):
-        options["groups"] = _groups(draw, stream, others, both=sampling.groups_overlap)
+        options["groups"] = _split_peers(draw, stream, others, both=sampling.groups_overlap)
     if "receivers" in sampling.varies and stream.chance(700_000):
         options["receivers"] = draw.ordered(stream.sample(others, 1 + stream.below(len(others))))
     if "types" in sampling.varies and not draw.cast.protocol.opaque and stream.chance(600_000):
@@ -170,15 +170,15 @@ def _options(draw: Draw, stream: Stream, behaviour: str, id_: str) -> dict[str, 
     return options
 
 
-def _eligible(draw: Draw, behaviour: str) -> tuple[str, ...]:
+def _attacker_candidates(draw: Draw, behaviour: str) -> tuple[str, ...]:
     """Return the validators from which to pick an attacker. Half of the time these are the first
     primaries, since most attacks need that role, and otherwise all validators."""
     if not draw.stream.chance(500_000):
         return draw.cast.ids
-    return draw.cast.leaders[traits_of(behaviour).SAMPLING.first_view : draw.cast.f + 2]
+    return draw.cast.leaders[behaviour_traits(behaviour).SAMPLING.first_view : draw.cast.f + 2]
 
 
-def _groups(
+def _split_peers(
     draw: Draw, stream: Stream, others: list[str], *, both: bool
 ) -> tuple[tuple[str, ...], ...]:
     """Split a validator's peers into two groups, which may overlap if ``both`` is set."""
@@ -211,7 +211,7 @@ def with_minimal_deviations(
     for node in byzantine:
         if "wrong-field" in known and stream.chance(SINGLE):
             options: dict[str, Any] = {
-                "changes": single_changes(scenario.consensus.protocol, stream)
+                "changes": draw_field_changes(scenario.consensus.protocol, stream)
             }
             if stream.chance(PPM // 2):
                 others = [id_ for id_ in ids if id_ != node]
@@ -257,7 +257,7 @@ def _with_one_change(fault: ByzantineFault, stream: Stream) -> ByzantineFault:
     return msgspec.structs.replace(fault, changes=(change,))
 
 
-def single_changes(protocol: str, stream: Stream) -> tuple[str, ...]:
+def draw_field_changes(protocol: str, stream: Stream) -> tuple[str, ...]:
     """Pick a random sample of the ways in which a Byzantine node can corrupt one message field."""
     all_changes = _changes(protocol)
     drawn = {stream.below(len(all_changes)) for _ in range(len(all_changes) // ONE_IN)}
@@ -267,5 +267,7 @@ def single_changes(protocol: str, stream: Stream) -> tuple[str, ...]:
 @cache
 def _changes(protocol: str) -> tuple[str, ...]:
     return tuple(
-        name for name in changes_in(declaration_of(protocol)) if not name.startswith(IGNORED_TYPES)
+        name
+        for name in protocol_corruptions(declaration_of(protocol))
+        if not name.startswith(IGNORED_TYPES)
     )

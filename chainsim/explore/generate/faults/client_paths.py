@@ -6,7 +6,8 @@ directly. So each ``with_…`` function here sometimes adds what would otherwise
 voting.
 
 A ``Draw`` holds the random ``stream``, the allowed faults (``model``), and the validators with
-their protocol and time-out (``cast``). ``has_room`` says whether a run may be given more load.
+their protocol and time-out (``cast``). ``can_add_traffic`` says whether a run may be given more
+load.
 """
 
 from __future__ import annotations
@@ -18,10 +19,10 @@ from msgspec.structs import replace
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.other_nodes import honest_clients
 from chainsim.explore.generate.faults.single_faults import drawn_kinds, link_changes
-from chainsim.explore.generate.limits import has_room
+from chainsim.explore.generate.limits import can_add_traffic
 from consensus.common.pacing import LARGE_LOAD
 from consensus.limits import MAX_PAYLOAD_BYTES
-from scenarios.derived_facts import conduct, followers
+from scenarios.derived_facts import conduct, full_observers
 from scenarios.faults.network import Link
 from scenarios.schema import ClientSettings, Scenario
 from scenarios.support.rng import PPM
@@ -49,9 +50,9 @@ MAX_LOADED: Final = 5
 
 def with_entry_nodes(draw: Draw, scenario: Scenario) -> Scenario:
     """Sometimes let clients send through entry nodes: observers first, then the validators."""
-    if scenario.clients is not None or not has_room(scenario, draw.model):
+    if scenario.clients is not None or not can_add_traffic(scenario, draw.model):
         return scenario
-    stream, observers = draw.stream, [node.id for node in followers(scenario)]
+    stream, observers = draw.stream, [node.id for node in full_observers(scenario)]
     if not stream.chance(ENTRY_CHANCE * (2 if observers else 1)):
         return scenario
     via = (*observers, *stream.sample(draw.cast.ids, len(draw.cast.ids)))
@@ -89,7 +90,7 @@ def with_large_requests(draw: Draw, scenario: Scenario) -> Scenario:
     clients = scenario.clients or ClientSettings()
     if clients.payload_bytes or not _carries_large_blocks(draw, scenario):
         return scenario
-    if not has_room(scenario, draw.model) or not draw.stream.chance(PAYLOAD_CHANCE):
+    if not can_add_traffic(scenario, draw.model) or not draw.stream.chance(PAYLOAD_CHANCE):
         return scenario
     max_txs = max(scenario.consensus.block_max_txs, LOADED_BLOCK_TXS)
     return replace(
@@ -112,7 +113,7 @@ def with_backlog(draw: Draw, scenario: Scenario) -> Scenario:
     """Occasionally add a burst of transfers that is large enough for flow control to act."""
     consensus, timeout_us = scenario.consensus, draw.cast.timeout_us
     # Random ``limits`` on buffers suit only the original load; a burst could stall the network.
-    if consensus.limits or scenario.clients or not has_room(scenario, draw.model):
+    if consensus.limits or scenario.clients or not can_add_traffic(scenario, draw.model):
         return scenario
     if len(draw.cast.ids) > MAX_LOADED:
         return scenario

@@ -15,14 +15,14 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Budget
-from chainsim.explore.generate.faults.byzantine import single_changes
+from chainsim.explore.generate.faults.byzantine import draw_field_changes
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.reconfiguration import JOINER, LEAVING, tolerated, with_joiner
 from chainsim.explore.generate.faults.single_faults import (
     DRAWERS,
     draw_faults,
     drawn_kinds,
-    weighted,
+    weighted_kinds,
 )
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of, hostile_in
 from scenarios.faults import Fault
@@ -62,13 +62,13 @@ def mutated(
             faults = stream.pick(_WEIGHTED)(stream, model, drawn, donor)
             candidate = replace(scenario, faults=(*base_faults, *faults), observers=observers)
             candidate = with_joiner(candidate)
-            if within_budget(replace(drawn, faults=faults)) and budget.allows(candidate):
+            if is_within_budget(replace(drawn, faults=faults)) and budget.allows(candidate):
                 scenario = candidate
                 break
     return scenario if scenario.faults != before.faults else before
 
 
-def within_budget(scenario: Scenario) -> bool:
+def is_within_budget(scenario: Scenario) -> bool:
     """Whether at most f validators are Byzantine in the smallest possible validator set."""
     leaving = len({fault.selectors() for fault in scenario.faults if fault.kind in LEAVING})
     f = min(cast_of(scenario).f, tolerated(len(scenario.validators), leaving))
@@ -92,7 +92,7 @@ def changed_fault(fault: Fault, changes: dict[str, Any]) -> Fault | None:
         return None
 
 
-def _drop(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
+def _drop_fault(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
     faults = scenario.faults
     if len(faults) < 2:
         return faults
@@ -100,13 +100,13 @@ def _drop(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenar
     return (*faults[:gone], *faults[gone + 1 :])
 
 
-def _add(stream: Stream, model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
+def _add_fault(stream: Stream, model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
     """Return the scenario's faults plus a random temporary one; never a membership change."""
     kinds = [k for k in drawn_kinds(model) if k in DRAWERS and k not in LASTING]
     if not kinds or len(scenario.faults) >= MAX_FAULTS or len(scenario.validators) < 2:
         return scenario.faults
     draw = Draw(stream, cast_of(scenario), model)
-    return (*scenario.faults, *draw_faults(draw, stream.pick(weighted(kinds))))
+    return (*scenario.faults, *draw_faults(draw, stream.pick(weighted_kinds(kinds))))
 
 
 def _retime(stream: Stream, _model: FaultModel, scenario: Scenario, _donor: Scenario) -> Faults:
@@ -160,17 +160,17 @@ def _redraw_wrong_fields(
     ]
     if not corrupting:
         return scenario.faults
-    changes = single_changes(scenario.consensus.protocol, stream)
+    changes = draw_field_changes(scenario.consensus.protocol, stream)
     return with_changed_fault(scenario, stream.pick(corrupting), {"changes": changes}).faults
 
 
 _WEIGHTED: Final[tuple[Step, ...]] = (
-    _add,
-    _add,
+    _add_fault,
+    _add_fault,
     _retime,
     _retime,
     _crossover,
-    _drop,
+    _drop_fault,
     _redraw_wrong_fields,
 )
 """The mutations, weighted by repetition."""

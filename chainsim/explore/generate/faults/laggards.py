@@ -24,7 +24,7 @@ from chainsim.explore.generate.limits import (
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from consensus.messages import CertifiedBatch, Checkpoint, State, StateProof
 from nodes.byzantine.forging.malformed import SHAPE
-from nodes.byzantine.forging.one_change import changes_in
+from nodes.byzantine.forging.one_change import protocol_corruptions
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Isolate, Mangle, Partition
@@ -70,7 +70,7 @@ def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
 
     deadline_us = intervals_per_step(len(cast.ids)) * scenario.consensus.status_interval
     during["for_"] = until_idle_us + deadline_us * 3 // 2  # outlast the deadline by half
-    forgeries = _forgeries(draw, victim, tuple(others)) if stream.chance(PPM // 2) else []
+    forgeries = _draw_forgeries(draw, victim, tuple(others)) if stream.chance(PPM // 2) else []
     needs_state = stream.chance(PPM * 2 // 3) and draw.model.small_limits != 0
     has_one_source = "mangle" not in kinds or stream.chance(PPM * 2 // 3)
     # Either only the ``bridge`` nodes reach the victim, or some message types are dropped, or both.
@@ -88,7 +88,7 @@ def draw_laggard(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]
     return scenario, [*faults, *forgeries]
 
 
-def _forgeries(draw: Draw, victim: str, candidates: tuple[str, ...]) -> list[Fault]:
+def _draw_forgeries(draw: Draw, victim: str, candidates: tuple[str, ...]) -> list[Fault]:
     """Pick a Byzantine peer that sends forged copies ahead of its real answers to ``victim``."""
     known = possible(behaviours_of(draw.model), draw.cast.protocol)
     if BYZANTINE not in drawn_kinds(draw.model) or not {"wrong-field", "bogus-state"} <= set(known):
@@ -96,7 +96,9 @@ def _forgeries(draw: Draw, victim: str, candidates: tuple[str, ...]) -> list[Fau
     forger = draw.forger(candidates) if draw.model.byzantine else None
     if forger is None:
         return []
-    changes = [name for name in changes_in(draw.cast.protocol) if name.startswith(_ANSWERS)]
+    changes = [
+        name for name in protocol_corruptions(draw.cast.protocol) if name.startswith(_ANSWERS)
+    ]
     sampled = tuple(sorted(draw.stream.sample(changes, min(len(changes), FORGED_COPIES))))
     return [
         ByzantineFault(node=forger, behaviour="wrong-field", changes=sampled, receivers=(victim,)),

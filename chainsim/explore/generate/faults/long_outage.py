@@ -13,11 +13,11 @@ from msgspec.structs import replace
 
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
-from chainsim.explore.generate.limits import has_room
+from chainsim.explore.generate.limits import can_add_traffic
 from chainsim.explore.generate.model import BYZANTINE
 from consensus.declaring.lookup import PROTOCOLS
 from consensus.types import quorum_size
-from scenarios.derived_facts import conduct, declared, is_long
+from scenarios.derived_facts import conduct, is_long_run, protocol_declaration
 from scenarios.faults import FAULTS
 from scenarios.schema import Scenario
 
@@ -31,7 +31,7 @@ def with_long_outage(draw: Draw, scenario: Scenario) -> Scenario:
     """Sometimes stop just enough validators to lose the quorum, and lengthen the run for that."""
     stream, cast = draw.stream, draw.cast
     kinds = [kind for kind in ("isolate", "crash") if kind in drawn_kinds(draw.model)]
-    if not kinds or not has_room(scenario, draw.model) or not _may_be_skipped(scenario):
+    if not kinds or not can_add_traffic(scenario, draw.model) or not _may_be_skipped(scenario):
         return scenario
     if not stream.chance(CHANCE):
         return scenario
@@ -45,12 +45,15 @@ def with_long_outage(draw: Draw, scenario: Scenario) -> Scenario:
     longer = replace(scenario, duration=duration_us, faults=(*scenario.faults, outage))
     # Runs that count as long get their faults from the module ``bursts`` instead, so the outage is
     # dropped if it would make this run a long one.
-    return scenario if is_long(longer) else longer
+    return scenario if is_long_run(longer) else longer
 
 
 def _may_be_skipped(scenario: Scenario) -> bool:
     """Whether all nodes become idle in an outage, so that the simulator can skip most of it."""
-    is_shipped = scenario.consensus.protocol in PROTOCOLS or declared(scenario).speaks_pbft_or_qbft
+    is_shipped = (
+        scenario.consensus.protocol in PROTOCOLS
+        or protocol_declaration(scenario).speaks_pbft_or_qbft
+    )
     if not is_shipped:  # a user's protocol need not say when it is idle
         return False
     if conduct(scenario).empty_block_us is not None:

@@ -35,12 +35,12 @@ class Absence(NamedTuple):
 
 def draw_obstacles(draw: Draw, absence: Absence) -> list[Fault]:
     """Draw one to three different obstacles."""
-    kinds = _slow_pieces, _lapsed_lease, _crash, _no_proof, _late_blocks, _new_views, _new_epochs
+    kinds = _slow_pieces, _lapsed_lease, _crash, _lost_proofs, _late_blocks, _new_views, _new_epochs
     chosen = draw.stream.sample(kinds, draw.stream.between(1, 3))
     return [fault for obstacle in chosen for fault in obstacle(draw, absence)]
 
 
-def _in_transfer(draw: Draw, absence: Absence, timeouts: int) -> dict[str, Any]:
+def _timing_in_transfer(draw: Draw, absence: Absence, timeouts: int) -> dict[str, Any]:
     """Return the arguments for a fault that begins when the laggard sends its 1st, 2nd, 4th or 8th
     request for a piece, and lasts for ``timeouts`` time-outs."""
     count = draw.stream.pick((1, 2, 4, 8))
@@ -51,23 +51,23 @@ def _in_transfer(draw: Draw, absence: Absence, timeouts: int) -> dict[str, Any]:
 def _slow_pieces(draw: Draw, absence: Absence) -> list[Fault]:
     """Delay the pieces, so that newer checkpoints and blocks pile up during the transfer."""
     delay_us = draw.cast.timeout_us * draw.stream.between(1, 6) // 2
-    return [Mangle(type="state", delay=delay_us, **_in_transfer(draw, absence, 8))]
+    return [Mangle(type="state", delay=delay_us, **_timing_in_transfer(draw, absence, 8))]
 
 
 def _lapsed_lease(draw: Draw, absence: Absence) -> list[Fault]:
     """Drop the laggard's messages for so long that the sources may discard the state that it is
     fetching. They keep that state for only ``LEASE_INTERVALS`` after a request."""
-    during = _in_transfer(draw, absence, LEASE_INTERVALS + 2)
+    during = _timing_in_transfer(draw, absence, LEASE_INTERVALS + 2)
     return [Mangle(from_=(absence.laggard,), drop=True, **during)]
 
 
 def _crash(draw: Draw, absence: Absence) -> list[Fault]:
     """Crash the laggard, one source or all sources during the transfer."""
     nodes = draw.stream.pick(((absence.laggard,), absence.sources[:1], absence.sources))
-    return [Crash(nodes=nodes, **_in_transfer(draw, absence, draw.stream.between(1, 6)))]
+    return [Crash(nodes=nodes, **_timing_in_transfer(draw, absence, draw.stream.between(1, 6)))]
 
 
-def _no_proof(draw: Draw, absence: Absence) -> list[Fault]:
+def _lost_proofs(draw: Draw, absence: Absence) -> list[Fault]:
     """Drop the proofs of stable checkpoints on their way to the returning laggard. It then learns
     of newer states only from single CHECKPOINT messages, often from fewer than a quorum."""
     length_us = draw.cast.timeout_us * draw.stream.between(3, 8)
@@ -80,7 +80,7 @@ def _late_blocks(draw: Draw, absence: Absence) -> list[Fault]:
     before them."""
     types = (*draw.cast.protocol.agreement, "certified-batch")
     delay_us = draw.cast.timeout_us * draw.stream.between(2, 6)
-    during = _in_transfer(draw, absence, 8)
+    during = _timing_in_transfer(draw, absence, 8)
     return [Mangle(type=types, to=(absence.laggard,), delay=delay_us, **during)]
 
 

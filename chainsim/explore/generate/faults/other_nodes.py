@@ -25,7 +25,7 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of
 from consensus.messages import BalanceProof, Headers, Message, ReceiptProof, Reply, StateProof
 from nodes.byzantine.forging.malformed import SHAPE
 from nodes.byzantine.forging.one_change import changes_of
-from scenarios.derived_facts import followers, is_long, ledger_nodes, light_observers
+from scenarios.derived_facts import full_observers, is_long_run, ledger_nodes, light_observers
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.byzantine import ByzantineFault
@@ -33,7 +33,7 @@ from scenarios.faults.disk import TornWrite
 from scenarios.faults.network import Mangle
 from scenarios.faults.process import LateStart
 from scenarios.market.genesis import plain_clients
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan.attackers import client_parties, client_targets, hostile_parties
 from scenarios.schema import Observer, Scenario
 from scenarios.support.rng import PPM, Stream
@@ -121,28 +121,28 @@ def draw_other_nodes(draw: Draw, base: Scenario, scenario: Scenario) -> Scenario
     if _can_add_observers(base) and stream.chance(FULL_CHANCE):
         added.append(Observer(id=FULL, city=city))
     if _can_add_observers(base) and stream.chance(odds * LIGHT_CHANCE):
-        light = Observer(id=LIGHT, city=city, light=True, watch=watched(stream, base))
+        light = Observer(id=LIGHT, city=city, light=True, watch=draw_watch_list(stream, base))
         if stream.chance(SHORT_TRUST_CHANCE):
             light = replace(light, max_age=draw.cast.timeout_us * stream.between(1, 4))
         added.append(light)
     scenario = replace(scenario, observers=(*scenario.observers, *added))
     # Each observer may start late, and has up to two outages.
     faults: list[Fault] = []
-    for kind, nodes in ("observer", followers), ("light-observer", light_observers):
+    for kind, nodes in ("observer", full_observers), ("light-observer", light_observers):
         if kinds:
             for node in nodes(scenario):
                 if "late-start" in drawn_kinds(draw.model) and stream.chance(LATE_CHANCE):
                     faults.append(LateStart(node=node.id, at=draw.cast.busy_us + draw.length_us()))
                 for _ in range(stream.below(3)):
-                    faults += _outage(draw, stream.pick(kinds), kind, (node.id,))
+                    faults += _draw_outage(draw, stream.pick(kinds), kind, (node.id,))
     clients = honest_clients(base)
     if kinds and clients and stream.chance(odds * CLIENT_CHANCE):
         for _ in range(stream.between(1, 3)):
             some = stream.sample(clients, stream.between(1, len(clients)))
-            faults += _outage(draw, stream.pick(kinds), "client", tuple(sorted(some)))
+            faults += _draw_outage(draw, stream.pick(kinds), "client", tuple(sorted(some)))
     # Forge nothing on a slow network: a misled observer could lag behind there for a long time.
     lights = () if is_slow(scenario) else tuple(node.id for node in light_observers(scenario))
-    faults += _forgeries(draw, scenario.faults[len(base.faults) :], lights)
+    faults += _draw_forgeries(draw, scenario.faults[len(base.faults) :], lights)
     return replace(scenario, faults=(*scenario.faults, *faults))
 
 
@@ -157,7 +157,7 @@ def with_forged_answers(draw: Draw, scenario: Scenario) -> Scenario:
     first = next((node for node in light_observers(scenario) if node.id == LIGHT), None)
     if first is None or not forgers or "wrong-field" not in known or is_slow(scenario):
         return scenario
-    if is_long(scenario):  # each observer would add to the cost of every idle hour
+    if is_long_run(scenario):  # each observer would add to the cost of every idle hour
         return scenario
     if "mangle" not in drawn_kinds(draw.model) or not stream.chance(FORGED_ANSWERS_CHANCE):
         return scenario
@@ -188,9 +188,9 @@ def _drop_honest_proofs(draw: Draw, forgers: Collection[str], lights: tuple[str,
     return Mangle(type=StateProof.TYPE, from_=honest, to=lights, drop=True, at=1, for_=for_us)
 
 
-def watched(stream: Stream, scenario: Scenario) -> tuple[str, ...]:
+def draw_watch_list(stream: Stream, scenario: Scenario) -> tuple[str, ...]:
     """Pick up to three random accounts or parties for a light observer to watch."""
-    accounts = merged(scenario).accounts
+    accounts = merged_genesis(scenario).accounts
     names = sorted(
         {
             name
@@ -207,12 +207,15 @@ def watched(stream: Stream, scenario: Scenario) -> tuple[str, ...]:
 def honest_clients(scenario: Scenario) -> list[str]:
     """The honest clients that have something to send: those with an account, or with a workload of
     plain requests."""
-    owners = {*(account.owner for account in merged(scenario).accounts), *plain_clients(scenario)}
+    owners = {
+        *(account.owner for account in merged_genesis(scenario).accounts),
+        *plain_clients(scenario),
+    }
     owners -= hostile_parties(scenario)
     return [node for node, party in client_targets(scenario).items() if party in owners]
 
 
-def _outage(draw: Draw, kind: str, node_kind: str, nodes: tuple[str, ...]) -> list[Fault]:
+def _draw_outage(draw: Draw, kind: str, node_kind: str, nodes: tuple[str, ...]) -> list[Fault]:
     """Draw a temporary fault of ``nodes``, at a random time or at an event such as a write. A crash
     may also tear a write, or wipe the disk of a client."""
     stream = draw.stream
@@ -237,7 +240,7 @@ def _outage(draw: Draw, kind: str, node_kind: str, nodes: tuple[str, ...]) -> li
     return faults
 
 
-def _forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> list[Fault]:
+def _draw_forgeries(draw: Draw, drawn: Iterable[Fault], lights: tuple[str, ...]) -> list[Fault]:
     """Generate faults with which Byzantine validators forge proofs for observers and clients."""
     stream, faults, has_light = draw.stream, list[Fault](), bool(lights)
     known = possible(draw.model.behaviours or FORGERS, draw.cast.protocol)

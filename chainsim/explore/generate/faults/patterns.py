@@ -16,10 +16,10 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.reconfiguration import (
     JOINER,
     LEAVING,
-    departure,
+    departure_fields,
     leave,
     may_change,
-    remaining,
+    remaining_validators,
     removable,
 )
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
@@ -88,7 +88,7 @@ def draw_outages(stream: Stream, cast: Cast, model: FaultModel) -> list[Fault]:
     return faults
 
 
-def phases(protocol: Declaration) -> tuple[str, ...]:
+def weighted_phases(protocol: Declaration) -> tuple[str, ...]:
     """The message types from which a round's lost type is picked. Votes are listed three times, to
     make them likelier than the proposal and the last message of a view change."""
     proposal, *votes = protocol.agreement
@@ -101,11 +101,11 @@ def draw_rounds(draw: Draw) -> list[Fault]:
     After ByzzFuzz (Winter et al., OOPSLA 2023). The validators that got furthest often miss the
     next view, because a view change may lose state that only a few hold.
     """
-    stream, known = draw.stream, phases(draw.cast.protocol)
+    stream, known = draw.stream, weighted_phases(draw.cast.protocol)
     faults: list[Fault] = []
     length_us = draw.cast.timeout_us * stream.between(3, 8)
     if draw.later is not None and draw.cast.f and draw.later.chance(RIVALS_CHANCE):
-        return rival_blocks(draw, 2 * length_us)
+        return draw_rival_blocks(draw, 2 * length_us)
     few: tuple[str, ...] = ()
     for view in range(stream.between(*VIEWS)):
         lost: dict[str, Any] = {"view": view, "drop": True, "at": 1, "for_": length_us}
@@ -122,7 +122,7 @@ def draw_rounds(draw: Draw) -> list[Fault]:
     return faults
 
 
-def rival_blocks(draw: Draw, length_us: int, gap: int | None = None) -> list[Fault]:
+def draw_rival_blocks(draw: Draw, length_us: int, gap: int | None = None) -> list[Fault]:
     """Draw losses after which one view change must choose between two prepared blocks.
 
     A few validators prepare a block in view 0, and miss view 1. There the others prepare another,
@@ -182,7 +182,7 @@ def draw_departures(stream: Stream, draw: Draw) -> list[Fault]:
             kind = "remove-validator"
         if not may_change(draw, kind):
             break
-        members = len(remaining(draw)) + len(draw.changes_of(JOINS))
+        members = len(remaining_validators(draw)) + len(draw.changes_of(JOINS))
         at_us += draw.cast.timeout_us * stream.between(*_INTERVAL)
         faults.append(FAULTS[kind](**leave(draw, kind, victim, at_us)))
         if members <= FEWEST:
@@ -204,5 +204,5 @@ def draw_double_departures(draw: Draw, drawn: list[Fault]) -> list[Fault]:
             gap_us = 2 * draw.cast.timeout_us >> stream.below(8)
             at_us = max(1, (fault.at or 0) + stream.between(0, 2 * gap_us) - gap_us)
             other = LEAVING[1] if fault.kind == LEAVING[0] else LEAVING[0]
-            faults.append(FAULTS[other](**departure(draw, other, victim, at_us)))
+            faults.append(FAULTS[other](**departure_fields(draw, other, victim, at_us)))
     return faults

@@ -27,7 +27,7 @@ from scenarios.faults.client import FASTEST_US, ClientFault
 from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Diverge
 from scenarios.market.genesis import home_currency
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
 from scenarios.tables.genesis_spec import PARTY_ROLES, AccountSpec, PartySpec
@@ -62,7 +62,7 @@ RATES: Final = (PPM // 20, PPM // 3, 3 * PPM, 20 * PPM)
 """Speeds (ppm of the true speed) of a clock that exceeds the bound."""
 
 
-def _step(draw: Draw) -> dict[str, Any]:
+def _draw_clock_step(draw: Draw) -> dict[str, Any]:
     """Draw the fields of a fault that puts clocks off by a fixed amount."""
     sign = 1 if draw.stream.chance(PPM // 2) else -1
     if draw.budget > 0 and draw.stream.chance(PPM // 2):
@@ -71,7 +71,7 @@ def _step(draw: Draw) -> dict[str, Any]:
     return {"nodes": nodes, "by": sign * draw.stream.between(1, TOLERATED_US)}
 
 
-def _drift(draw: Draw) -> dict[str, Any]:
+def _draw_clock_drift(draw: Draw) -> dict[str, Any]:
     """Draw the fields of a fault that makes clocks run fast or slow."""
     if draw.budget > 0 and draw.stream.chance(PPM // 2):
         return {**draw.make_byzantine(), "rate": draw.stream.pick(RATES)}
@@ -83,9 +83,9 @@ def _drift(draw: Draw) -> dict[str, Any]:
 
 
 CLOCKS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
-    "skew": _step,
-    "jump": _step,
-    "drift": _drift,
+    "skew": _draw_clock_step,
+    "jump": _draw_clock_step,
+    "drift": _draw_clock_drift,
 }
 DIVERGE: Final = "diverge"
 OUTSIDER: Final = "outsider"
@@ -104,7 +104,7 @@ def rare_kinds(model: FaultModel) -> tuple[str, ...]:
     return tuple(kind for kind in RARE if not model.kinds or kind in model.kinds)
 
 
-def draw_rare(draw: Draw, scenario: Scenario) -> list[Fault]:
+def draw_rare_faults(draw: Draw, scenario: Scenario) -> list[Fault]:
     """Occasionally draw faults of validators' clocks, and an attack by a malicious client."""
     kinds = rare_kinds(draw.model)
     always = bool(draw.model.kinds) and set(draw.model.kinds) <= set(RARE)
@@ -114,8 +114,8 @@ def draw_rare(draw: Draw, scenario: Scenario) -> list[Fault]:
     if draw.stream.chance(PPM if always else CHANCE) and clocks:
         for _ in range(draw.stream.between(1, MAX_CLOCKS)):
             faults.append(draw_clock(draw, draw.stream.pick(clocks)))
-    if draw.stream.chance(PPM if always else CHANCE) and attacks and has_bank(scenario):
-        faults.append(_attack(draw, draw.stream.pick(attacks), scenario.duration))
+    if draw.stream.chance(PPM if always else CHANCE) and attacks and can_add_intruder(scenario):
+        faults.append(_draw_client_attack(draw, draw.stream.pick(attacks), scenario.duration))
     return faults
 
 
@@ -172,7 +172,7 @@ def draw_clock(draw: Draw, kind: str) -> Fault:
     return FAULTS[kind](**fields, at=draw.moment_us())
 
 
-def _attack(draw: Draw, kind: str, duration_us: int) -> Fault:
+def _draw_client_attack(draw: Draw, kind: str, duration_us: int) -> Fault:
     """Draw an attack of the malicious client."""
     length_us, acts = draw.length_us(), draw.stream.pick(ACTS)
     at_us, calm_us = draw.moment_us(), draw.cast.busy_us + CALM * draw.cast.timeout_us
@@ -183,24 +183,26 @@ def _attack(draw: Draw, kind: str, duration_us: int) -> Fault:
     return FAULTS[kind](at=at_us, for_=length_us, **fields)
 
 
-def has_bank(scenario: Scenario) -> bool:
+def can_add_intruder(scenario: Scenario) -> bool:
     """Whether a malicious client can be added: its id is unused, and a dealer can be custodian."""
-    parties = [party.id for party in merged(scenario).parties]
-    return _bank(scenario) is not None and INTRUDER not in parties
+    parties = [party.id for party in merged_genesis(scenario).parties]
+    return _first_dealer(scenario) is not None and INTRUDER not in parties
 
 
-def _bank(scenario: Scenario) -> str | None:
-    return next((party.id for party in merged(scenario).parties if party.role == "dealer"), None)
+def _first_dealer(scenario: Scenario) -> str | None:
+    return next(
+        (party.id for party in merged_genesis(scenario).parties if party.role == "dealer"), None
+    )
 
 
 def with_intruder(scenario: Scenario) -> Scenario:
     """If a fault needs the malicious client, add it to genesis with a funded account."""
     attacks = [f for f in scenario.faults if isinstance(f, ClientFault) and f.node == INTRUDER]
-    if not attacks or not has_bank(scenario):
+    if not attacks or not can_add_intruder(scenario):
         return scenario
-    bank = _bank(scenario)
+    bank = _first_dealer(scenario)
     party = PartySpec(id=INTRUDER, role="investor", custodian=bank)
-    cash = show_amount(Amount(100_000, home_currency(merged(scenario))))
+    cash = show_amount(Amount(100_000, home_currency(merged_genesis(scenario))))
     account = AccountSpec(id=f"{INTRUDER}/cash", owner=INTRUDER, custodian=bank, balance=(cash,))
     genesis = msgspec.structs.replace(
         scenario.genesis,
@@ -233,7 +235,7 @@ def _lock_out(scenario: Scenario, attack: Fault) -> tuple[Script, ...]:
     """Sometimes return a script that replaces the attacker's key. Its pending requests can then
     never execute, and must not cause a view change."""
     stream = Stream(scenario.seed, "explore/lock-out")
-    parties = merged(scenario).parties
+    parties = merged_genesis(scenario).parties
     authorities = [p.id for p in parties if PARTY_ROLES.get(p.role or "") in SUPERVISORS]
     if len(authorities) < 2 or not stream.chance(LOCKED_OUT):
         return ()

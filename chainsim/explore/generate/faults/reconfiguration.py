@@ -19,7 +19,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from consensus.types import max_faulty
 from nodes.ledger.governance.validators import FEWEST
 from scenarios.faults.membership import AddValidator, RevokeLicence
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.sites import addressed_steps, stated_routes
 from scenarios.plan.submissions import LICENSOR
 from scenarios.schema import Observer, Scenario
@@ -43,7 +43,7 @@ def may_change(draw: Draw, kind: str) -> bool:
         case "revoke-licence":
             return bool(_licensed(draw)) and draw.budget >= _budget_cost(draw)
         case "rotate-key":
-            return bool(remaining(draw)) and not draw.changes_of("proactive-recovery")
+            return bool(remaining_validators(draw)) and not draw.changes_of("proactive-recovery")
         case "proactive-recovery":
             return not draw.changes_of("rotate-key") and not draw.changes_of(kind)
     return True
@@ -69,10 +69,10 @@ def leave(draw: Draw, kind: str, victim: str, at_us: int) -> dict[str, Any]:
     """Return the fields of a fault that removes ``victim``, and note any resulting drop in f."""
     draw.budget -= _budget_cost(draw)
     draw.changes.append((kind, victim))
-    return departure(draw, kind, victim, at_us)
+    return departure_fields(draw, kind, victim, at_us)
 
 
-def departure(draw: Draw, kind: str, victim: str, at_us: int) -> dict[str, Any]:
+def departure_fields(draw: Draw, kind: str, victim: str, at_us: int) -> dict[str, Any]:
     """Return the fields of a fault of one of the kinds in ``LEAVING``."""
     fields: dict[str, Any] = {"node": victim, "at": at_us}
     if kind == "revoke-licence":
@@ -82,7 +82,7 @@ def departure(draw: Draw, kind: str, victim: str, at_us: int) -> dict[str, Any]:
 
 def rotate(draw: Draw) -> dict[str, Any]:
     """Draw the fields of a fault that replaces a validator's signing key."""
-    victim = draw.stream.pick(remaining(draw))
+    victim = draw.stream.pick(remaining_validators(draw))
     draw.changes.append(("rotate-key", victim))
     return {"node": victim, "at": draw.moment_us()}
 
@@ -135,7 +135,9 @@ def with_licences(scenario: Scenario) -> Scenario:
     firms = [fault.about for fault in scenario.faults if isinstance(fault, RevokeLicence)]
     if not firms:
         return scenario
-    known = {party.id: PARTY_ROLES.get(party.role or "") for party in merged(scenario).parties}
+    known = {
+        party.id: PARTY_ROLES.get(party.role or "") for party in merged_genesis(scenario).parties
+    }
     # The role "vasp" (virtual asset service provider) is that of a licensed exchange.
     new = [PartySpec(id=id_, role="vasp", licence="LICENSED") for id_ in firms if id_ not in known]
     if LICENSOR not in known.values():
@@ -145,7 +147,7 @@ def with_licences(scenario: Scenario) -> Scenario:
     return msgspec.structs.replace(scenario, genesis=genesis)
 
 
-def remaining(draw: Draw) -> list[str]:
+def remaining_validators(draw: Draw) -> list[str]:
     """Return the validators that no drawn fault removes."""
     leaving = [id_ for kind in LEAVING for id_ in draw.changes_of(kind)]
     return [id_ for id_ in draw.cast.ids if id_ not in leaving]
@@ -154,7 +156,7 @@ def remaining(draw: Draw) -> list[str]:
 def removable(draw: Draw) -> list[str]:
     """Return the remaining validators without a key rotation, which could race with a removal."""
     rotated = draw.changes_of("rotate-key")
-    return [id_ for id_ in remaining(draw) if id_ not in rotated]
+    return [id_ for id_ in remaining_validators(draw) if id_ not in rotated]
 
 
 def _licensed(draw: Draw) -> list[str]:
@@ -164,5 +166,5 @@ def _licensed(draw: Draw) -> list[str]:
 
 def _budget_cost(draw: Draw) -> int:
     """Return how many fewer faulty validators are tolerated if one more validator leaves."""
-    n, left = len(draw.cast.ids), len(remaining(draw))
+    n, left = len(draw.cast.ids), len(remaining_validators(draw))
     return tolerated(n, n - left) - tolerated(n, n - left + 1)

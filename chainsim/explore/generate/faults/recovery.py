@@ -17,7 +17,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.laggards import draw_laggard
 from chainsim.explore.generate.faults.reconfiguration import may_change
 from chainsim.explore.generate.faults.single_faults import DRAWERS, drawn_kinds
-from chainsim.explore.generate.faults.transfers import draw_transfer
+from chainsim.explore.generate.faults.transfers import draw_state_transfer
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.disk import BitRot, PowerLoss
 from scenarios.faults.network import Isolate, Mangle
@@ -32,7 +32,7 @@ DAMAGE_CHANCE: Final = 300_000
 Byzantine, so this happens only while the protocol can tolerate one more."""
 CHANGES: Final = ("add-validator", "remove-validator", "rotate-key")
 _CHECKPOINTS: Final = 3
-"""``_compaction`` aims at one of this many first checkpoints."""
+"""``_compaction_faults`` aims at one of this many first checkpoints."""
 
 
 def draw_recovery(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
@@ -47,7 +47,7 @@ def draw_recovery(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
     if not patterns or len(draw.cast.ids) < 2 or not draw.stream.chance(CHANCE):
         # A run without one of these patterns may get a disturbed state transfer or a lagging
         # validator.
-        scenario, faults = draw_transfer(draw, scenario)
+        scenario, faults = draw_state_transfer(draw, scenario)
         return (scenario, faults) if faults else draw_laggard(draw, scenario)
     consensus = scenario.consensus
     if draw.model.small_limits != 0:
@@ -58,7 +58,7 @@ def draw_recovery(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]
     return replace(scenario, consensus=consensus), faults
 
 
-def _compaction(draw: Draw, interval: int) -> list[Fault]:
+def _compaction_faults(draw: Draw, interval: int) -> list[Fault]:
     """Draw faults that delay a checkpoint and stall the next block, to test log compaction."""
     stream, cast = draw.stream, draw.cast
     sequence = interval * stream.between(1, _CHECKPOINTS)
@@ -75,11 +75,11 @@ def _compaction(draw: Draw, interval: int) -> list[Fault]:
         *(Mangle(type=type_, drop=True, **during) for type_ in view_changes),
         Mangle(type="checkpoint", sequence=sequence, delay=delay_us, **during),
         Mangle(type=lost_type, sequence=sequence + 1, drop=True, **during),
-        *_crashes(draw, victims, "checkpoint-stable", sequence),
+        *_draw_crashes(draw, victims, "checkpoint-stable", sequence),
     ]
 
 
-def _installation(draw: Draw, interval: int) -> list[Fault]:
+def _snapshot_faults(draw: Draw, interval: int) -> list[Fault]:
     """Draw faults that isolate a validator until it needs a state snapshot, and then crash it."""
     del interval
     stream, timeout_us = draw.stream, draw.cast.timeout_us
@@ -89,11 +89,11 @@ def _installation(draw: Draw, interval: int) -> list[Fault]:
     # Also crash it well after it returns, when its snapshot is durable and blocks may follow that.
     later_us = at_us + away_us + timeout_us * stream.between(4, 16) // 4
     later = Crash(node=victim, at=later_us, for_=1 + timeout_us // 4)
-    at_once = _crashes(draw, (victim,), "state-transferred") if stream.chance(PPM // 2) else []
+    at_once = _draw_crashes(draw, (victim,), "state-transferred") if stream.chance(PPM // 2) else []
     return [Isolate(node=victim, at=at_us, for_=away_us), *at_once, later]
 
 
-def _epoch_end(draw: Draw, interval: int) -> list[Fault]:
+def _epoch_end_faults(draw: Draw, interval: int) -> list[Fault]:
     """Draw up to three membership changes in quick succession, and crashes as one takes effect."""
     del interval
     stream, faults = draw.stream, []
@@ -105,10 +105,10 @@ def _epoch_end(draw: Draw, interval: int) -> list[Fault]:
             faults.append(FAULTS[kind](**{**DRAWERS[kind](draw), "at": at_us}))
             # The next change follows within two time-outs, within one, or within half of one.
             at_us += 1 + stream.below(2 * draw.cast.timeout_us >> stream.below(3))
-    return [*faults, *_crashes(draw, draw.some(len(draw.cast.ids)), "epoch-entered")]
+    return [*faults, *_draw_crashes(draw, draw.some(len(draw.cast.ids)), "epoch-entered")]
 
 
-def _crashes(
+def _draw_crashes(
     draw: Draw, victims: tuple[str, ...], event: str, sequence: int | None = None
 ) -> list[Fault]:
     """Draw a crash or power loss for each of ``victims``, triggered when it reaches ``event``."""
@@ -134,8 +134,8 @@ def _crashes(
 
 
 _PATTERNS: Final[tuple[tuple[Callable[[Draw, int], list[Fault]], set[str]], ...]] = (
-    (_compaction, {"crash", "mangle"}),
-    (_installation, {"crash", "isolate"}),
-    (_epoch_end, {"crash", "rotate-key"}),
+    (_compaction_faults, {"crash", "mangle"}),
+    (_snapshot_faults, {"crash", "isolate"}),
+    (_epoch_end_faults, {"crash", "rotate-key"}),
 )
 """Each pattern, with the fault kinds that the model must allow for it."""

@@ -19,7 +19,7 @@ from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, drawn_as, possible
 from consensus.types import max_byzantine
 from nodes.byzantine.sampling import Drawn
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 
@@ -41,7 +41,7 @@ class Turn(msgspec.Struct, frozen=True):
 
 def turn_of(base: Scenario, model: FaultModel, seed: int) -> Turn | None:
     """The turn of a seed; None if the sweep has no rotation, and draws any attacks at random."""
-    protocol, kinds = declared(base), drawn_kinds(model)
+    protocol, kinds = protocol_declaration(base), drawn_kinds(model)
     # If a protocol rules out faults on selected messages ("mangle"), most seeds use other search
     # strategies (`sweep/strategy_mix.py`). The attacks assigned to those seeds would never run.
     if BYZANTINE not in kinds or "mangle" in excluded_kinds(protocol):

@@ -36,14 +36,14 @@ def link_changes(protocol: Declaration) -> tuple[str, ...]:
     return ("loss", "latency", *disorder, *(() if trusts_messages else ("corrupt",)))
 
 
-def _crash(draw: Draw) -> dict[str, Any]:
+def _crash_fields(draw: Draw) -> dict[str, Any]:
     # A validator that loses its disk may contradict its own votes, so it counts as Byzantine.
     if draw.budget > 0 and draw.stream.chance(100_000):
         return {**draw.make_byzantine(), "mode": "amnesia"}
     return draw.victims()
 
 
-def _partition(draw: Draw) -> dict[str, Any]:
+def _partition_fields(draw: Draw) -> dict[str, Any]:
     """Split the validators in two. The cut may be one-way, or one node may reach both sides."""
     first, second = draw.split()
     fields: dict[str, Any] = {"groups": (first, second)}
@@ -55,7 +55,7 @@ def _partition(draw: Draw) -> dict[str, Any]:
     return fields
 
 
-def _link(draw: Draw) -> dict[str, Any]:
+def _link_fields(draw: Draw) -> dict[str, Any]:
     """Draw loss, delay, duplication, reordering or corruption on a link."""
     stream = draw.stream
     fields = draw.ends()
@@ -68,13 +68,13 @@ def _link(draw: Draw) -> dict[str, Any]:
     return fields
 
 
-def _flapping(draw: Draw) -> dict[str, Any]:
+def _flapping_fields(draw: Draw) -> dict[str, Any]:
     timeout_us = draw.cast.timeout_us
     down_us, up_us = (timeout_us >> draw.stream.below(5) for _ in range(2))
     return {**draw.ends(), "down": down_us, "up": up_us, "one_way": draw.stream.chance(300_000)}
 
 
-def _mangle(draw: Draw) -> dict[str, Any]:
+def _mangle_fields(draw: Draw) -> dict[str, Any]:
     """Draw a fault that drops, delays, duplicates, replays or corrupts matching messages."""
     stream = draw.stream
     fields = draw.ends() if stream.chance(500_000) else {}
@@ -105,12 +105,12 @@ def _mangle(draw: Draw) -> dict[str, Any]:
     return fields
 
 
-def _power_loss(draw: Draw) -> dict[str, Any]:
+def _power_loss_fields(draw: Draw) -> dict[str, Any]:
     nodes = draw.some(len(draw.cast.ids))
     return {"nodes": nodes, "boundary": draw.stream.pick(("written", "synced"))}
 
 
-def _bit_rot(draw: Draw) -> dict[str, Any]:
+def _bit_rot_fields(draw: Draw) -> dict[str, Any]:
     """Draw the fields of a fault that corrupts a validator's log or blocks on disk. The validator
     counts against f, because enough peers must keep intact copies."""
     area = draw.stream.pick(("log", "blocks"))
@@ -121,23 +121,23 @@ _SEMANTIC_FIELDS: Final = ("view", "sequence", "digest", "stable", "executed")
 """Fields whose damage changes the meaning of a message instead of making it invalid."""
 
 DRAWERS: Final[dict[str, Callable[[Draw], dict[str, Any]]]] = {
-    "crash": _crash,
+    "crash": _crash_fields,
     "restart": Draw.victims,
     "pause": Draw.victims,
     "slow": lambda draw: {**draw.victims(), "factor": PPM * draw.stream.pick((5, 50, 500))},
     "late-start": Draw.victims,
-    "partition": _partition,
+    "partition": _partition_fields,
     "isolate": Draw.victims,
-    "link": _link,
+    "link": _link_fields,
     "clog": Draw.ends,
-    "flapping": _flapping,
-    "mangle": _mangle,
+    "flapping": _flapping_fields,
+    "mangle": _mangle_fields,
     "slow-fsync": lambda draw: {**draw.victims(), "factor": PPM * draw.stream.pick((5, 50))},
     "lost-fsync": Draw.make_byzantine,
     "torn-write": Draw.victims,
-    "bit-rot": _bit_rot,
+    "bit-rot": _bit_rot_fields,
     "full": Draw.victims,
-    "power-loss": _power_loss,
+    "power-loss": _power_loss_fields,
     **reconfiguration.DRAWERS,
 }
 """Drawer functions by fault kind. ``rare_faults`` has those of clocks and client attacks."""
@@ -168,7 +168,7 @@ NEED_CRASH: Final = ("slow-fsync", "lost-fsync", "torn-write", "bit-rot")
 """Kinds that matter most when the machine goes down, so a crash is often drawn with them."""
 
 
-def weighted(kinds: Iterable[str]) -> list[str]:
+def weighted_kinds(kinds: Iterable[str]) -> list[str]:
     """Repeat each fault kind according to its weight, for a uniform pick."""
     return [kind for kind in kinds for _ in range(_WEIGHTS.get(kind, 2))]
 
@@ -185,7 +185,7 @@ def draw_faults(draw: Draw, kind: str) -> list[Fault]:
         kind = "crash"
     fields = DRAWERS[kind](draw)
     victims: dict[str, Any] = {k: v for k, v in fields.items() if k in ("node", "nodes")}
-    faults = [_timed(draw, kind, fields)]
+    faults = [_timed_fault(draw, kind, fields)]
     if kind in NEED_CRASH and draw.stream.chance(700_000):
         crash: dict[str, Any] = {**victims, "for_": draw.length_us()}
         first = faults[0]
@@ -197,7 +197,7 @@ def draw_faults(draw: Draw, kind: str) -> list[Fault]:
     return faults
 
 
-def _timed(draw: Draw, kind: str, fields: dict[str, Any]) -> Fault:
+def _timed_fault(draw: Draw, kind: str, fields: dict[str, Any]) -> Fault:
     """Build a fault, with a random duration and start time or trigger unless ``at`` is given."""
     stream = draw.stream
     if "at" in fields:

@@ -32,7 +32,7 @@ FORGER: Final = "bogus-state"
 """The Byzantine behaviour that answers a state transfer with forged pieces."""
 
 
-def draw_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
+def draw_state_transfer(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Fault]]:
     """Occasionally make a validator fetch a state in many pieces, which are forged, lost, late, or
     overtaken by blocks. The returned scenario then has a window of two blocks."""
     stream, cast, kinds = draw.stream, draw.cast, set(drawn_kinds(draw.model))

@@ -30,7 +30,7 @@ def draw_view_changes(draw: Draw) -> list[Fault]:
         return []
     # Trigger it by a protocol event, whose exact moment a random time would almost always miss.
     if stream.chance(PPM // 4):
-        return [ChangeView(nodes=_callers(draw), when=draw.trigger({}))]
+        return [ChangeView(nodes=_draw_requesters(draw), when=draw.trigger({}))]
     held = None
     if "mangle" in drawn_kinds(draw.model) and stream.chance(HOLD_CHANCE):
         # Hold a message type of the normal case (``agreement``) or of a view change (``moves``).
@@ -46,7 +46,7 @@ def requests_across_hold(draw: Draw, held: str | None) -> list[Fault]:
     faults: list[Fault] = []
     for _ in range(stream.between(1, MAX_REQUESTS)):
         at_us += _gap_us(draw)
-        faults.append(ChangeView(nodes=_callers(draw), at=at_us))
+        faults.append(ChangeView(nodes=_draw_requesters(draw), at=at_us))
     if held is None:
         return faults
     receivers = stream.pick((cast.ids, draw.some(len(cast.ids))))
@@ -58,7 +58,7 @@ def requests_across_hold(draw: Draw, held: str | None) -> list[Fault]:
     return [Mangle(type=held, to=receivers, at=start_us, for_=length_us, **release), *faults]
 
 
-def _callers(draw: Draw) -> tuple[str, ...]:
+def _draw_requesters(draw: Draw) -> tuple[str, ...]:
     """Draw the validators that ask for the view change. Their number is 1 (too few to make the
     others join), f + 1 (just enough), or all."""
     ids = draw.cast.ids

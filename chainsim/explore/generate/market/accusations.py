@@ -54,7 +54,7 @@ def accusations(protocol: Declaration, plan: Plan, stream: Stream) -> Iterator[t
     rules = protocol.evidence_rules(genesis.hash, genesis.committee, None, genesis.window, verifier)
     by_verdict: dict[tuple[str, str], list[Misbehaviour]] = {}
     for accusation in _candidates(protocol, plan, culprit):
-        key = accusation.culprit, _verdict_on(accusation, rules)
+        key = accusation.culprit, _equivalence_key(accusation, rules)
         by_verdict.setdefault(key, []).append(accusation)
     for (accused, _), candidates in by_verdict.items():
         for _ in range(2 if accused == culprit else 1):  # the ledger must refuse a second proof
@@ -64,7 +64,7 @@ def accusations(protocol: Declaration, plan: Plan, stream: Stream) -> Iterator[t
             yield stream.below(len(plan.rounds)), Draft(plan.participants.sbp, body)
 
 
-def _verdict_on(accusation: Misbehaviour, rules: Rules) -> str:
+def _equivalence_key(accusation: Misbehaviour, rules: Rules) -> str:
     """A text that is the same for all accusations that a verifier treats alike."""
     try:
         verdict = verify(accusation, rules)
@@ -75,7 +75,7 @@ def _verdict_on(accusation: Misbehaviour, rules: Rules) -> str:
 
 def _candidates(protocol: Declaration, plan: Plan, culprit: NodeId) -> Iterator[Misbehaviour]:
     """Offer each pair of a validator's messages as each kind of misbehaviour."""
-    committee, history = plan.genesis.committee, partial(_history, protocol, plan)
+    committee, history = plan.genesis.committee, partial(_validator_messages, protocol, plan)
     # Only a leader can be framed with its proposals.
     first_leader = protocol.leader_of(committee, 0)
     honest = committee.ids[0] if first_leader == culprit else first_leader
@@ -89,11 +89,11 @@ def _candidates(protocol: Declaration, plan: Plan, culprit: NodeId) -> Iterator[
         yield Misbehaviour(UNKNOWN, accused, truthful[0], truthful[0])
         yield Misbehaviour("conflicting-checkpoint", accused, truthful[0], lies[0])
         if protocol.opens and protocol.shows_messages:
-            yield from _new_views(protocol.opens, plan, accused, culprit)
+            yield from _new_view_accusations(protocol.opens, plan, accused, culprit)
     yield Misbehaviour("conflicting-checkpoint", UNKNOWN, lies[0], lies[1])
 
 
-def _history(
+def _validator_messages(
     protocol: Declaration, plan: Plan, sender: NodeId, *, signer: NodeId, lies: bool
 ) -> list[Message]:
     """The messages of a validator that commits block 1 in view 0, and block 2 in view 1.
@@ -121,7 +121,7 @@ def _history(
     return [sign(message) for message in messages]
 
 
-def _new_views(
+def _new_view_accusations(
     opens: Opens, plan: Plan, accused: NodeId, culprit: NodeId
 ) -> Iterator[Misbehaviour]:
     """Yield false accusations that a correct PBFT NEW-VIEW is bogus; ``opens`` builds that message.
@@ -131,7 +131,7 @@ def _new_views(
     """
     chain, committee = plan.genesis.hash, plan.genesis.committee
     # The leaders take turns, so the leader of view 0 also leads this view.
-    view = 3 * len(committee.leaders)  # later than all of ``_history``
+    view = 3 * len(committee.leaders)  # later than all of ``_validator_messages``
     unsigned = [ViewChange(chain, 0, id_, view, 0, (), ()) for id_ in committee.ids[1:]]
     changes = [_signing(plan, change.sender)(change) for change in unsigned[: committee.quorum]]
     if len(changes) < committee.quorum:

@@ -122,21 +122,21 @@ class Candidates:
         """Build a struct whose fields are copied from ``model``, generated, or left out."""
         values = {}
         for field in type_.fields:
-            old, kind = getattr(model, field.name, None), kind_of(self._type, field.name)
+            old, kind = getattr(model, field.name, None), entry_kind_of(self._type, field.name)
             names = self._assets() if field.name == "amount" else self._preview.names[kind]
             can_name_target = any(unused in names for unused in self._unused_names)
             may_copy = old and not can_name_target
-            if may_copy and self._chance(self._copy_tenths) and _fits(field.type, old):
+            if may_copy and self._chance(self._copy_tenths) and _can_copy(field.type, old):
                 values[field.name] = old
                 for name, value in leaves(field.name, old):
-                    self._relate(kind_of(self._type, name), value)
+                    self._relate(entry_kind_of(self._type, name), value)
             elif field.required or self._chance(8 if old or can_name_target else 3):
-                values[field.name] = self._value(field.type, field.name, old)
+                values[field.name] = self._draw_value(field.type, field.name, old)
         return type_.cls(**values)
 
-    def _value(self, type_: inspect.Type, name: str, old: object) -> Any:
+    def _draw_value(self, type_: inspect.Type, name: str, old: object) -> Any:
         """Generate a value for the field ``name``; ``old`` is the model's value, if any."""
-        pick, kind = self._stream.pick, kind_of(self._type, name)
+        pick, kind = self._stream.pick, entry_kind_of(self._type, name)
         match type_:
             # A string with a pattern is a new id or a code. Like a string of a kind that has no
             # entries, it can't name an existing entry.
@@ -146,16 +146,16 @@ class Candidates:
             case inspect.StrType():
                 return self._name(kind)
             case inspect.StructType() if type_.cls is tx.Money:
-                return tx.Money(asset := self._pick_name(self._assets()), self._amount(asset))
+                return tx.Money(asset := self._pick_name(self._assets()), self._draw_amount(asset))
             case inspect.StructType():
                 return self._struct(type_, old)
             case inspect.IntType():
-                return self._integer(type_, name)
+                return self._draw_integer(type_, name)
             case inspect.UnionType():
-                return self._value(type_.types[0], name, old)
+                return self._draw_value(type_.types[0], name, old)
             case inspect.VarTupleType():
                 items = old if old and isinstance(old, tuple) else (None,) * pick((1, 1, 2))
-                return tuple(self._value(type_.item_type, name, item) for item in items)
+                return tuple(self._draw_value(type_.item_type, name, item) for item in items)
             case inspect.LiteralType():
                 return pick(type_.values)
             case inspect.BoolType():
@@ -199,7 +199,7 @@ class Candidates:
         currencies = self._preview.genesis.currencies
         return self._preview.names[kinds.SERIES] | dict.fromkeys(currencies)
 
-    def _amount(self, asset: str) -> int:
+    def _draw_amount(self, asset: str) -> int:
         """Pick an amount: a few units, or close to a balance or amount in the targeted entries."""
         pick, get = self._stream.pick, self._preview.get
         series = get((kinds.SERIES, asset))
@@ -217,11 +217,11 @@ class Candidates:
         # Hit the amount exactly, or miss it by one unit.
         return max(unit, pick(exact or [0]) + unit * pick((0, 0, 1, -1)))
 
-    def _integer(self, type_: inspect.IntType, name: str) -> int:
+    def _draw_integer(self, type_: inspect.IntType, name: str) -> int:
         """Generate an amount, a time (``_us``), a rate in ten-thousandths (``_e4``) or a count."""
         pick, now_us = self._stream.pick, self._preview.block.time_us
         if type_.le == MAX_AMOUNT:
-            return self._amount(self._pick_name(self._preview.names[kinds.SERIES]))
+            return self._draw_amount(self._pick_name(self._preview.names[kinds.SERIES]))
         if name.endswith("_us"):
             later = [time_us for time_us in self._times_us if time_us >= now_us]
             # Aim at a coming block's time, or just before it; half of the time at one of the next
@@ -243,7 +243,7 @@ class Candidates:
 
 
 @cache
-def kind_of(type_: str, field: str) -> str:
+def entry_kind_of(type_: str, field: str) -> str:
     """The kind of entry that a field would refer to, such as "dvp" for the ``id`` of DVP_ACCEPT."""
     if field == "id":
         return type_.partition("_")[0].lower()
@@ -261,16 +261,16 @@ def kinds_named_by(type_: str, cls: type | None = None) -> frozenset[str]:
         if isinstance(field_type, inspect.StructType):
             named_kinds |= kinds_named_by(type_, field_type.cls)
         elif isinstance(field_type, inspect.StrType) and not field_type.pattern:
-            named_kinds.add(kind_of(type_, field.name))
+            named_kinds.add(entry_kind_of(type_, field.name))
     return frozenset(named_kinds)
 
 
-def _fits(type_: inspect.Type, value: object) -> bool:
+def _can_copy(type_: inspect.Type, value: object) -> bool:
     """Whether ``value`` may be copied into a field of ``type_``. A string field with a pattern is
     never copied, because it may be the id of a new entry."""
     match type_:
         case inspect.UnionType():
-            return _fits(type_.types[0], value)
+            return _can_copy(type_.types[0], value)
         case inspect.StructType():
             return isinstance(value, type_.cls)
         case inspect.StrType():

@@ -26,7 +26,7 @@ from nodes.ledger import transactions as tx
 from scenarios.support.rng import PPM, Stream
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.market import Market
-from scenarios.workload.market.near_misses import obstacle
+from scenarios.workload.market.near_misses import draw_restriction_pair
 from scenarios.workload.market.participants import Trader
 from scenarios.workload.market.plan import ROUNDS_PER_DAY, Draft, Plan
 
@@ -91,7 +91,7 @@ def disturbed(market: Market, context: Context, protocol: Declaration) -> Iterat
     cycles = market.cycles * stream.pick((1, 2, 4))
     plan = replace(market, cycles=cycles, stop=min(longer_us, context.duration_us)).plan(context)
     rare = extremes(plan, protocol)
-    return heapq.merge(rare, _in_blocks(plan, disorder, stream), key=attrgetter("at_us"))
+    return heapq.merge(rare, _disturb_into_blocks(plan, disorder, stream), key=attrgetter("at_us"))
 
 
 def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
@@ -108,7 +108,7 @@ def drawn_out(market: Market, context: Context) -> Iterator[Submission]:
                 deadline_us = plan.time_us(number + stream.between(2, 2 * MAX_LAG))
                 drafts[index] = replace(draft, body=replace(draft.body, deadline_us=deadline_us))
     _backdate_trades(plan)
-    return _in_blocks(plan, disorder, stream)
+    return _disturb_into_blocks(plan, disorder, stream)
 
 
 def _backdate_trades(plan: Plan) -> None:
@@ -127,7 +127,7 @@ def delayed(plan: Plan) -> list[list[Draft]]:
     also settle only in the last round, after the coupons and redemptions of their bonds."""
     stream = plan.context.stream("delays")
     paged, overdue = stream.pick((0, PPM)), stream.pick((0, 0, 500_000))
-    rounds = _rounds(plan, Disorder(blocks=1, paged=paged, overdue=overdue), stream)
+    rounds = _disturbed_rounds(plan, Disorder(blocks=1, paged=paged, overdue=overdue), stream)
     if stream.below(3):
         return rounds
     settlements = [
@@ -140,18 +140,18 @@ def delayed(plan: Plan) -> list[list[Draft]]:
     return rounds
 
 
-def _in_blocks(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[Submission]:
+def _disturb_into_blocks(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[Submission]:
     """Disturb a plan, and spread each round over blocks: equal times mean the same block."""
     context = plan.context
-    for number, drafts in enumerate(_rounds(plan, disorder, stream)):
+    for number, drafts in enumerate(_disturbed_rounds(plan, disorder, stream)):
         start_us, length_us = plan.time_us(number), plan.time_us(number + 1) - plan.time_us(number)
         blocks = sorted(stream.below(disorder.blocks) for _ in drafts)
-        for draft, block in zip(_interleaved(drafts, stream), blocks, strict=True):
+        for draft, block in zip(_interleave_senders(drafts, stream), blocks, strict=True):
             at_us = start_us + length_us * block // disorder.blocks
             yield draft.submission(min(at_us, context.duration_us), context)
 
 
-def _rounds(plan: Plan, disorder: Disorder, stream: Stream) -> list[list[Draft]]:
+def _disturbed_rounds(plan: Plan, disorder: Disorder, stream: Stream) -> list[list[Draft]]:
     """Return a plan's rounds with transactions delayed, repeated, altered, split or added."""
     count = len(plan.rounds)
     rounds: list[list[Draft]] = [[] for _ in range(count)]
@@ -178,7 +178,7 @@ def _rounds(plan: Plan, disorder: Disorder, stream: Stream) -> list[list[Draft]]
                 page = replace(draft, body=replace(draft.body, limit=stream.pick((1, 1, 2))))
                 rounds[send_round] += [page] * stream.between(1, MAX_PAGES)
             if stream.chance(disorder.varied):
-                rounds[send_round].append(_varied(draft, plan, fields, stream))
+                rounds[send_round].append(_vary_draft(draft, plan, fields, stream))
                 if stream.chance(PPM // 4):
                     continue  # the altered copy replaces the original
             rounds[send_round].append(draft)
@@ -198,7 +198,7 @@ def _obstacles(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple
     issuers = [issuer] if people.treasury else []
     for _ in range(disorder.obstacles if people.traders else 0):
         at = stream.below(len(plan.rounds))
-        impose, lift = obstacle(plan, stream.pick((*people.traders, *issuers)))
+        impose, lift = draw_restriction_pair(plan, stream.pick((*people.traders, *issuers)))
         yield from ((at, impose), (at + stream.between(1, 8), lift))
 
 
@@ -225,7 +225,7 @@ def _changes(plan: Plan, disorder: Disorder, stream: Stream) -> Iterator[tuple[i
             yield at, Draft(people.pvara, tx.LicenceSet(party=subject, state="REVOKED"))
 
 
-def _varied(draft: Draft, plan: Plan, fields: Fields, stream: Stream) -> Draft:
+def _vary_draft(draft: Draft, plan: Plan, fields: Fields, stream: Stream) -> Draft:
     """Copy a transaction and change one thing: usually a field of its body, and otherwise its
     sender, a co-signer or its expiry."""
     parties = list(plan.participants.parties)
@@ -239,7 +239,7 @@ def _varied(draft: Draft, plan: Plan, fields: Fields, stream: Stream) -> Draft:
     return replace(draft, body=fields.varied(draft.body))
 
 
-def _interleaved(drafts: list[Draft], stream: Stream) -> Iterator[Draft]:
+def _interleave_senders(drafts: list[Draft], stream: Stream) -> Iterator[Draft]:
     """Shuffle a round's transactions, but keep the order of those with the same sender."""
     queues: dict[str, list[Draft]] = {}
     for draft in reversed(drafts):

@@ -94,7 +94,7 @@ class Fields:
         if field.default is not msgspec.NODEFAULT and old != field.default and self._one_in(4):
             new = field.default
         else:
-            new = self._value(field.type, field.name, old)
+            new = self._vary_value(field.type, field.name, old)
         defaults = {
             other.name: other.default for other in fields if other.default is not msgspec.NODEFAULT
         }
@@ -104,37 +104,37 @@ class Fields:
                 return replace(value, **others | {field.name: new})
         return value
 
-    def _value(self, type_: inspect.Type, name: str, old: Any) -> Any:
+    def _vary_value(self, type_: inspect.Type, name: str, old: Any) -> Any:
         """A value of ``type_``, near ``old`` unless that is unset."""
         stream = self._stream
         match type_:
             case inspect.Metadata():
-                return self._value(type_.type, name, old)
+                return self._vary_value(type_.type, name, old)
             case inspect.UnionType():
                 types = [
                     member for member in type_.types if not isinstance(member, inspect.NoneType)
                 ]
-                return self._value(stream.pick(types), name, old)
+                return self._vary_value(stream.pick(types), name, old)
             case inspect.StructType():
                 if not isinstance(old, type_.cls):
                     needed = (field for field in type_.fields if field.required)
                     old = type_.cls(
                         **{
-                            field.name: self._value(field.type, field.name, None)
+                            field.name: self._vary_value(field.type, field.name, None)
                             for field in needed
                         }
                     )
                 return self.varied(old)
             case inspect.VarTupleType():
-                return self._items(type_.item_type, name, list(old or ()))
+                return self._vary_items(type_.item_type, name, list(old or ()))
             case inspect.LiteralType():
                 return stream.pick(type_.values)
             case inspect.BoolType():
                 return not old
             case inspect.IntType():
-                return self._integer(type_, name, old or 0)
+                return self._vary_integer(type_, name, old or 0)
             case inspect.DateType():
-                return self._date(name, old)
+                return self._vary_date(name, old)
             case inspect.StrType():
                 return self._reused(name, stream.pick(("", "unknown")), use_default=self._one_in(8))
             case inspect.BytesType():
@@ -150,13 +150,13 @@ class Fields:
         candidates = candidates or self._seen["", kind]
         return self._stream.pick(candidates) if candidates and not use_default else default
 
-    def _items(self, type_: inspect.Type, name: str, items: list[Any]) -> tuple[Any, ...]:
+    def _vary_items(self, type_: inspect.Type, name: str, items: list[Any]) -> tuple[Any, ...]:
         """Change a list in one way: insert, delete, repeat or vary an item, or reverse the
         order."""
         at = self._stream.below(len(items) or 1)
         match self._stream.below(5) if items else 0:
             case 0:
-                items.insert(at, self._value(type_, name, None))
+                items.insert(at, self._vary_value(type_, name, None))
             case 1:
                 del items[at]
             case 2:
@@ -164,10 +164,10 @@ class Fields:
             case 3:
                 items.reverse()
             case _:
-                items[at] = self._value(type_, name, items[at])
+                items[at] = self._vary_value(type_, name, items[at])
         return tuple(items)
 
-    def _integer(self, type_: inspect.IntType, name: str, old: int) -> int:
+    def _vary_integer(self, type_: inspect.IntType, name: str, old: int) -> int:
         """Pick an integer at the edge of its range, near a block's time, or related to ``old``."""
         pick = self._stream.pick
         low = next(
@@ -189,7 +189,7 @@ class Fields:
         )
         return max(low, min(high, pick(near)))
 
-    def _date(self, name: str, old: date | None) -> date:
+    def _vary_date(self, name: str, old: date | None) -> date:
         """Pick a date near ``old`` or near another date of the run; rarely an extreme date."""
         pick = self._stream.pick
         if self._one_in(12):

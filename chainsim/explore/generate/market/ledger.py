@@ -24,12 +24,12 @@ from chainsim.explore.generate.model import resized
 from nodes.ledger.conventions.currencies import MAX_DECIMALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.versions import RULES_V1, RULES_V4
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.loading.cross_field_rules.rules import problems
-from scenarios.loading.stage3_check.implied import uncounted_series, with_workloads
+from scenarios.loading.stage3_check.implied import series_without_usd_rate, with_workloads
 from scenarios.market.genesis import make_genesis
-from scenarios.market.genesis_merge import by_key, merged
-from scenarios.plan.submissions import context_of, of_workload
+from scenarios.market.genesis_merge import by_key, merged_genesis
+from scenarios.plan.submissions import context_of, workload_submissions
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.support.rng import PPM, Stream
@@ -92,7 +92,7 @@ def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
     regulations in force, and a frozen balance.
     """
     # ``spec`` is the genesis together with everything that it includes.
-    genesis, start, spec = scenario.genesis, scenario.calendar.start, merged(scenario)
+    genesis, start, spec = scenario.genesis, scenario.calendar.start, merged_genesis(scenario)
     assert isinstance(genesis, GenesisSpec)
     drawn: dict[str, object] = {
         "policies": replace(genesis.policies, request_window=stream.pick((1, 2, 4))),
@@ -111,7 +111,7 @@ def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
             issue_price=Decimal("96.5"),
             holders={holder: Decimal(0)} if holder else None,
         )
-        drawn["series"] = tuple(_taxed(series, tax) for series in genesis.series)
+        drawn["series"] = tuple(_with_tax(series, tax) for series in genesis.series)
         tokens = {TOKEN: stream.between(0, MAX_DECIMALS), **(genesis.decimals or {})}
         currencies = tuple(dict.fromkeys((*(spec.currencies or ()), TOKEN)))
         genesis = replace(genesis, currencies=currencies, decimals=tokens)
@@ -131,17 +131,19 @@ def _with_other_genesis(scenario: Scenario, stream: Stream) -> Scenario:
     return replace(scenario, genesis=replace(genesis, **applied))
 
 
-def _taxed(series: SeriesSpec, tax: TaxSpec) -> SeriesSpec:
+def _with_tax(series: SeriesSpec, tax: TaxSpec) -> SeriesSpec:
     terms = series.terms or TermsSpec()
     return series if series.metal else replace(series, terms=replace(terms, tax=terms.tax or tax))
 
 
-def planned(scenario: Scenario, genesis: Genesis, keys: Keys) -> list[Submission]:
+def planned_submissions(scenario: Scenario, genesis: Genesis, keys: Keys) -> list[Submission]:
     """The transactions of all workloads, in the order of execution."""
     plans = [
-        disturbed(workload, context_of(scenario, genesis, keys, index), declared(scenario))
+        disturbed(
+            workload, context_of(scenario, genesis, keys, index), protocol_declaration(scenario)
+        )
         if isinstance(workload, Market)
-        else of_workload(scenario, genesis, keys, index)
+        else workload_submissions(scenario, genesis, keys, index)
         for index, workload in enumerate(scenario.workload)
     ]
     return list(heapq.merge(*plans, key=attrgetter("at_us")))
@@ -152,7 +154,7 @@ def as_script(scenario: Scenario, plan: list[Submission] | None = None) -> Scena
     Each block's transactions wait for the results of earlier blocks, which keeps their order."""
     keys = Keys(scenario.seed, scenario.consensus.signatures)
     if plan is None:
-        plan = planned(scenario, make_genesis(scenario, keys), keys)
+        plan = planned_submissions(scenario, make_genesis(scenario, keys), keys)
     steps = tuple(step_of(replace(submission, ordering="round"), keys) for submission in plan)
     scenario = replace(scenario, genesis=_genesis_with_rates(scenario), explore=None)
     return with_workloads(scenario, [Script(steps=steps)])
@@ -166,6 +168,6 @@ def _genesis_with_rates(scenario: Scenario) -> GenesisSpec:
     workload into a script would therefore change the genesis.
     """
     genesis = scenario.genesis
-    unrated = uncounted_series(scenario) if scenario.meanings.opening_holdings_count else ()
+    unrated = series_without_usd_rate(scenario) if scenario.meanings.opening_holdings_count else ()
     rates = (SeriesSpec(id=id_, per_usd=Decimal(0)) for id_ in unrated)
     return replace(genesis, series=by_key(genesis.series, rates, "id"))

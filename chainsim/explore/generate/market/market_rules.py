@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.calendar.weekdays import WEEKDAYS, Weekday
 from scenarios.market.genesis import first_business_day
-from scenarios.market.genesis_merge import NOTHING, merged
+from scenarios.market.genesis_merge import NOTHING, merged_genesis
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import AccountSpec
@@ -36,7 +36,7 @@ def with_latest_rules(scenario: Scenario) -> Scenario:
     stream, genesis = Stream(scenario.seed, "explore/rules"), scenario.genesis
     if genesis.rules_version or not stream.below(4):
         return scenario
-    spec = merged(scenario)  # the genesis with everything that it includes
+    spec = merged_genesis(scenario)  # the genesis with everything that it includes
     if spec.weekend is None:
         first = WEEKDAYS[first_business_day(scenario, spec).weekday()]
         weekend = stream.pick([days for days in WEEKENDS if first not in days])
@@ -65,7 +65,7 @@ def without_cap(scenario: Scenario) -> Scenario:
     A genesis can lack a cap only if it includes no other genesis, so the included parts are copied
     into it. The scenario's file format (``schema``) must be 3 or later; an older one is upgraded.
     """
-    spec = merged(scenario)
+    spec = merged_genesis(scenario)
     parties = tuple(replace(party, country=party.country or "PK") for party in spec.parties)
     policies = replace(spec.policies, programme_cap=None)
     genesis = replace(spec, include=NOTHING, parties=parties, policies=policies)

@@ -26,7 +26,7 @@ from typing import Final, TypeAlias
 
 from chainsim.explore.generate.market.conditions import LIMITS, Change, Conditions
 from chainsim.explore.generate.market.disorder import SETTLEMENTS, delayed
-from chainsim.explore.generate.market.small_market import with_rules
+from chainsim.explore.generate.market.small_market import with_compliance_rules
 from chainsim.explore.generate.market.trials import (
     RAISED,
     DryRun,
@@ -73,15 +73,15 @@ class Obstructor:
             self._preview.begin_block(self._ledger(), max(time_us, plan.time_us(number)))
             for draft in drafts:
                 if not isinstance(draft.body, omitted):
-                    yield from self._step(self._submission(with_rules(draft, plan)))
+                    yield from self._step(self._submission(with_compliance_rules(draft, plan)))
             yield from self._step(None)
-            yield from self._attempt(None)
+            yield from self._send_or_end_block(None)
             time_us = self._preview.block.time_us
 
     def _step(self, step: Submission | None) -> Blocks:
         """Send a step, perhaps under changes of its conditions. None is the end of the block."""
         effect = self._send_remedies(step)
-        if not step or _settles(step):
+        if not step or _is_settlement(step):
             is_chosen = bool(effect.postings)
         else:
             has_accounts = any(key[0] == kinds.ACCOUNT for key in effect.entries)
@@ -89,7 +89,7 @@ class Obstructor:
         if effect.code == OK and is_chosen:
             yield from self._obstruct(step, effect)
         else:
-            yield from self._attempt(step)
+            yield from self._send_or_end_block(step)
 
     def _send_remedies(self, step: Submission | None) -> LedgerEffect:
         """Send the remedies that a step needs to succeed, and return the effect that it then has.
@@ -124,27 +124,27 @@ class Obstructor:
             elif after.code == RAISED:
                 # The ledger raised an exception. Send this very case, so that the run reports it.
                 self._send_accepted(change.steps)
-                yield from self._attempt(step)
+                yield from self._send_or_end_block(step)
                 return
             elif not is_refused or not change.undo:
                 decisive[change.kind] = change
             elif self._should_test((step and step.type, change.kind), 2):
                 self._send_accepted(change.steps)
-                yield from self._attempt(step)
+                yield from self._send_or_end_block(step)
                 self._send_accepted(change.undo)
         # It is rare that a step exactly reaches a limit and still succeeds. So don't give up such a
         # test for a decisive change.
         is_at_limit = any(change.kind in LIMITS for change in ignored)
-        if decisive and not is_at_limit and plan.one_in(2 if _settles(step) else OTHER_ODDS):
+        if decisive and not is_at_limit and plan.one_in(2 if _is_settlement(step) else OTHER_ODDS):
             # Prefer the changes that are listed first, because few steps offer them.
             made = [plan.stream.pick(list(decisive.values())[: plan.pick(1, 2, None)])]
             self._send_accepted(made[0].steps)
         else:
-            made = list(self._accumulate(ignored, step, effect))
-        yield from self._attempt(step)
+            made = list(self._apply_harmless_changes(ignored, step, effect))
+        yield from self._send_or_end_block(step)
         self._send_accepted(draft for change in reversed(made) for draft in change.undo)
 
-    def _accumulate(
+    def _apply_harmless_changes(
         self, changes: list[Change], step: Submission | None, effect: LedgerEffect
     ) -> Iterator[Change]:
         """Make and yield each change that, together with those before it, doesn't alter the step's
@@ -158,7 +158,7 @@ class Obstructor:
         """The effect that a step would have after a change; None if the change can't be made."""
         block = fork(self._preview.block)
         for draft in change.steps:
-            if not (trial := self._accepted(block, draft)):
+            if not (trial := self._trial_if_accepted(block, draft)):
                 return None
             trial.commit()
         return effect_of(block, step) if change.steps else None
@@ -171,7 +171,7 @@ class Obstructor:
             self._seen[case] += 1
         return is_due
 
-    def _attempt(self, step: Submission | None) -> Blocks:
+    def _send_or_end_block(self, step: Submission | None) -> Blocks:
         """Send a step, or end the block. The next block begins a microsecond later."""
         if step:
             self._send(DryRun(self._preview.block, step))
@@ -182,10 +182,10 @@ class Obstructor:
 
     def _send_accepted(self, drafts: Iterable[Draft]) -> None:
         for draft in drafts:
-            if trial := self._accepted(self._preview.block, draft):
+            if trial := self._trial_if_accepted(self._preview.block, draft):
                 self._send(trial)
 
-    def _accepted(self, block: BlockScope, draft: Draft) -> DryRun | None:
+    def _trial_if_accepted(self, block: BlockScope, draft: Draft) -> DryRun | None:
         """Try a transaction; None if the ledger refuses it, or if a signer is no participant."""
         if not all(
             signer in self._plan.participants.parties for signer in (draft.sender, *draft.cosigners)
@@ -206,5 +206,5 @@ class Obstructor:
         return Submission.of(0, draft.sender, draft.body, *draft.cosigners, *approvers)
 
 
-def _settles(step: Submission | None) -> bool:
+def _is_settlement(step: Submission | None) -> bool:
     return not step or tx.BODIES[step.type] in SETTLEMENTS

@@ -110,7 +110,7 @@ class Prober:
         for old in waiting:
             # The result can differ only if an entry that the transaction read has changed.
             is_stale = any(self._preview.get(key) != value for key, value in old.read.items())
-            trial = self._try(old.step) if is_stale else old
+            trial = self._dry_run(old.step) if is_stale else old
             if trial.code == OK:
                 yield self._send(trial)
             else:
@@ -118,11 +118,11 @@ class Prober:
 
     def _with_probes(self, step: Submission) -> Iterator[Submission]:
         """Yield a planned transaction, after random ones that touch the same ledger entries."""
-        trial = self._try(step)
+        trial = self._dry_run(step)
         size = len({key[0] for key in trial.read}) if trial.code == OK else 0
         for _ in range(self._random_round(self._rate * size**2 // USUAL_SIZE**2)):
             yield from self._probe(trial)
-            trial = self._try(step)
+            trial = self._dry_run(step)
         yield self._send(trial)
         if trial.code != OK:
             self._waiting.append(trial)
@@ -138,7 +138,7 @@ class Prober:
             target = stream.pick([*(aim.written if stream.below(3) else touched)] or [kinds.DAY])
             if not (draft := self._draft(target, aim)):
                 continue
-            trial = self._try(draft)
+            trial = self._dry_run(draft)
             type_, signature = trial.step.type, trial.signature()
             self._seen[signature] += 1
             if trial.code == OK:
@@ -156,7 +156,7 @@ class Prober:
         # The best accepted transaction is sent with a probability of its score.
         if stream.chance(score):
             if stream.bits(1):
-                trial, beyond = self._at_limit(draft, trial)
+                trial, beyond = self._bisect_amount(draft, trial)
                 yield from (refused.step for refused in beyond)
             self._inserted.update(dict.fromkeys(trial.written, draft))
             yield self._send(trial)
@@ -195,7 +195,7 @@ class Prober:
         # Decoding rejects a transaction that violates its schema.
         return draft if draft and tx.decode(tx.Transaction(draft.body).encode()) else None
 
-    def _at_limit(self, draft: Draft, trial: DryRun) -> tuple[DryRun, list[DryRun]]:
+    def _bisect_amount(self, draft: Draft, trial: DryRun) -> tuple[DryRun, list[DryRun]]:
         """Bisect for the largest amount at which a transaction still writes the same entries.
 
         Returns (accepted trial, refused trials). If one unit more is refused, these are the trials
@@ -210,7 +210,7 @@ class Prober:
 
         def tried(units: int) -> DryRun:
             new = units * unit if isinstance(old, int) else replace(old, amount=units * unit)
-            return self._try(replace(draft, body=replace(draft.body, amount=new)))
+            return self._dry_run(replace(draft, body=replace(draft.body, amount=new)))
 
         low = max(1, (old if isinstance(old, int) else old.amount) // unit)
         high = min(low << 16, MAX_AMOUNT // unit)
@@ -237,7 +237,7 @@ class Prober:
                 continue
             variants = (self._candidates.draw(type_, (), cause) for _ in range(TRIALS))
             for draft in (replace(cause, body=cls(**fields), approving=None), *variants):
-                if draft and (trial := self._try(draft)).code == OK:
+                if draft and (trial := self._dry_run(draft)).code == OK:
                     after = trial.then(refused.step)
                     # The reversal helps if the step succeeds, or at least gets further.
                     if after.code == OK or len(after.read) > len(refused.read):
@@ -248,7 +248,7 @@ class Prober:
         """Round ``ppm`` / 1,000,000 up or down at random, so that the mean is exact."""
         return (ppm + self._stream.below(PPM)) // PPM
 
-    def _try(self, step: Submission | Draft) -> DryRun:
+    def _dry_run(self, step: Submission | Draft) -> DryRun:
         sent = step.submission(0, self._context) if isinstance(step, Draft) else step
         return DryRun(self._preview.block, sent)
 

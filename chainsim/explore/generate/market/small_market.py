@@ -25,7 +25,7 @@ from nodes.ledger.values.records import Rules
 from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V5
 from scenarios.loading.cross_field_rules.genesis import checked_genesis
 from scenarios.market.genesis import cheap_keys, first_business_day, rules_version, under_rules
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import (
@@ -111,7 +111,7 @@ def few_deals(scenario: Scenario) -> Scenario:
     return _with_genesis_if_valid(redated, genesis, stream) or scenario
 
 
-def with_rules(draft: Draft, plan: Plan) -> Draft:
+def with_compliance_rules(draft: Draft, plan: Plan) -> Draft:
     """Give random compliance rules to the series that ``draft``, a planned transaction, defines.
     Other transactions are returned as they are."""
     if not isinstance(body := draft.body, SeriesDefine):
@@ -209,7 +209,7 @@ def _cash_of(account: AccountSpec, spec: GenesisSpec) -> tuple[str, ...]:
 
 def _small_genesis(scenario: Scenario, stream: Stream) -> GenesisSpec:
     """Keep the accounts of a few traders with their cash, and let them hold one or two series."""
-    spec = merged(scenario)  # the genesis with everything that it includes
+    spec = merged_genesis(scenario)  # the genesis with everything that it includes
     accounts = _accounts_of_few_traders(spec, stream)
     if not accounts:
         return spec
@@ -226,7 +226,7 @@ def _small_genesis(scenario: Scenario, stream: Stream) -> GenesisSpec:
         rules = stream.pick((series.rules, _draw_tight_rules(series, max_units, stream)))
         changed = replace(series, rules=rules)
         if not series.metal:
-            changed = _paying_soon(changed, first_business_day(scenario, spec), stream)
+            changed = _with_early_payment(changed, first_business_day(scenario, spec), stream)
             if rules_version(scenario) >= RULES_V3:
                 tax_account = stream.pick(accounts).id
                 changed = replace(changed, terms=_draw_terms(changed, tax_account, stream))
@@ -279,7 +279,7 @@ def _draw_tight_rules(series: SeriesSpec, max_units: int, stream: Stream) -> Rul
     return stream.pick((rules, with_window))
 
 
-def _paying_soon(series: SeriesSpec, start: date, stream: Stream) -> SeriesSpec:
+def _with_early_payment(series: SeriesSpec, start: date, stream: Stream) -> SeriesSpec:
     """Change a series so that it pays a coupon or matures in the week after ``start``."""
     payday = start + timedelta(stream.between(3, 7))
     if not series.coupon:  # a bill, which pays only at maturity

@@ -26,7 +26,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.request_checks import access
 from nodes.ledger.settlement import queue_cycle
 from nodes.ledger.store import kinds
-from nodes.ledger.store.kinds import Entries, Key, entry_of
+from nodes.ledger.store.kinds import Entries, Key, decode_entry
 from nodes.ledger.succession import first_state
 from nodes.ledger.transactions import decode_under
 from nodes.ledger.values.codes import E_SCHEMA, OK, Refused
@@ -139,7 +139,7 @@ class Preview:
     def begin_block(self, ledger: Ledger, time_us: int) -> None:
         """Copy the latest state of ``ledger``, and begin a trial block at ``time_us``."""
         state, tree = self._state, ledger.trees[0]
-        changes = Entries(entry_of(*change) for change in state.tree.changes_to(tree))
+        changes = Entries(decode_entry(*change) for change in state.tree.changes_to(tree))
         state.adopt(changes, tree)
         self._index(changes)
         protocol = declaration_of(DEFAULT)

@@ -22,7 +22,7 @@ from nodes.ledger.instruments.schedule import payment_day
 from nodes.ledger.rules import RuleSet
 from scenarios.loading.cross_field_rules.genesis import checked_genesis
 from scenarios.market.genesis import cheap_keys, closed_days, rules_version
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
 from scenarios.support.rng import Stream
 from scenarios.tables.genesis_spec import (
@@ -50,7 +50,7 @@ SECOND_ISSUER: Final = "second-issuer"
 def at_end_of_month(scenario: Scenario) -> Scenario:
     """Sometimes move the start of a scenario without holidays to the last days of a month in the
     next year, and give it a holiday. The caller must give its series new dates."""
-    stream, spec = Stream(scenario.seed, "explore/month-end"), merged(scenario)
+    stream, spec = Stream(scenario.seed, "explore/month-end"), merged_genesis(scenario)
     old = scenario.calendar.start
     if old is None or spec.calendar is not None or stream.below(ODDS):
         return scenario

@@ -33,7 +33,7 @@ from chainsim.explore.generate.plain import (
     until_last_request,
 )
 from consensus.declaration import Declaration
-from scenarios.derived_facts import conduct, declared
+from scenarios.derived_facts import conduct, protocol_declaration
 from scenarios.faults import Fault, When
 from scenarios.faults.base import SENT
 from scenarios.faults.network import Clog, Isolate, Link, Mangle, Partition
@@ -72,7 +72,7 @@ def short_run(
     lengths: tuple[int, ...] = LENGTHS,
 ) -> Scenario:
     """Build a seed's short scenario, to which ``Aimer`` later adds faults. Raises ``CantDraw``."""
-    stream, model = Stream(seed, f"explore/{strategy}"), admitted(model, declared(base))
+    stream, model = Stream(seed, f"explore/{strategy}"), admitted(model, protocol_declaration(base))
     scenario = plain_cluster(base, model, seed, stream, RATES)
     scenario = with_relative_fsync(with_relative_latency(scenario), model)
     [requests], cast = scenario.workload, cast_of(scenario)
@@ -104,9 +104,9 @@ def _must_back_off(protocol: Declaration) -> bool:
 
 def aimed_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
     """The fault kinds that the strategy ``aimed`` can generate for this scenario."""
-    excluded = {"mangle"} if declared(base).links == "ordered" else set()
+    excluded = {"mangle"} if protocol_declaration(base).links == "ordered" else set()
     # An aimed crash ends in a restart, after which the validator must know its votes.
-    if not (conduct(base).remembers_votes and declared(base).has_disk):
+    if not (conduct(base).remembers_votes and protocol_declaration(base).has_disk):
         excluded.add("crash")
     return tuple(kind for kind in drawn_kinds(model) if kind in {*KINDS, BYZANTINE} - excluded)
 

@@ -190,7 +190,7 @@ class Attacks:
             case 6 | 7 if self.business:
                 new = (*self.business.aimed([fault], stream),)
             case _:
-                new = (self._tuned(fault, stream),)
+                new = (self._tuned_fault(fault, stream),)
         faults[index:index] = filter(None, new)
         return Attack(team, tuple(dict.fromkeys(faults))[:MAX_FAULTS])
 
@@ -206,7 +206,7 @@ class Attacks:
         if fault.length_us() is None:
             return fault
         length_us = self._near_timeout_us(stream)
-        every_us = length_us + _rounded(length_us >> stream.between(1, 5))
+        every_us = length_us + _round_to_step(length_us >> stream.between(1, 5))
         timing = {"at": START_US, "when": None, "every": every_us, "until": self._end_us}
         return changed_fault(fault, {**timing, "for_" if fault.for_ else "downtime": length_us})
 
@@ -214,9 +214,9 @@ class Attacks:
         """A time that is 3 to 25 % short of one of the time-outs."""
         consensus = self.base.consensus
         timeout_us = stream.pick((consensus.request_timeout, consensus.view_change_timeout))
-        return _rounded(timeout_us - (timeout_us >> stream.between(2, 5)))
+        return _round_to_step(timeout_us - (timeout_us >> stream.between(2, 5)))
 
-    def _tuned(self, fault: Fault, stream: Stream) -> Fault | None:
+    def _tuned_fault(self, fault: Fault, stream: Stream) -> Fault | None:
         """Scale one number of a fault, usually upwards, or set it to just below a time-out."""
         sustained = {"at": START_US, "for_": self._end_us - START_US, "until": self._end_us}
         # Don't touch the times that make a fault sustained, nor a start that is aimed at business.
@@ -234,11 +234,11 @@ class Attacks:
             # Multiply or divide by a factor between 33/32 and 2.
             grown = 32 + (32 >> stream.below(6))
             value = value * 32 // grown if stream.chance(PPM // 3) else value * grown // 32
-        size = _rounded(min(abs(value), LIMITS.get(unit, self.base.duration)))
+        size = _round_to_step(min(abs(value), LIMITS.get(unit, self.base.duration)))
         return changed_fault(fault, {name: size if value > 0 else -size})
 
 
-def _rounded(value: int) -> int:
+def _round_to_step(value: int) -> int:
     return max(STEP, value // STEP * STEP)
 
 

@@ -22,11 +22,11 @@ from chainsim.explore.generate.faults.combinations import all_types_but_one
 from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.obstacles import Absence, draw_obstacles
 from chainsim.explore.generate.faults.single_faults import message_types
-from chainsim.explore.generate.limits import has_room, with_short_window, with_small_pieces
+from chainsim.explore.generate.limits import can_add_traffic, with_short_window, with_small_pieces
 from chainsim.explore.generate.model import FaultModel, cast_of
-from chainsim.explore.generate.options import with_drawn_cap, with_drawn_rules
+from chainsim.explore.generate.options import with_drawn_options, with_drawn_timeout_cap
 from consensus.messages import Reply, Request
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import FAULTS, Fault, When
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
@@ -67,12 +67,12 @@ def draw_bare_quorum(
     if not cast.f:
         return None
     draw = Draw(stream, cast, model, rare=Stream(seed, "explore/deserters"))
-    absence = _absence(draw)
+    absence = _draw_absence(draw)
     desertion_us = absence.until_us + cast.timeout_us * stream.pick(DESERTIONS)
     away: dict[str, Any] = {"node": absence.laggard, "at": absence.at_us, "until": absence.until_us}
     faults = [FAULTS[stream.pick(("isolate", "crash"))](**away)]
     for deserter in absence.deserters:
-        faults += _desertion(draw, deserter, absence.laggard, desertion_us)
+        faults += _desertion_faults(draw, deserter, absence.laggard, desertion_us)
     faults += [*draw_obstacles(draw, absence), _late_fault(draw, desertion_us)]
     if scenario.clients is None and stream.chance(ENTRY_CHANCE):
         failing = stream.sample((absence.laggard, absence.deserters[0]), stream.below(3))
@@ -83,19 +83,19 @@ def draw_bare_quorum(
         faults = with_minimal_deviations(faults, scenario, model, losses=False)
     faulty = with_faults(_with_growing_chain(draw, scenario, desertion_us), faults)
     # ``with_faults`` keeps only the faults that fit. None does if the base can't take the new load.
-    return with_drawn_cap(with_drawn_rules(faulty, model)) if faulty.faults else None
+    return with_drawn_timeout_cap(with_drawn_options(faulty, model)) if faulty.faults else None
 
 
 def _is_allowed(base: Scenario, model: FaultModel) -> bool:
     """Whether the protocol recovers as chainsim's PBFT or QBFT does, and any fault and traffic may
     be added."""
-    protocol = declared(base)
+    protocol = protocol_declaration(base)
     is_restricted = model.kinds or model.behaviours or not model.byzantine or base.faults
-    takes_load = has_room(base, model)
+    takes_load = can_add_traffic(base, model)
     return (protocol.specified or protocol.qbft_rules) and takes_load and not is_restricted
 
 
-def _absence(draw: Draw) -> Absence:
+def _draw_absence(draw: Draw) -> Absence:
     """Assign the roles, and take the laggard away for three to seven time-outs."""
     stream, cast = draw.stream, draw.cast
     laggard, *others = stream.sample(cast.ids, len(cast.ids))
@@ -104,7 +104,7 @@ def _absence(draw: Draw) -> Absence:
     return Absence(laggard, tuple(others[: cast.f]), tuple(others[cast.f :]), at_us, until_us)
 
 
-def _desertion(draw: Draw, node: str, laggard: str, at_us: int) -> list[Fault]:
+def _desertion_faults(draw: Draw, node: str, laggard: str, at_us: int) -> list[Fault]:
     """Make ``node`` a source that forges states or ignores the laggard, and stop its votes. Or let
     it serve the laggard correctly, and crash as the transfer ends."""
     stream, protocol = draw.stream, draw.cast.protocol

@@ -18,9 +18,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.explore.generate.bursts import moments_of
+from chainsim.explore.generate.bursts import activity_times_us
 from chainsim.explore.generate.model import FaultModel, cast_of
-from scenarios.derived_facts import declared, is_long
+from scenarios.derived_facts import is_long_run, protocol_declaration
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Link
@@ -43,7 +43,7 @@ class Business:
         timeout_us = cast_of(base).timeout_us
         self._lead_us: Final = timeout_us // 4
         """How long before a step a fault may begin."""
-        self._moments_us: Final = moments_of(base, plan_of(base), FaultModel())
+        self._moments_us: Final = activity_times_us(base, plan_of(base), FaultModel())
         aftermath_us, last_us = AFTERMATH * timeout_us, self._moments_us[-1]
         self.end_us: Final = min(base.duration, last_us + aftermath_us)
         # The two added moments make the first gap start at 0, and the last one end with the run.
@@ -110,10 +110,10 @@ class Business:
         continues.
         """
         is_lossy = isinstance(fault, Link) and bool(fault.loss)
-        piles_up = isinstance(fault, Pause) and declared(self._base).links == "ordered"
+        piles_up = isinstance(fault, Pause) and protocol_declaration(self._base).links == "ordered"
         return fault.is_steady() and not (fault.every or is_lossy or piles_up)
 
 
 def business_of(base: Scenario) -> Business | None:
     """The business of a long scenario; None for a short one, whose attacks never rest."""
-    return Business(base) if is_long(base) else None
+    return Business(base) if is_long_run(base) else None

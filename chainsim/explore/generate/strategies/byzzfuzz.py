@@ -27,7 +27,7 @@ from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from chainsim.explore.generate.strategies.schedules import schedule, schedule_kinds
 from consensus.declaration import Declaration
 from consensus.messages import Checkpoint
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.byzantine import ALTER
 from scenarios.schema import Scenario
@@ -55,7 +55,7 @@ LENGTHS: Final = (3, 16)
 """Minimum and maximum duration of network faults, in time-outs."""
 
 
-def phases(protocol: Declaration) -> tuple[str, ...]:
+def weighted_phases(protocol: Declaration) -> tuple[str, ...]:
     """Return the message types that a network fault may drop, with votes weighted double."""
     proposal, *votes = protocol.agreement
     return (proposal, *votes * 2, *protocol.moves)
@@ -79,7 +79,7 @@ def mutable_fields(protocol: Declaration) -> dict[str, tuple[str, ...]]:
 @around_traffic
 def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Draw one to six faults, each confined to one protocol round of the first views."""
-    protocol = declared(base)
+    protocol = protocol_declaration(base)
     if protocol.opaque and protocol.fault_model == "byzantine":
         return schedule(base, replace(model, behaviours=(ALTER, "silent"), byzantine=PPM), seed)
     if reason := excluded_kinds(protocol).get("mangle"):
@@ -105,7 +105,11 @@ def byzzfuzz(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 
 def byzzfuzz_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
     """The fault kinds that the strategy ``byzzfuzz`` can generate."""
-    return ("mangle", BYZANTINE) if declared(base).shows_messages else schedule_kinds(base, model)
+    return (
+        ("mangle", BYZANTINE)
+        if protocol_declaration(base).shows_messages
+        else schedule_kinds(base, model)
+    )
 
 
 def _views(stream: Stream, count: int) -> list[int]:
@@ -119,7 +123,7 @@ def _views(stream: Stream, count: int) -> list[int]:
 
 def _network_fault(draw: Draw, view: int, length_us: int) -> list[Fault]:
     """Draw a partition that drops the messages of one type in one view."""
-    kind = draw.stream.pick(phases(draw.cast.protocol))
+    kind = draw.stream.pick(weighted_phases(draw.cast.protocol))
     first, second = draw.split()
     links = [(first, second), (second, first)]
     # Sometimes the partition blocks only one direction.

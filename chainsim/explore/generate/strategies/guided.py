@@ -15,7 +15,7 @@ from typing import Final
 
 import msgspec
 
-from chainsim.explore.generate.declared import admitted, swept
+from chainsim.explore.generate.declared import admitted, sweep_declaration
 from chainsim.explore.generate.faults.fault_changes import mutated
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.generate.strategies.timed import coverage
@@ -69,7 +69,7 @@ class Corpus:
     def propose(self, seed: int) -> Scenario:
         """Return a seed's scenario: a mutation of one in the corpus, or a new random one."""
         assert self.may_begin(seed)
-        self._advance(seed)
+        self._advance_generation(seed)
         base, stream = self._base, Stream(seed, "explore/coverage/parents")
         if not self._ready or stream.chance(FRESH):
             scenario = coverage(base, self._model, seed)
@@ -79,7 +79,7 @@ class Corpus:
             two.sort(key=lambda entry: -entry.fresh)
             parent, donor = (entry.scenario for entry in two)
             stream = Stream(seed, "explore/coverage/change")
-            model = admitted(self._model, swept(base, self._model))
+            model = admitted(self._model, sweep_declaration(base, self._model))
             scenario = mutated(base, parent, donor, model, stream)
             if stream.chance(RESEEDED):
                 scenario = msgspec.structs.replace(scenario, seed=seed)
@@ -94,7 +94,7 @@ class Corpus:
             self._known.update(fresh)
             self._entries.append(CorpusEntry(seed, len(fresh), scenario))
 
-    def _advance(self, first: int) -> None:
+    def _advance_generation(self, first: int) -> None:
         """When a new generation of seeds begins, keep only the scenarios that found most states."""
         if first // GENERATION == self._generation:
             return

@@ -52,7 +52,7 @@ def locks_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
     )
 
 
-def run_to_split(base: Scenario, model: FaultModel, seed: int) -> Scenario:
+def locks_scenario(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Build a seed's short scenario, to which ``Splitter`` adds faults. Raises ``CantDraw``."""
     if "mangle" not in locks_kinds(base, model):
         raise CantDraw("it needs the fault mangle, and links that are not ordered")

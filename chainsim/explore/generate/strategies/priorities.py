@@ -13,7 +13,7 @@ from typing import Final
 
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.bursts import around_traffic
-from chainsim.explore.generate.declared import admitted, swept
+from chainsim.explore.generate.declared import admitted, sweep_declaration
 from chainsim.explore.generate.environment import draw_environment, with_faults
 from chainsim.explore.generate.faults.byzantine import draw_hostile, with_minimal_deviations
 from chainsim.explore.generate.faults.draw import Draw
@@ -42,14 +42,14 @@ def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Add faults for probabilistic concurrency testing: message delays by validator priority, which
     changes up to three times, plus Byzantine validators and process faults."""
     # Leave out the fault kinds that the scenario's protocol is not designed to withstand.
-    stream, model = Stream(seed, "explore/pct"), admitted(model, swept(base, model))
+    stream, model = Stream(seed, "explore/pct"), admitted(model, sweep_declaration(base, model))
     scenario = draw_environment(base, model, seed, stream)
     draw = Draw(stream, cast_of(scenario), model)
     draw.budget = min(draw.budget, Budget(scenario).spare)
     faults = draw_hostile(draw)
     if len(draw.cast.ids) > 1:
-        faults.append(_order(draw))
-    kinds = other_kinds(model)
+        faults.append(_draw_priorities(draw))
+    kinds = process_fault_kinds(model)
     for _ in range(stream.between(0, MAX_OTHERS) if kinds else 0):
         faults += draw_faults(draw, stream.pick(kinds))
     return with_faults(scenario, with_minimal_deviations(faults, scenario, model, losses=False))
@@ -58,15 +58,15 @@ def pct(base: Scenario, model: FaultModel, seed: int) -> Scenario:
 def pct_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
     """The fault kinds that the strategy ``pct`` can generate."""
     byzantine = (BYZANTINE,) if BYZANTINE in drawn_kinds(model) else ()
-    return ("priorities", *other_kinds(model), *byzantine)
+    return ("priorities", *process_fault_kinds(model), *byzantine)
 
 
-def other_kinds(model: FaultModel) -> tuple[str, ...]:
+def process_fault_kinds(model: FaultModel) -> tuple[str, ...]:
     """Return the kinds of process faults (crash, pause etc.) that the fault model allows."""
     return tuple(kind for kind in drawn_kinds(model) if kind in OTHERS)
 
 
-def _order(draw: Draw) -> Fault:
+def _draw_priorities(draw: Draw) -> Fault:
     """Draw the ``priorities`` fault: a ranking, the delay per rank, and the change points."""
     stream = draw.stream
     order = list(draw.cast.ids)

@@ -24,7 +24,7 @@ from chainsim.explore.generate.plain import (
     until_last_request,
 )
 from chainsim.explore.generate.strategies.stages import ODDS, StageDrawer
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import Fault
 from scenarios.faults.stage import Stage
 from scenarios.schema import Scenario
@@ -38,8 +38,10 @@ STAGE: Final = "stage"
 def schedule(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Return the validators of ``base`` with a workload of simple requests and a random sequence
     of stages. Raises ``CantDraw`` if ``base`` doesn't suit this strategy."""
-    stream, model = Stream(seed, "explore/schedule"), admitted(model, declared(base))
-    scenario = plain_cluster(base, model, seed, stream, ODDS[declared(base).fault_model].rates)
+    stream, model = Stream(seed, "explore/schedule"), admitted(model, protocol_declaration(base))
+    scenario = plain_cluster(
+        base, model, seed, stream, ODDS[protocol_declaration(base).fault_model].rates
+    )
     scenario = replace(scenario, faults=tuple(lasting_faults(scenario, model, stream)))
     return continued(scenario, 0, model, stream)
 
@@ -56,7 +58,9 @@ def continued(scenario: Scenario, kept: int, model: FaultModel, stream: Stream) 
     [requests] = scenario.workload
     assert isinstance(requests, Requests)
     gap_us = HOUR_US // requests.rate  # the time between two requests
-    generator = StageDrawer(scenario, admitted(model, declared(scenario)), stream, gap_us)
+    generator = StageDrawer(
+        scenario, admitted(model, protocol_declaration(scenario)), stream, gap_us
+    )
     for _ in range(stream.between(*generator.odds.lengths)):
         faults += generator.after(faults[-1] if faults and isinstance(faults[-1], Stage) else None)
     # Requests continue for the stages' estimated duration. The run lasts for their maximum

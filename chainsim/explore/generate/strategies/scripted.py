@@ -24,18 +24,18 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw
-from chainsim.explore.generate.declared import admitted, swept
+from chainsim.explore.generate.declared import admitted, sweep_declaration
 from chainsim.explore.generate.environment import with_faults
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.patterns import rival_blocks
+from chainsim.explore.generate.faults.patterns import draw_rival_blocks
 from chainsim.explore.generate.faults.rotation import turn_of
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.market.ledger import has_market
 from chainsim.explore.generate.model import FaultModel, cast_of
 from chainsim.explore.generate.plain import RECOVERY, plain_cluster
 from consensus.messages import CertifiedBatch, Checkpoint, Commit, NewView, Request
-from nodes.byzantine import traits_of
-from scenarios.derived_facts import declared
+from nodes.byzantine import behaviour_traits
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.network import Mangle
@@ -64,9 +64,10 @@ def scripted_runs(
 ) -> Iterator[Scenario]:
     """Yield the scripted scenarios of ``seed``, often none. ``acted`` names the Byzantine
     behaviours that did attack in the seed's other runs, and so need no script."""
-    if not declared(base).speaks_pbft_or_qbft or has_market(base):
+    if not protocol_declaration(base).speaks_pbft_or_qbft or has_market(base):
         return
-    model = admitted(model, swept(base, model))  # keep only the faults that suit the protocol
+    # Keep only the faults that suit the protocol.
+    model = admitted(model, sweep_declaration(base, model))
     for script in _scripts(base, model, seed, acted):
         stream = Stream(seed, "explore/scripted")
         smallest = replace(model, sizes=tuple(sorted(model.sizes)[:1]))
@@ -87,14 +88,19 @@ def _scripts(
     base: Scenario, model: FaultModel, seed: int, acted: Collection[str]
 ) -> Iterator[Script]:
     """Yield the scripts that are due for ``seed``."""
-    if NewView in declared(base).messages and "mangle" in drawn_kinds(model):
+    if NewView in protocol_declaration(base).messages and "mangle" in drawn_kinds(model):
         if seed % PERIOD == PERIOD // 4:
             yield _competing_null_batch
         if seed % PERIOD == PERIOD // 2:
             yield _overtaken_request
     # The search assigns the Byzantine behaviours to seeds in rotation. ``turn`` is this seed's.
     turn = turn_of(base, model, seed)
-    if turn and turn.attack and turn.attack not in acted and traits_of(turn.attack).AS_PRIMARY:
+    if (
+        turn
+        and turn.attack
+        and turn.attack not in acted
+        and behaviour_traits(turn.attack).AS_PRIMARY
+    ):
         yield partial(_attack_by_leader, turn.attack)
 
 
@@ -107,7 +113,7 @@ def _competing_null_batch(draw: Draw, cluster: Scenario) -> Scenario:
     """
     cluster = replace(cluster, consensus=replace(cluster.consensus, block_max_txs=1))
     length_us = LOSSES * draw.cast.timeout_us
-    faults = rival_blocks(draw, length_us, gap=draw.stream.between(1, BURST - 1))
+    faults = draw_rival_blocks(draw, length_us, gap=draw.stream.between(1, BURST - 1))
     # Drop checkpoints and fetched blocks too: they would decide the slot before that view change.
     settling = (Checkpoint.TYPE, CertifiedBatch.TYPE)
     faults.append(Mangle(type=settling, drop=True, at=1, for_=length_us))
@@ -129,7 +135,7 @@ def _overtaken_request(draw: Draw, cluster: Scenario) -> Scenario:
 def _attack_by_leader(behaviour: str, draw: Draw, cluster: Scenario) -> Scenario:
     """Make the attacker the leader of the first view in which its attack is possible. The commits
     of earlier views are dropped, so that the cluster reaches that view."""
-    first_view = traits_of(behaviour).SAMPLING.first_view
+    first_view = behaviour_traits(behaviour).SAMPLING.first_view
     length_us = LOSSES * draw.cast.timeout_us
     faults: list[Fault] = [ByzantineFault(node=draw.cast.leaders[first_view], behaviour=behaviour)]
     if "mangle" in drawn_kinds(draw.model):

@@ -22,7 +22,7 @@ from chainsim.explore.generate.budget import CantDraw
 from chainsim.explore.generate.environment import with_faults
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from chainsim.explore.generate.strategies.aimed import Aimer, Sending, aimed_kinds, short_run
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import STALL, ByzantineFault
 from scenarios.faults.network import Mangle
@@ -39,7 +39,7 @@ STALLED: Final = 400_000
 
 def stale_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
     """The fault kinds that the strategy ``stale`` can generate for this scenario."""
-    is_tolerated = declared(base).fault_model == "byzantine"
+    is_tolerated = protocol_declaration(base).fault_model == "byzantine"
     may_stall = is_tolerated and model.byzantine and STALL in (model.behaviours or (STALL,))
     kinds = ("mangle", BYZANTINE) if may_stall else ("mangle",)
     return tuple(kind for kind in aimed_kinds(base, model) if kind in kinds)

@@ -19,7 +19,7 @@ import msgspec
 
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.bursts import around_traffic
-from chainsim.explore.generate.declared import admitted, swept
+from chainsim.explore.generate.declared import admitted, sweep_declaration
 from chainsim.explore.generate.environment import draw_environment, with_faults, with_steady_traffic
 from chainsim.explore.generate.faults.byzantine import (
     draw_attack,
@@ -49,7 +49,7 @@ from chainsim.explore.generate.faults.patterns import (
     draw_rounds,
 )
 from chainsim.explore.generate.faults.rare_faults import (
-    draw_rare,
+    draw_rare_faults,
     rare_kinds,
     with_divergence,
     with_intruder,
@@ -59,11 +59,11 @@ from chainsim.explore.generate.faults.rare_faults import (
 from chainsim.explore.generate.faults.reconfiguration import with_joiner, with_licences
 from chainsim.explore.generate.faults.recovery import draw_recovery
 from chainsim.explore.generate.faults.rotation import Turn, turn_of
-from chainsim.explore.generate.faults.single_faults import draw_faults, drawn_kinds, weighted
+from chainsim.explore.generate.faults.single_faults import draw_faults, drawn_kinds, weighted_kinds
 from chainsim.explore.generate.faults.view_changes import draw_view_changes
 from chainsim.explore.generate.limits import slows_transfers
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, drawn_as
-from chainsim.explore.generate.options import with_drawn_rules, with_real_signatures
+from chainsim.explore.generate.options import with_drawn_options, with_real_signatures
 from chainsim.explore.generate.strategies.bare_quorum import draw_bare_quorum
 from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
@@ -89,7 +89,7 @@ generator's random stream. An addition that exceeds the fault budget is left out
 @around_traffic
 def random(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Return the scenario ``base`` plus random faults of any kind that the model allows."""
-    model = admitted(model, swept(base, model))
+    model = admitted(model, sweep_declaration(base, model))
     return _add_faults(base, model, seed, Stream(seed, "explore/random"), model)
 
 
@@ -102,20 +102,23 @@ def swarm(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     To cover all Byzantine behaviours, they are assigned to seeds in rotation (``turn``). Some other
     seeds get a run in which just a quorum of validators works (``bare_quorum``).
     """
-    stream, model = Stream(seed, "explore/swarm"), admitted(model, swept(base, model))
+    stream, model = Stream(seed, "explore/swarm"), admitted(model, sweep_declaration(base, model))
     turn = turn_of(base, model, seed)
     if turn is not None and turn.attack:
         model = turn.model
     elif bare := draw_bare_quorum(base, model, seed, PPM - (turn.share_ppm if turn else 0)):
         return bare
-    return _add_faults(base, narrowed(model, stream), seed, stream, model, turn)
+    return _add_faults(base, narrow_model(model, stream), seed, stream, model, turn)
 
 
 @around_traffic
 def coverage(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     """Generate a fresh scenario for coverage-guided search, from a random subset of fault kinds."""
-    stream, model = Stream(seed, "explore/coverage"), admitted(model, swept(base, model))
-    return _add_faults(base, narrowed(model, stream), seed, stream, model)
+    stream, model = (
+        Stream(seed, "explore/coverage"),
+        admitted(model, sweep_declaration(base, model)),
+    )
+    return _add_faults(base, narrow_model(model, stream), seed, stream, model)
 
 
 def timed_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
@@ -123,7 +126,7 @@ def timed_kinds(_base: Scenario, model: FaultModel) -> tuple[str, ...]:
     return (*drawn_kinds(model), *rare_kinds(model))
 
 
-def narrowed(model: FaultModel, stream: Stream) -> FaultModel:
+def narrow_model(model: FaultModel, stream: Stream) -> FaultModel:
     """Return the fault model, limited to a random subset of its fault kinds and behaviours."""
     kinds = _random_subset(drawn_kinds(model), stream) if drawn_kinds(model) else ()
     if BYZANTINE not in kinds and BYZANTINE in drawn_kinds(model) and stream.chance(PPM // 2):
@@ -157,8 +160,8 @@ def _add_faults(
     draw = Draw(stream, cast, model, rare, later)
     budget = Budget(scenario)
     draw.budget = min(draw.budget, budget.spare)
-    faults = _attackers(draw, turn)
-    faults += _faults(draw)
+    faults = _draw_attackers(draw, turn)
+    faults += _draw_benign_faults(draw)
     crashes: list[Fault] = []
     # ``earliest_us`` is set if the base's own faults need an undisturbed run until that time.
     if not budget.earliest_us:  # ``draw_recovery`` changes settings that apply from the start
@@ -166,7 +169,7 @@ def _add_faults(
         scenario, crashes = draw_recovery(recovery, scenario)
         draw.budget = recovery.budget
     crashes += draw_lost_leader(with_own_stream(draw, seed, "lost-leader", full))
-    faults += draw_rare(with_own_stream(draw, seed), scenario)
+    faults += draw_rare_faults(with_own_stream(draw, seed), scenario)
     faults += draw_departures(Stream(seed, "explore/departures"), draw)
     outages = draw_outages(Stream(seed, "explore/outages"), cast, model)
     if outages:  # compact the disks often, so that an outage can hit a compaction
@@ -186,7 +189,7 @@ def _add_faults(
     faults = [*faults, *outages, *crashes]
     faults += draw_double_departures(with_own_stream(draw, seed, "double-departures", full), faults)
     faults += draw_view_changes(with_own_stream(draw, seed, "view-changes", full))
-    faulty = with_drawn_rules(with_faults(scenario, faults, complete), full)
+    faulty = with_drawn_options(with_faults(scenario, faults, complete), full)
     if budget.earliest_us:  # further nodes would change the run before then
         return faulty
     # Each further addition is kept only if the budget still allows the result.
@@ -201,14 +204,14 @@ def _add_faults(
     return with_outsider(with_own_stream(draw, seed, "outsider", full), faulty)
 
 
-def _attackers(draw: Draw, turn: Turn | None) -> list[Fault]:
+def _draw_attackers(draw: Draw, turn: Turn | None) -> list[Fault]:
     """Draw the Byzantine validators: with the behaviour that the rotation assigns, or at random."""
     if turn is None:
         return draw_hostile(draw) if BYZANTINE in drawn_kinds(draw.model) else []
     return draw_attack(draw, turn.attack) if turn.attack else []
 
 
-def _faults(draw: Draw) -> list[Fault]:
+def _draw_benign_faults(draw: Draw) -> list[Fault]:
     """Draw the faults that are not Byzantine."""
     model, stream = draw.model, draw.stream
     kinds = [kind for kind in drawn_kinds(model) if kind != BYZANTINE]
@@ -220,7 +223,7 @@ def _faults(draw: Draw) -> list[Fault]:
     if "mangle" in kinds and stream.chance(model.aligned):
         faults += draw_rounds(draw)
         count = stream.between(0, max(0, model.min_faults - 1))
-    likely = weighted(kinds)
+    likely = weighted_kinds(kinds)
     for _ in range(count):
         faults += draw_faults(draw, stream.pick(likely))
     return faults

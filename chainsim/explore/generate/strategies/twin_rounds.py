@@ -77,11 +77,11 @@ def twins(base: Scenario, model: FaultModel, seed: int) -> Scenario:
     # "mangle" is the kind of fault that drops messages by their type and view.
     if "mangle" in excluded_kinds(cast.protocol):
         return with_faults(scenario, _timed_partitions(Draw(stream, cast, model), single, doubled))
-    rounds = [_sides(stream, single, doubled) for _ in range(ROUNDS)]
+    rounds = [_draw_sides(stream, single, doubled) for _ in range(ROUNDS)]
     length_us = cast.timeout_us * stream.between(*LENGTHS)
     protocol = cast.protocol
     types = (*protocol.agreement, *protocol.moves, Status.TYPE)  # these name a view
-    faults = [_twin(id_, cast.ids, rounds) for id_ in doubled]
+    faults = [_twins_fault(id_, cast.ids, rounds) for id_ in doubled]
     for view, sides in enumerate(rounds):
         faults += _partition_view(types, view, sides, single, length_us)
     if stream.chance(SILENCE):
@@ -103,7 +103,7 @@ def _timed_partitions(draw: Draw, single: tuple[str, ...], doubled: tuple[str, .
     length_us = draw.cast.timeout_us * stream.between(*LENGTHS)
     at_us = stream.pick((1, draw.moment_us()))
     partition = Partition(groups=sides, bridge=doubled, at=at_us, for_=length_us)
-    return [partition, *_copies(sides, doubled)]
+    return [partition, *_twins_per_side(sides, doubled)]
 
 
 def _hidden_decision(draw: Draw, single: tuple[str, ...], doubled: tuple[str, ...]) -> list[Fault]:
@@ -126,7 +126,7 @@ def _hidden_decision(draw: Draw, single: tuple[str, ...], doubled: tuple[str, ..
     ):
         sides = _split(single, draw.ordered(side))
         faults.append(Partition(groups=sides, bridge=doubled, at=at_us, for_=for_us))
-        faults += (replace(twin, at=at_us, for_=for_us) for twin in _copies(sides, doubled))
+        faults += (replace(twin, at=at_us, for_=for_us) for twin in _twins_per_side(sides, doubled))
     decided = When(event="committed", node=decider, count=stream.between(1, 3))
     kind = "crash" if "crash" in drawn_kinds(draw.model) and stream.chance(CRASH) else "isolate"
     stop = FAULTS[kind](nodes=draw.ordered(voters), when=decided, for_=switch_us)  # type: ignore[call-arg]
@@ -137,7 +137,7 @@ def _split(ids: tuple[str, ...], first: tuple[str, ...]) -> tuple[tuple[str, ...
     return first, tuple(id_ for id_ in ids if id_ not in first)
 
 
-def _copies(sides: tuple[tuple[str, ...], ...], doubled: tuple[str, ...]) -> list[Fault]:
+def _twins_per_side(sides: tuple[tuple[str, ...], ...], doubled: tuple[str, ...]) -> list[Fault]:
     """Build the ``twins`` faults that connect one copy to each side, and to the other twins."""
     faults: list[Fault] = []
     for id_ in doubled:
@@ -153,7 +153,7 @@ def _silence_primary(protocol: Declaration, view: int, at_us: int, length_us: in
     return Mangle(type=protocol.proposal.TYPE, view=view, drop=True, at=at_us, for_=length_us)
 
 
-def _sides(stream: Stream, single: tuple[str, ...], doubled: tuple[str, ...]) -> Sides:
+def _draw_sides(stream: Stream, single: tuple[str, ...], doubled: tuple[str, ...]) -> Sides:
     """Randomly split the validators, counting duplicates separately, into two non-empty sides."""
     processes = [*((id_, 0) for id_ in single), *((id_, c) for id_ in doubled for c in (0, 1))]
     while True:
@@ -162,7 +162,7 @@ def _sides(stream: Stream, single: tuple[str, ...], doubled: tuple[str, ...]) ->
             return sides
 
 
-def _twin(id_: str, ids: tuple[str, ...], rounds: list[Sides]) -> Fault:
+def _twins_fault(id_: str, ids: tuple[str, ...], rounds: list[Sides]) -> Fault:
     """Build one validator's ``twins`` fault, listing each copy's peers per view. Two twins are
     connected if any of their copies share a partition."""
     others = tuple(other for other in ids if other != id_)

@@ -30,7 +30,7 @@ from chainsim.explore.protocol.directed.message_pool import Envelope, Phase, pha
 from chainsim.explore.protocol.directed.value_tracking import Statement
 from chainsim.users_protocols.protocol_run.messages import Message
 from chainsim.users_protocols.protocol_run.process import Process
-from chainsim.users_protocols.protocol_run.trial import image_of
+from chainsim.users_protocols.protocol_run.trial import snapshot_node
 from scenarios.tables.schedule_spec import TWIN
 
 MAX_CANDIDATES: Final = 16
@@ -160,7 +160,7 @@ class Attacker:
         rest = [envelope for envelope in envelopes if envelope.message is not genuine]
         receivers = [envelope.receiver for envelope in envelopes if envelope.message is genuine]
         for receiver in self._targets(receivers):
-            image = image_of(receiver)  # a snapshot, from which the trials make their copies
+            image = snapshot_node(receiver)  # a snapshot, from which the trials make their copies
             if image is None:
                 break
             others = [envelope.message for envelope in rest if envelope.receiver == receiver.id]
@@ -176,7 +176,7 @@ class Attacker:
         envelopes for the group; none if no forgery reaches ``min_gain``."""
         driver = self._driver
         targets = self._targets(driver.group)
-        image = image_of(targets[0]) if targets else None
+        image = snapshot_node(targets[0]) if targets else None
         if image is None:
             return []
         sender = driver.active[self._choices.pick(driver.kernel.byzantine)]

@@ -19,7 +19,7 @@ import msgspec
 from chainsim.users_protocols.external.forging import KIND_FIELDS
 from chainsim.users_protocols.external.values import COLLECTIONS, MARK
 from consensus.declaring.external import Path, field_at
-from nodes.byzantine.forging.signed_parts import Key, Layout, parts
+from nodes.byzantine.forging.signed_parts import Key, Layout, json_children
 
 MAX_DEPTH: Final = 5
 """Maximum length of a path. Without it, a message with nested blocks would have too many places."""
@@ -77,14 +77,14 @@ def places_in(
 def places_from(place: Place, layout: Layout, sender: str) -> Iterator[Place]:
     """Yield ``place`` and, recursively, the places inside it that ``sender`` can change."""
     yield place
-    members = parts(place.value)
+    members = json_children(place.value)
     signer_key = layout.signer_key(place.value)
     is_foreign = signer_key is not None and members[signer_key] != sender
     if not members or is_foreign or len(place.path) >= MAX_DEPTH:
         return
     is_certified = any(signer != sender for signer, _ in layout.signatures(place.value))
     for key, part in members.items():
-        voter = parts(part).get(layout.signer_key(part), sender)  # type: ignore[arg-type]
+        voter = json_children(part).get(layout.signer_key(part), sender)  # type: ignore[arg-type]
         is_foreign_item = type(place.value) is list and voter != sender
         if key not in (MARK, signer_key, *KIND_FIELDS) and not is_foreign_item:
             field_id = field_id_of(place.field_id, place.value, key)
@@ -102,7 +102,7 @@ class Draft:
 
     def put(self, place: Place, new: Any) -> None:
         """Replace a part, and remove it and its own parts from the places that can change."""
-        self.document = _replaced(self.document, place.path, new)
+        self.document = _replace_at(self.document, place.path, new)
         length = len(place.path)
         self.places = [other for other in self.places if other.path[:length] != place.path]
 
@@ -117,15 +117,15 @@ class Draft:
             is_free = not place.is_certified or origin[: len(place.path) - 1] == place.path[:-1]
             if key in substitutions and is_free and place in self.places:
                 self.put(place, substitutions[key])
-                if not parts(place.value):
+                if not json_children(place.value):
                     self.places.append(place._replace(value=substitutions[key]))
 
 
-def _replaced(document: Any, path: Path, new: Any) -> Any:
+def _replace_at(document: Any, path: Path, new: Any) -> Any:
     if not path:
         return new
     copy = document.copy()
-    copy[path[0]] = _replaced(document[path[0]], path[1:], new)
+    copy[path[0]] = _replace_at(document[path[0]], path[1:], new)
     return copy
 
 
@@ -141,8 +141,8 @@ def substitutions_of(field: Key, old: Any, new: Any) -> Substitutions:
     if old == new or type(old) is not type(new):
         return {}
     substitutions: Substitutions = {}
-    for key, part in parts(old).items():
-        if key in parts(new):
+    for key, part in json_children(old).items():
+        if key in json_children(new):
             substitutions = substitutions_of(key, part, new[key]) | substitutions
     if type(old) is not list:
         substitutions[key_of(field, old)] = new

@@ -36,15 +36,15 @@ from chainsim.explore.protocol.directed.drafts import (
 )
 from chainsim.explore.protocol.directed.driver import Driver
 from chainsim.explore.protocol.directed.goal import ForkGoal
-from chainsim.explore.protocol.directed.value_tracking import is_id
+from chainsim.explore.protocol.directed.value_tracking import looks_like_id
 from chainsim.users_protocols.external.port import INDEX_FIELDS, TERM_FIELDS
 from chainsim.users_protocols.external.values import COLLECTIONS, MARK
-from chainsim.users_protocols.protocol_run.admission import signed_as
+from chainsim.users_protocols.protocol_run.admission import replace_signatures
 from chainsim.users_protocols.protocol_run.lies import own_token
 from chainsim.users_protocols.protocol_run.messages import Message
 from chainsim.users_protocols.protocol_run.process import Process
 from consensus.declaring.external import field_at
-from nodes.byzantine.forging.signed_parts import parts
+from nodes.byzantine.forging.signed_parts import json_children
 
 # Each constant is the probability of the choice that its docstring describes.
 RIVAL_PERCENT: Final = 60
@@ -104,10 +104,10 @@ class Forgeries:
         for message in islice(known, self._learnt, None):
             if not self._driver.is_gossip(message):
                 self.templates[message.kind].append(message)
-                self._add((), self._driver.lies.document(message))
+                self._index_value((), self._driver.lies.document(message))
         self._learnt = len(known)
 
-    def _add(self, field_id: Hashable, value: Any) -> None:
+    def _index_value(self, field_id: Hashable, value: Any) -> None:
         """Index a value and all its parts; a signed one also as a vote."""
         text = msgspec.json.encode(value)
         self._parts[field_id].setdefault(text, value)
@@ -115,12 +115,12 @@ class Forgeries:
         if text in alike:
             return
         alike[text] = value
-        for key, part in parts(value).items():
+        for key, part in json_children(value).items():
             if key != MARK:
-                self._add(field_id_of(field_id, value, key), part)
+                self._index_value(field_id_of(field_id, value, key), part)
         signer_key = self._layout.signer_key(value)
         if signer_key is not None:
-            fields = parts(value)
+            fields = json_children(value)
             body = msgspec.json.encode([part for key, part in fields.items() if key != signer_key])
             labels = repr([fields.get(name) for name in (MARK, *INDEX_FIELDS, *TERM_FIELDS)])
             self._vote_sets[body][fields[signer_key]] = value
@@ -137,7 +137,7 @@ class Forgeries:
             return "list", self._shape(value[0]) if value else None
         if type(value) is str and value in self._driver.kernel.tokens:
             return "token"
-        return "id" if type(value) is str and is_id(value) else type(value).__name__
+        return "id" if type(value) is str and looks_like_id(value) else type(value).__name__
 
     def draw(self, template: Message, round_: int, changes: int, *, keeps_round: bool) -> Any:
         """Move a template to a round, make up to ``changes`` changes, and return its JSON value."""
@@ -152,16 +152,16 @@ class Forgeries:
             labels = [(field,) for field in TERM_FIELDS]
             draft.places = [place for place in draft.places if place.path not in labels]
         for _ in range(changes):
-            self._change(draft)
+            self._change_part(draft)
         if self._choices.chance(RIVAL_PERCENT):
-            rival = self._rival()
+            rival = self._choose_rival()
             substitutions = self._to_rival(rival, [place.value for place in draft.places])
             draft.substitute(substitutions)
             if substitutions and self._choices.chance(SELF_CERTIFIED_PERCENT):
                 self._certify_alone(draft, rival)
         return draft.document
 
-    def _rival(self) -> dict[Hashable, str]:
+    def _choose_rival(self) -> dict[Hashable, str]:
         """Choose a rival, and return it as {"token": ..., "id": ...}. The attacker can't compute
         ids, so its own token comes without one."""
         tracker = self._driver.tracker
@@ -194,22 +194,24 @@ class Forgeries:
                 continue
             own_vote = self._signed(votes[0])
             # Copy fields such as the round from the object that contains the certificate.
-            enclosing = parts(field_at(draft.document, place.path[:-1]))
-            substitutions = self._to_rival(rival, parts(own_vote).values())
-            for key, value in list(parts(own_vote).items()):
+            enclosing = json_children(field_at(draft.document, place.path[:-1]))
+            substitutions = self._to_rival(rival, json_children(own_vote).values())
+            for key, value in list(json_children(own_vote).items()):
                 if type(value) is str and value in substitutions:
                     own_vote[key] = substitutions[value]
                 elif type(key) is str and key in enclosing and key not in (MARK, signer_key):
                     own_vote[key] = enclosing[key]
             draft.put(place, with_items(place.value, [own_vote] * copies))
 
-    def _change(self, draft: Draft) -> None:
+    def _change_part(self, draft: Draft) -> None:
         """Replace one part, and perhaps also the equal values in other places."""
         choices = self._choices
         # A list is encoded as {"@list": [...]}. Change it as a whole, and not its inner array.
         places = [place for place in draft.places if place.path[-1] not in COLLECTIONS]
         if not choices.chance(CERTIFIED_PLACE_PERCENT):
-            places = [place for place in places if not place.is_certified or parts(place.value)]
+            places = [
+                place for place in places if not place.is_certified or json_children(place.value)
+            ]
         if not places:
             return
         place = choices.best_of(places, 2, _rank_place)
@@ -249,7 +251,7 @@ class Forgeries:
         items = items_of(example)
         has_votes = bool(items) and self._layout.signer_key(items[0]) is not None
         if has_votes and choices.chance(NEW_CERTIFICATE_PERCENT):
-            return with_items(example, self._certificate(items))
+            return with_items(example, self._forge_certificate(items))
         if items_of(old) and choices.chance(DAMAGED_LIST_PERCENT):
             shorter = choices.sample(items, len(items) - 1)
             return with_items(old, choices.pick((shorter, [choices.pick(items)] * len(items))))
@@ -263,7 +265,7 @@ class Forgeries:
     def _omits_incumbent(self, value: Any) -> bool:
         return not self._driver.tracker.of_part(value) & self._goal.incumbent
 
-    def _certificate(self, like: list[Any]) -> list[Any]:
+    def _forge_certificate(self, like: list[Any]) -> list[Any]:
         """Build a replacement for the votes ``like`` from matching votes and the attacker's own."""
         choices = self._choices
         quorum = self._driver.kernel.judge.committee.quorum
@@ -289,7 +291,7 @@ class Forgeries:
     def _signed(self, vote: Any) -> Any:
         """The same vote in the attacker's name."""
         signer = vote[self._layout.signer_key(vote)]
-        return signed_as(vote, signer, self._sender.id, self._layout)
+        return replace_signatures(vote, signer, self._sender.id, self._layout)
 
 
 def _rank_place(place: Place) -> int:

@@ -62,13 +62,13 @@ class ForgeryTrials:
         Return False if the node ignores the genuine message and the ``others``. The message is then
         probably one vote short of a quorum, and a forgery of it would show no effect either.
         """
-        trial = self._trial(genuine)
+        trial = self._run_trial(genuine)
         self._baseline = self._new_statements(trial, genuine)
         return bool(self._baseline or trial.decisions or not self._others)
 
     def gain_of(self, forged: Message) -> Gain:
         goal = self._goal
-        trial = self._trial(forged)
+        trial = self._run_trial(forged)
         # Neither a crash in the node's handler nor agreement with the first decision leads to a
         # fork.
         if trial.has_failed or goal.is_repeated_by(trial):
@@ -83,7 +83,7 @@ class ForgeryTrials:
             return Gain.ANSWER
         return Gain.NOTHING
 
-    def _trial(self, first: Message) -> Trial:
+    def _run_trial(self, first: Message) -> Trial:
         trial = Trial(self._driver.kernel, self.receiver, self._image)
         for message in (first, *self._others):
             trial.receive(message)

@@ -23,7 +23,7 @@ from chainsim.explore.protocol.directed.message_pool import Envelope, Phase, pha
 from chainsim.explore.protocol.directed.value_tracking import Statement
 from chainsim.users_protocols.protocol_run.messages import Message
 from chainsim.users_protocols.protocol_run.process import Process
-from chainsim.users_protocols.protocol_run.trial import Trial, image_of
+from chainsim.users_protocols.protocol_run.trial import Trial, snapshot_node
 
 RESTART_PERCENT: Final = 60
 """Chance that a run tries restarts. Not all runs do, as the trials double a run's cost."""
@@ -155,7 +155,7 @@ class NodeFaults:
         """Restart a node if that makes it give a new answer to ``inbox``, or to its next time-out
         if ``inbox`` is empty. Return whether it has restarted."""
         driver = self._driver
-        image = image_of(process) if process.boots < MAX_BOOTS else None
+        image = snapshot_node(process) if process.boots < MAX_BOOTS else None
         if image is None:
             return False
         booted = Trial(driver.kernel, process, image)
@@ -176,7 +176,7 @@ class NodeFaults:
         """Let a node time out, and perhaps restart, if it then still gives its usual answer to
         these messages. Return whether it has timed out."""
         kernel = self._driver.kernel
-        image = image_of(process)
+        image = snapshot_node(process)
         if image is None:
             return False
         usual = self._answers(process, Trial(kernel, process, image), inbox)

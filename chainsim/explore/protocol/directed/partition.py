@@ -131,7 +131,7 @@ class ActivePartition:
                 if wake_ups == len(WAKE_UPS) or len(failed_rounds) >= max_rounds:
                     return
                 if self._wake_up(WAKE_UPS[wake_ups], is_first=wake_ups == 0):
-                    failed_rounds.add(self._round())
+                    failed_rounds.add(self._highest_round())
                 wake_ups += 1
             if len(driver.statements) > statements:
                 is_counting = True  # a node has named a value, so the view change is over
@@ -142,7 +142,7 @@ class ActivePartition:
                 if is_counting:
                     self.phases += 1
 
-    def _round(self) -> int:
+    def _highest_round(self) -> int:
         """The highest round that a member of the group has reached."""
         return max(self._driver.rounds[process.name] for process in self._driver.members)
 

@@ -32,7 +32,7 @@ from chainsim.explore.protocol.directed.profile import MAX_PHASES, ProtocolProfi
 from chainsim.explore.protocol.moves import TWINS
 from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.process import Process
-from chainsim.users_protocols.protocol_run.trial import image_of
+from chainsim.users_protocols.protocol_run.trial import snapshot_node
 from scenarios.faults.byzantine import ALTER
 
 UNLIMITED: Final = 10**6
@@ -63,7 +63,7 @@ def learn_normal_case(kernel: Kernel, profile: ProtocolProfile, choices: Choices
     partition.run(MAX_PHASES, max_rounds=len(kernel.ids))
     proposals = [message for message in kernel.sent if driver.values_of(message)]
     profile.decides = bool(kernel.log)
-    profile.allows_trials = image_of(kernel.honest[0]) is not None
+    profile.allows_trials = snapshot_node(kernel.honest[0]) is not None
     profile.phases = max(1, partition.phases - 1)  # the decision itself has counted as one
     if profile.decides and proposals:
         before = [message for message in proposals if message.step < len(kernel.taken) - 1]

@@ -21,7 +21,7 @@ from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.lies import Lies, own_token
 from chainsim.users_protocols.protocol_run.messages import Message
 from consensus.declaring.external import TOKEN
-from nodes.byzantine.forging.signed_parts import parts
+from nodes.byzantine.forging.signed_parts import json_children
 
 MIN_ID_LENGTH: Final = 6
 """Minimum number of characters in an id. Shorter strings count as keywords of the protocol."""
@@ -53,7 +53,7 @@ class _PartValues(NamedTuple):
 
 
 @lru_cache(maxsize=4096)
-def is_id(text: str) -> bool:
+def looks_like_id(text: str) -> bool:
     """Whether a string looks like a hash or a token, and not like a word."""
     digits = text.rpartition(":")[2] if text.startswith("@") else text
     if len(digits) < MIN_ID_LENGTH:
@@ -95,7 +95,7 @@ class ValueTracker:
         if statement is None:
             document = self._lies.document(message)
             part_values = self._read([document], cause, self._last_sent.get(message.sender, 0))
-            fields = parts(document).values()
+            fields = json_children(document).values()
             words = [field for field in fields if type(field) is str and field in self._words]
             values = part_values.around_tokens or part_values.overall
             subject = " ".join((message.kind, *words))
@@ -132,7 +132,7 @@ class ValueTracker:
             elif token := self._token_in(part):
                 holds_token = True
                 overall |= self.of_token(token)
-            elif is_id(part):
+            elif looks_like_id(part):
                 new_ids.append((key in OWN_ID_FIELDS, part))
             else:
                 self._of_strings[part] = 0

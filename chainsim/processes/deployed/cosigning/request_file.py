@@ -18,17 +18,21 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.processes.deployed.cosigning import signers_needed
-from chainsim.processes.deployed.cosigning.request_text import block_time, describe, printable
+from chainsim.processes.deployed.cosigning.request_text import (
+    block_time,
+    escape_control_chars,
+    transaction_rows,
+)
 from chainsim.processes.deployed.folder import (
     NEXT_KEY,
     PARTY_KEY,
     Folder,
     Unusable,
-    later_release_of,
+    later_release_hint,
 )
 from chainsim.support import wall_clock
 from chainsim.support.output_files import write_file
-from chainsim.support.text.columns import aligned
+from chainsim.support.text.columns import align_columns
 from consensus.limits import MAX_COSIGNATURES, MAX_OPERATION_BYTES
 from nodes.ledger.request_checks.approvals import approved_digest
 from nodes.ledger.transactions import Approval, Approvals, KeyRotate, Name, Transaction, decode
@@ -92,7 +96,7 @@ class RequestFile:
         for path in paths:
             stored, transaction = _load(path)
             if stored.chain != folder.spec.genesis.hash:
-                hint = later_release_of(folder)
+                hint = later_release_hint(folder)
                 raise Unusable(f"{path} is a request for another network than {folder.path}{hint}")
             copy = cls(folder, path, stored.sender, transaction)
             request = request or copy
@@ -118,20 +122,21 @@ class RequestFile:
         genesis = self.folder.spec.genesis
         keys = {party.id: party.public_key for party in genesis.parties}
         signed = [
-            printable(id_) + ("" if keys.get(id_) == entry.public_key else " (key not in genesis)")
+            escape_control_chars(id_)
+            + ("" if keys.get(id_) == entry.public_key else " (key not in genesis)")
             for id_, entry in self.valid.items()
         ]
         rows = [
             ("request", self.digest[:8].hex()),
             ("network", f"{genesis.chain} ({genesis.hash[:8].hex()})"),
-            ("sender", printable(self.sender)),
-            *describe(self.folder, self.transaction),
+            ("sender", escape_control_chars(self.sender)),
+            *transaction_rows(self.folder, self.transaction),
             ("valid until", block_time(self.folder, self.terms.deadline_us)),
             ("signed by", ", ".join(signed) or "no co-signer"),
-            ("invalid", ", ".join(map(printable, self.invalid))),
+            ("invalid", ", ".join(map(escape_control_chars, self.invalid))),
             ("missing", "; ".join(self.missing)),
         ]
-        lines = zip(aligned(rows), rows, strict=True)
+        lines = zip(align_columns(rows), rows, strict=True)
         return "".join(f"{line}\n" for line, (_, text) in lines if text)
 
     def approval(self) -> Approval:
@@ -159,11 +164,13 @@ class RequestFile:
     def operation(self) -> bytes:
         """Encodes the transaction with its co-signatures. Raises ``Unusable`` if it isn't ready."""
         if self.sender != self.folder.id:
-            raise Unusable(f"{self.path} must be sent from the folder of {printable(self.sender)}")
+            raise Unusable(
+                f"{self.path} must be sent from the folder of {escape_control_chars(self.sender)}"
+            )
         self._check_time()
         problems = [
-            f"the signature of {printable(party)} in {path} is invalid: it or the request was "
-            "changed after signing"
+            f"the signature of {escape_control_chars(party)} in {path} is invalid: it or the "
+            "request was changed after signing"
             for party, path in self.invalid.items()
         ]
         problems += [f"missing signature: {signer}" for signer in self.missing]

@@ -27,7 +27,7 @@ AMOUNTS: Final = frozenset(
 """Fields in which a whole number is a quantity of the transaction's series, in minor units."""
 
 
-def describe(folder: Folder, transaction: Transaction) -> list[tuple[str, str]]:
+def transaction_rows(folder: Folder, transaction: Transaction) -> list[tuple[str, str]]:
     """Returns (label, text) rows for the type and each field with a value, including defaults."""
     body = transaction.body
     rows = [("transaction", f"{transaction.type}: {(body.__doc__ or '').splitlines()[0]}")]
@@ -46,7 +46,7 @@ def block_time(folder: Folder, time_us: int) -> str:
         return "after the year 9999"
 
 
-def printable(text: str) -> str:
+def escape_control_chars(text: str) -> str:
     """Escapes control characters, so that another party's text can't forge or hide a line."""
     return text if text.isprintable() else repr(text)
 
@@ -58,7 +58,7 @@ def _rows(
     # A suffix gives the unit: ``_e4`` is a number times 10,000, and ``_us`` a time in microseconds.
     label = path.removesuffix("_e4").removesuffix("_us")
     if isinstance(value, Money):
-        yield label, _quantity(folder, value.amount, value.asset)
+        yield label, _format_quantity(folder, value.amount, value.asset)
     elif isinstance(value, msgspec.Struct):
         for name, item in msgspec.structs.asdict(value).items():
             yield from _rows(folder, transaction, f"{path}.{name}".lstrip("."), item)
@@ -78,9 +78,9 @@ def _rows(
     elif isinstance(value, int) and path.endswith("_us"):
         yield label, block_time(folder, value)
     elif isinstance(value, int) and path.rpartition(".")[2] in AMOUNTS:
-        yield label, _quantity(folder, value, _unit(folder, transaction))
+        yield label, _format_quantity(folder, value, _unit(folder, transaction))
     elif value not in (None, msgspec.UNSET, ""):
-        yield label, printable(str(value))
+        yield label, escape_control_chars(str(value))
 
 
 def _unit(folder: Folder, transaction: Transaction) -> str:
@@ -94,13 +94,13 @@ def _unit(folder: Folder, transaction: Transaction) -> str:
     return next(iter(transaction.units or ()), series or "the series")
 
 
-def _quantity(folder: Folder, minor: int, asset: str) -> str:
+def _format_quantity(folder: Folder, minor: int, asset: str) -> str:
     """Formats ``minor`` units of an asset. For an unknown asset, it shows both likely meanings."""
     units = genesis_units(folder.spec.genesis)
     if units.knows(asset):
         return units.text(minor, asset)
     face, quantity = Decimal(minor).scaleb(-2), amount(minor, PLAIN_UNITS)
     return (
-        f"{minor:,} minor units of {printable(asset)}, which the genesis doesn't define "
+        f"{minor:,} minor units of {escape_control_chars(asset)}, which the genesis doesn't define "
         f"({face:,f} in a currency with two decimals, {quantity} of a commodity)"
     )

@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from chainsim.processes.deployed.cosigning.request_text import printable
+from chainsim.processes.deployed.cosigning.request_text import escape_control_chars
 from chainsim.processes.deployed.folder import NODE_KEY, Folder, Unusable
 from consensus.types import quorum_size
-from nodes.ledger.compliance.parties import AUTHORITIES, is_admitted_jointly
-from nodes.ledger.request_checks.access import ROWS, row_for
+from nodes.ledger.compliance.parties import AUTHORITIES, needs_two_authorities
+from nodes.ledger.request_checks.access import ROWS, access_row_for
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import CashBurn, PartyRegister, Transaction, ValidatorUpdate, decode
 
@@ -64,7 +64,7 @@ def _unconfirmed_validator(
     if body.validator in (*signed, *folder.deployed, *folder.members.validators):
         return ""
     return (
-        f"{printable(body.validator)}, to confirm that it has a node with this key "
+        f"{escape_control_chars(body.validator)}, to confirm that it has a node with this key "
         "(chainsim deploy --join makes one)"
     )
 
@@ -75,21 +75,21 @@ def _missing_by_role(
     """Describes the co-signer that ``roles.csv`` demands and ``signed`` lacks; empty if none."""
     genesis, body = folder.spec.genesis, transaction.body
     roles: dict[str, str] = {party.id: party.role for party in genesis.parties}
-    row = row_for(transaction.type, roles.get(sender, ""))
+    row = access_row_for(transaction.type, roles.get(sender, ""))
     rules = {entry.co_signers for entry in ROWS if entry.transaction == transaction.type}
     # Without a row for the sender's role, a rule is known only if all rows of this type agree.
     common_rule = rules.pop() if len(rules) == 1 else ""
     rule = row.co_signers if row else common_rule
     # Under ``joint_admission``, registering some roles takes two of "the three" authorities: the
     # finance ministry, the central bank and the licensor.
-    is_joint = isinstance(body, PartyRegister) and is_admitted_jointly(genesis, body.role)
+    is_joint = isinstance(body, PartyRegister) and needs_two_authorities(genesis, body.role)
     if is_joint and RuleSet(genesis.rules_version).joint_admission:
         rule = "another of the three"
     match rule:
         case "":
             return ""
         case "own new key":
-            return "" if sender in signed else f"the new key of {printable(sender)}"
+            return "" if sender in signed else f"the new key of {escape_control_chars(sender)}"
         case "account owner":
             assert isinstance(body, CashBurn)
             owner = next((a.owner for a in genesis.accounts if a.id == body.account), sender)

@@ -19,10 +19,10 @@ from chainsim.report.wording.business import noun_of
 from chainsim.report.wording.names import FaultNames, Names
 from chainsim.results.values.nodes import Censored
 from chainsim.results.values.summary import FaultLine, RunSummary
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import percent, plural, seconds
 from consensus.messages import Vote
-from nodes.byzantine import is_users, traits_of
+from nodes.byzantine import behaviour_traits, is_user_attack
 from nodes.byzantine.behaviours.veto import Veto
 from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.touched import Deeds
@@ -48,7 +48,7 @@ EVENTS: Final = (*_PROPOSALS, "restart", "change-view", "diverge", "bit-rot", "r
 """The kinds of fault that act only at their start, and so are shown as an instant."""
 
 
-def moment(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
+def format_moment(summary: RunSummary, at_us: int, since_us: int | None = None) -> str:
     """Formats a time for a sentence. The day is added only if the run spans several 24-hour days,
     and ``since_us``, the time that the text last mentioned, is not on the same day."""
     clock = summary.clock
@@ -82,7 +82,7 @@ def drawn_faults(summary: RunSummary) -> list[FaultLine]:
     planned = _merge_simultaneous(
         fault for fault in summary.faults if fault.began and not fault.no_effect
     )
-    done = [line for fault in planned for line in as_done(fault)]
+    done = [line for fault in planned for line in actual_fault_lines(fault)]
     return sorted(done, key=lambda line: line.from_us)
 
 
@@ -113,10 +113,10 @@ def _merge_simultaneous(lines: Iterable[FaultLine]) -> Iterator[FaultLine]:
         # Faults on messages differ in their settings too, so their index keeps them apart.
         index = line.index if line.kind in ("mangle", "link", "outsider") else None
         groups.setdefault((key, index, hits_standby_sites), []).append(line)
-    return map(_merged, groups.values())
+    return map(_merge_fault_lines, groups.values())
 
 
-def _merged(lines: Sequence[FaultLine]) -> FaultLine:
+def _merge_fault_lines(lines: Sequence[FaultLine]) -> FaultLine:
     nodes = tuple(node for line in lines for node in line.nodes)
     targets = tuple(target for line in lines for target in line.targets)
     is_one_fault = len({line.index for line in lines}) == 1
@@ -128,7 +128,7 @@ def _merged(lines: Sequence[FaultLine]) -> FaultLine:
     return replace(merged, deeds=deeds or UNSET, standbys=standbys or UNSET)
 
 
-def as_done(line: FaultLine) -> Iterator[FaultLine]:
+def actual_fault_lines(line: FaultLine) -> Iterator[FaultLine]:
     """Yields a fault as it really happened. Only Byzantine faults are changed.
 
     The validators are grouped by what they did, and each group gets a ``FaultLine`` that lasts from
@@ -145,7 +145,7 @@ def as_done(line: FaultLine) -> Iterator[FaultLine]:
         done = replace(line, behaviour=behaviour, deeds=tuple(group)).as_carried_out()
         # A validator that only withholds is silent from the fault's start, even before it has a
         # message to withhold.
-        if all(map(_only_withheld, group)):
+        if all(map(_has_only_withheld, group)):
             done = replace(done, from_us=line.from_us)
         else:
             done = replace(done, until_us=max(deeds.last_us or 0 for deeds in group))
@@ -159,17 +159,17 @@ def _shown_behaviour(behaviour: str, deeds: Deeds) -> str:
     # still have ignored requests, or altered or withheld messages.
     if not deeds.attacked and "ignored" in deeds.counts:
         return Veto.NAME
-    if not deeds.attacked or traits_of(behaviour).ALTERS_OR_DROPS:
-        return Withhold.NAME if _only_withheld(deeds) else ALTER
+    if not deeds.attacked or behaviour_traits(behaviour).ALTERS_OR_DROPS:
+        return Withhold.NAME if _has_only_withheld(deeds) else ALTER
     return behaviour
 
 
-def _only_withheld(deeds: Deeds) -> bool:
+def _has_only_withheld(deeds: Deeds) -> bool:
     return deeds.counts.keys() == {"withheld"}
 
 
 def _period(summary: RunSummary, line: FaultLine) -> str:
-    start = moment(summary, line.from_us)
+    start = format_moment(summary, line.from_us)
     at = summary.clock.at
     is_instant = line.until_us is not None and at(line.until_us) == at(line.from_us)
     if is_instant or line.kind in EVENTS:
@@ -178,7 +178,8 @@ def _period(summary: RunSummary, line: FaultLine) -> str:
         return f"from {start} onwards" if line.from_us else "from the start"
     # A day that both ends share is named once, after the second.
     return (
-        f"from {moment(summary, line.from_us, line.until_us)} to {moment(summary, line.until_us)}"
+        f"from {format_moment(summary, line.from_us, line.until_us)} to "
+        f"{format_moment(summary, line.until_us)}"
     )
 
 
@@ -186,7 +187,7 @@ def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> st
     """Returns the phrase for a fault. With the ``scenario``, it includes the fault's settings."""
     # Runs stored by releases up to 0.9.0 have no ``deeds``, only a total of altered messages. That
     # total doesn't show which validator acted or whether votes conflicted, and the phrase says so.
-    traits = traits_of(line.behaviour)
+    traits = behaviour_traits(line.behaviour)
     is_group = len(line.nodes) > 1 and bool(line.behaviour) and not traits.SHARES_KEYS
     only_votes = set(traits.ATTACKS_WITH) == {Vote}
     if not line.deeds and (is_group or only_votes):
@@ -197,18 +198,18 @@ def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> st
     if line.censored and traits.CENSORS and not (traits.CONFLICTS or traits.ONLY_DECEIVES_CLIENTS):
         return _censorship(line, line.censored, names)
     template = _PROPOSALS.get(line.kind, "")
-    if is_users(line.behaviour):  # an attack that the user wrote
+    if is_user_attack(line.behaviour):  # an attack that the user wrote
         return f"{names.fault(line, '{who}', with_leader=True)} ran the attack {line.behaviour}"
     if traits.DEED:
         template = "{who} " + traits.DEED
     if scenario is None or not 0 <= line.index < len(scenario.faults):
         return names.fault(line, template, with_leader=True)
     match fault := scenario.faults[line.index]:
-        case Mangle() | Link() if fate := _fate(fault):
+        case Mangle() | Link() if fate := _message_effect_phrase(fault):
             again = " and sent again" if retransmission_note(scenario, fault) else ""
-            return f"{_messages(fault, line, names)} were {fate}{again}"
+            return f"{_hit_messages_phrase(fault, line, names)} were {fate}{again}"
         case Clog():
-            return f"{_messages(fault, line, names)} were held back"
+            return f"{_hit_messages_phrase(fault, line, names)} were held back"
     return names.fault(line, template, with_leader=True) + _setting(fault, line, names, scenario)
 
 
@@ -245,11 +246,11 @@ def _setting(fault: Fault, line: FaultLine, names: FaultNames, scenario: Scenari
     return ""
 
 
-def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: FaultNames) -> str:
+def _hit_messages_phrase(fault: Mangle | Link | Clog, line: FaultLine, names: FaultNames) -> str:
     """Names the messages that a fault hit, such as ``all messages from the leader``."""
     words = []
     if isinstance(fault, Mangle) and fault.type:
-        words.append(listed([type_.upper() for type_ in several(fault.type)]))
+        words.append(join_with_and([type_.upper() for type_ in several(fault.type)]))
     words.append("messages")
     if isinstance(fault, Mangle) and fault.sequence is not None:
         words.append(f"about decision {fault.sequence}")
@@ -268,7 +269,7 @@ def _messages(fault: Mangle | Link | Clog, line: FaultLine, names: FaultNames) -
     return " ".join(["all" if is_all and fault.selectors() else "some", *words])
 
 
-def _fate(fault: Mangle | Link) -> str:
+def _message_effect_phrase(fault: Mangle | Link) -> str:
     """Says what a fault did to its messages, such as ``duplicated or delayed``."""
     fates: dict[str, object] = {"duplicated": fault.duplicate, "damaged": fault.corrupt}
     if isinstance(fault, Link) and fault.loss == PPM:

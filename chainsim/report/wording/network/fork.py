@@ -17,11 +17,11 @@ from chainsim.results.wording.branches import (
     MAX_NAMED,
     Name,
     few_names,
-    headline,
+    fork_headline,
     scope_with_holders,
 )
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.prose import listed, sentences, spelled
+from chainsim.support.text.prose import join_with_and, sentences, spell_count
 from chainsim.support.text.quantities import plural
 from chainsim.trace.unsafe_quorum import NOT_GUILTY
 
@@ -55,27 +55,27 @@ class ForkAccount(NamedTuple):
     """Sentences on the transactions that differ, and on which branch the run's figures describe."""
 
 
-def account_of(
+def describe_fork(
     fork: Fork, clock: Clock, cheats: Sequence[str], *, has_assets: bool, name: Name = str
 ) -> ForkAccount:
     """Returns all the texts on a fork. Money is mentioned only if the run ``has_assets``."""
     differences = fork.differences
-    state = f"honest nodes hold {spelled(fork.ledgers)} different ledgers"
+    state = f"honest nodes hold {spell_count(fork.ledgers)} different ledgers"
     if fork.ledgers < 2:
         state = "the honest nodes have since left all but one of its branches"
     trunk = f"block {fork.height - 1:,}" if fork.height > 1 else "genesis"
-    doubt = _money_in_doubt(fork, name) if has_assets else ()
-    remarks = list(_transactions(differences, fork)) if differences else []
+    doubt = _disputed_money_clauses(fork, name) if has_assets else ()
+    remarks = list(_transaction_clauses(differences, fork)) if differences else []
     if has_assets:
         remarks.append(f"the figures of money were measured {scope_with_holders(fork, name)}")
     remarks.append("the figures of service count all branches together")
     findings = map(sentences, (_unplaced(fork, cheats, name), guilt(fork, cheats, name), doubt))
     return ForkAccount(
-        heading=sentences([f"at {clock.at(fork.at_us)}, {headline(fork)}: {state}"]),
+        heading=sentences([f"at {clock.at(fork.at_us)}, {fork_headline(fork)}: {state}"]),
         trunk=trunk if differences else "...",
-        branches=tuple(_branch(branch, name) for branch in fork.branches),
+        branches=tuple(_describe_branch(branch, name) for branch in fork.branches),
         findings=tuple(filter(None, findings)),
-        balances=tuple(_table(differences)) if differences else (),
+        balances=tuple(_disputed_balance_rows(differences)) if differences else (),
         remarks=sentences(remarks),
     )
 
@@ -96,7 +96,7 @@ def side(summary: RunSummary, node: NodeLine) -> str:
     return f"proven guilty{down}" if node.id in fork.culprits else f"not compared{down}"
 
 
-def _branch(branch: Branch, name: Name) -> str:
+def _describe_branch(branch: Branch, name: Name) -> str:
     groups = {
         "held": [node for node in branch.validators if node not in branch.behind],
         "held in part": branch.behind,
@@ -131,7 +131,7 @@ def guilt(fork: Fork, cheats: Sequence[str], name: Name) -> Iterator[str]:
         yield f"other signed messages prove that {few_names(others, name)} cheated"
 
 
-def _money_in_doubt(fork: Fork, name: Name) -> Iterator[str]:
+def _disputed_money_clauses(fork: Fork, name: Name) -> Iterator[str]:
     if fork.differences is None:
         yield "the recorded blocks don't show which balances differ"
         return
@@ -147,11 +147,11 @@ def _money_in_doubt(fork: Fork, name: Name) -> Iterator[str]:
     owners = few_names((balance.owner or balance.account for balance in balances), name)
     yield f"the holdings of {owners} {'are' if fork.ledgers > 1 else 'were'} in doubt"
     has_more = len(balances) > MAX_BALANCES
-    largest = f"; these are the {spelled(MAX_BALANCES)} largest" if has_more else ""
+    largest = f"; these are the {spell_count(MAX_BALANCES)} largest" if has_more else ""
     yield f"the branches disagree on {plural(len(balances), 'balance')} {when}{largest}"
 
 
-def _table(differences: Differences) -> Iterator[tuple[str, ...]]:
+def _disputed_balance_rows(differences: Differences) -> Iterator[tuple[str, ...]]:
     if differences.balances:
         yield ("account", *(f"on branch {name}" for name in differences.branches))
     for balance in differences.balances[:MAX_BALANCES]:
@@ -160,21 +160,21 @@ def _table(differences: Differences) -> Iterator[tuple[str, ...]]:
         yield (balance.account + partition, *amounts)
 
 
-def contrast(differences: Differences, fork: Fork) -> Iterator[str]:
+def block_contrast_clauses(differences: Differences, fork: Fork) -> Iterator[str]:
     """Yields a clause on how the first conflicting blocks differ, if all balances agree."""
     if differences.first_block and not differences.balances:
-        what = listed([_CONTRASTS.get(aspect, aspect) for aspect in differences.first_block])
+        what = join_with_and([_CONTRASTS.get(aspect, aspect) for aspect in differences.first_block])
         yield f"the versions of block {fork.height:,} differ in their {what}"
 
 
-def _transactions(differences: Differences, fork: Fork) -> Iterator[str]:
+def _transaction_clauses(differences: Differences, fork: Fork) -> Iterator[str]:
     """Yields clauses on the transactions whose presence or result differs between branches."""
     up_to, disputed = f"up to block {differences.height:,}", differences.transactions
     if not disputed:
         is_reordered = differences.balances and fork.inquiry != "diverged"
         order = ", but in another order or in other blocks" if is_reordered else ""
         yield f"{up_to}, the branches have the same transactions{order}"
-        yield from contrast(differences, fork)
+        yield from block_contrast_clauses(differences, fork)
     # ``codes`` has a transaction's result on each branch, or None where it is missing.
     if lacking := sum(None in transaction.codes for transaction in disputed):
         yield f"{up_to}, {plural(lacking, 'transaction')} did not reach every branch"

@@ -17,7 +17,7 @@ from chainsim.results.values.highlights import (
 )
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.branches import scope
-from chainsim.support.text.prose import MAX_NAMED, first_few, listed
+from chainsim.support.text.prose import MAX_NAMED, first_few, join_with_and
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.scales import spoken
 
@@ -42,7 +42,7 @@ def licence_template(change: LicenceChange) -> str:
 def seats_clause(change: Reconfiguration, name: Callable[[Iterable[str]], str]) -> str:
     """Says who joined or left the validator set. ``name`` turns node ids into a list of names."""
     sides = {"joined": change.joined, "left": change.left}
-    what = listed([f"{name(ids)} {verb}" for verb, ids in sides.items() if ids])
+    what = join_with_and([f"{name(ids)} {verb}" for verb, ids in sides.items() if ids])
     return f"{what} the validators"
 
 
@@ -50,7 +50,7 @@ def holdings(amounts: Iterable[AssetTotal], summary: RunSummary) -> str:
     """Lists amounts of several assets."""
     decimals = summary.money.details.decimals
     texts = (spoken(total.amount, total.asset, total.unit, decimals) for total in amounts)
-    return listed(first_few(texts))
+    return join_with_and(first_few(texts))
 
 
 def stranded_by_faults(summary: RunSummary, names: Names) -> str:
@@ -62,11 +62,11 @@ def stranded_by_faults(summary: RunSummary, names: Names) -> str:
         for firm in firms
     ]
     licences = "licences are" if len(firms) > 1 else "licence is"
-    clause = f"the faults left {listed(first_few(places))}, whose {licences} not in force"
+    clause = f"the faults left {join_with_and(first_few(places))}, whose {licences} not in force"
     return clause if firms else ""
 
 
-def stranded(summary: RunSummary, names: Names) -> list[str]:
+def stranded_clauses(summary: RunSummary, names: Names) -> list[str]:
     """Returns a clause for each of the first few firms with stranded holdings at the run's end."""
     branch = f" {scope(summary.fork)}" if summary.fork else ""
     clauses = []

@@ -45,19 +45,19 @@ OPERATIONS: Final = {
 """The phrase for each operation with which a Byzantine node can falsify a field of a message."""
 
 
-def participants(run: ScheduleRun) -> str:
+def describe_participants(run: ScheduleRun) -> str:
     """Says who is Byzantine, and explains the names of twins."""
     note = "An honest node always hears itself."
     if not run.byzantine:
         return f"No validator is Byzantine. {note}"
-    sentence = f"{_listed(run.byzantine)} {_verb(run.byzantine, 'is', 'are')} Byzantine."
+    sentence = f"{_join_names(run.byzantine)} {_verb(run.byzantine, 'is', 'are')} Byzantine."
     twins = sorted({node for line in run.account for node in line.nodes if node.endswith(TWIN)})
     for twin in twins:
         sentence += f" {twin} is a second copy of {twin.removesuffix(TWIN)}, with its own state."
     return f"{sentence} {note}"
 
 
-def ending(run: ScheduleRun) -> str:
+def describe_ending(run: ScheduleRun) -> str:
     """Says how a run without a violation ended, and how many of its steps were skipped."""
     skipped = f"It took all {plural(run.steps, 'step')}."
     if run.skipped:
@@ -83,10 +83,10 @@ def rows(account: Sequence[Line]) -> Iterator[tuple[str, Line, str]]:
             if (index, line.round) != shown:
                 label = f"index {index}, round {line.round}" if index else f"round {line.round}"
             shown = index, line.round
-        yield label, line, sentence(line)
+        yield label, line, narrate_line(line)
 
 
-def chains(account: Sequence[Line]) -> list[str]:
+def draw_forked_chains(account: Sequence[Line]) -> list[str]:
     """Draws a fork as two lines of text. The lower one is the chain that was decided last, and the
     upper one is the earliest decided chain that conflicts with it. Returns [] if there is no fork,
     or if the protocol's blocks don't name their parents."""
@@ -99,23 +99,23 @@ def chains(account: Sequence[Line]) -> list[str]:
             trunk = " ── ".join(first.chain[:shared][-MAX_TRUNK:])
             upper, lower = (" ── ".join(line.chain[shared:]) for line in (first, last))
             return [
-                f"{trunk} ─┬─ {upper}, decided by {_listed(first.nodes)}",
-                f"{' ' * len(trunk)}  └─ {lower}, decided by {_listed(last.nodes)}",
+                f"{trunk} ─┬─ {upper}, decided by {_join_names(first.nodes)}",
+                f"{' ' * len(trunk)}  └─ {lower}, decided by {_join_names(last.nodes)}",
             ]
     return []
 
 
-def sentence(line: Line) -> str:
+def narrate_line(line: Line) -> str:
     """Describes a line's action. Blocks that appear for the first time get their content added."""
-    return with_blocks(_event(line), line.blocks)
+    return with_blocks(_describe_action(line), line.blocks)
 
 
-def _event(line: Line) -> str:
+def _describe_action(line: Line) -> str:
     nodes, subject = line.nodes, line.subject
-    who = _listed(nodes)
+    who = _join_names(nodes)
     match line.action:
         case "token":
-            return _tokens(line)
+            return _describe_tokens(line)
         case "timer":
             return f'The timer "{subject}" expires at {who}.'
         case "send":
@@ -123,18 +123,18 @@ def _event(line: Line) -> str:
             return f"{cause}{who} {_verb(nodes, 'sends', 'send')} {subject}{_arrivals(line)}."
         case "late":
             heard = (
-                f"{arrival.node} from {_listed([*dict.fromkeys(arrival.senders)])}"
+                f"{arrival.node} from {_join_names([*dict.fromkeys(arrival.senders)])}"
                 for arrival in line.arrivals
             )
             of_round = "" if line.round is None else f" of round {line.round}"
-            blocks = f" ({_listed(line.carried)})" if line.carried else ""
+            blocks = f" ({_join_names(line.carried)})" if line.carried else ""
             return f"The {subject}{of_round}{blocks} now reaches {'; '.join(heard)}."
         case "lie":
             text = f"{who} lies, and sends {subject}{_arrivals(line)}."
             if line.model:
                 text += f" It is modelled on {line.model}."
             if line.fields:
-                text += f" In it, {'; '.join(map(_change, line.fields))}."
+                text += f" In it, {'; '.join(map(_describe_falsified_field, line.fields))}."
             return text
         case "crash":
             return f"{who} {_verb(nodes, 'crashes', 'crash')} before the next action."
@@ -151,9 +151,9 @@ def _event(line: Line) -> str:
             return f"{who} {_verb(nodes, 'notes', 'note')}: {subject}"
 
 
-def _tokens(line: Line) -> str:
+def _describe_tokens(line: Line) -> str:
     """Says which node gets which token."""
-    who = _listed(line.nodes)
+    who = _join_names(line.nodes)
     if len(set(line.tokens)) > 1:
         pairs = zip(line.nodes, line.tokens, strict=True)
         return "; ".join(f"{node} gets {token}" for node, token in pairs) + "."
@@ -173,17 +173,17 @@ def _arrivals(line: Line) -> str:
         if {*arrival.senders, arrival.node} >= {*line.nodes}:
             complete.append(arrival.node)
         elif others:
-            clauses.append(f"{arrival.node} hears only {_listed(others)}")
+            clauses.append(f"{arrival.node} hears only {_join_names(others)}")
     if receivers := [node for node in line.missed if node not in line.nodes]:
-        clauses.append(f"{_listed(receivers)} {_verb(receivers, 'misses', 'miss')} it")
+        clauses.append(f"{_join_names(receivers)} {_verb(receivers, 'misses', 'miss')} it")
     if senders := [node for node in line.missed if node in line.nodes]:
-        clauses.append(f"{_listed(senders)} {_verb(senders, 'hears', 'hear')} no other sender")
+        clauses.append(f"{_join_names(senders)} {_verb(senders, 'hears', 'hear')} no other sender")
     if complete:
-        return "; ".join([f" to {_listed(complete)}", *clauses])
+        return "; ".join([f" to {_join_names(complete)}", *clauses])
     return f", but {'; '.join(clauses)}" if clauses else ""
 
 
-def _change(field: FalseField) -> str:
+def _describe_falsified_field(field: FalseField) -> str:
     """Describes one falsified field of a message: its true value, and what replaced it."""
     if field.source:
         return f"{field.name} was {field.true}, and now comes from {field.source}"
@@ -192,7 +192,7 @@ def _change(field: FalseField) -> str:
     )
 
 
-def _listed(names: Sequence[str]) -> str:
+def _join_names(names: Sequence[str]) -> str:
     return ", ".join(names)
 
 

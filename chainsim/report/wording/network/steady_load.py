@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.steady_load import WINDOW_SETTING, Delay, ServedLoad
-from chainsim.support.text.quantities import long_duration, per_second
+from chainsim.support.text.quantities import format_rate, long_duration
 from scenarios.loading.stage1_read.by_hand import DURATION
 from scenarios.tables.metrics import LOAD_PERCENTILES
 from scenarios.values.units import SECOND_US
@@ -51,11 +51,11 @@ def rate(per_hour: int | None, things: str = "") -> str:
     if per_hour is None:
         return UNKNOWN
     if per_hour < WHOLE_FROM_PER_HOUR:
-        return per_second(per_hour, things)
+        return format_rate(per_hour, things)
     return f"{(per_hour + 1800) // 3600:,} {things}".rstrip() + "/s"
 
 
-def limit_of(load: ServedLoad) -> Limit | None:
+def load_limit_of(load: ServedLoad) -> Limit | None:
     """Returns the reason why the network fell behind a load; None if it did not."""
     if load.delay is None:
         return None
@@ -73,7 +73,7 @@ def limit_of(load: ServedLoad) -> Limit | None:
 
 def keeps_up_cell(load: ServedLoad) -> str:
     """A table's answer to whether the network keeps up, with the limit if it doesn't."""
-    if limit := limit_of(load):
+    if limit := load_limit_of(load):
         return f"no: {limit.name}" if limit.name else "no"
     if load.keeps_up:
         return "yes"
@@ -104,7 +104,7 @@ def load_text(
 
 def brief_load_text(load: ServedLoad) -> str:
     """Returns the shorter text for a run that is no load test: the rates, and any limit."""
-    return "\n".join(filter(None, (_rates(load), _falling_behind(load))))
+    return "\n".join(filter(None, (_rates(load), _falls_behind_text(load))))
 
 
 def offer(load: ServedLoad) -> str:
@@ -121,8 +121,8 @@ def _rates(load: ServedLoad) -> str:
     return f"{offered}{GAP}served {served}"
 
 
-def _falling_behind(load: ServedLoad) -> str:
-    if (limit := limit_of(load)) is None:
+def _falls_behind_text(load: ServedLoad) -> str:
+    if (limit := load_limit_of(load)) is None:
         return ""
     verdict = f"falls behind{GAP}limit: {limit.name}" if limit.name else "falls behind"
     return "\n".join(filter(None, (verdict, limit.detail)))
@@ -133,7 +133,7 @@ def _verdict(load: ServedLoad, moment: Callable[[int], str]) -> str:
     if load.needs_us:
         return f"{TOO_SHORT} whether it keeps up; try {DURATION} {load.needs_us // SECOND_US}s"
     if not load.kept_up_us:
-        return _falling_behind(load)
+        return _falls_behind_text(load)
     is_after_fault = load.kept_up_us < (load.probed_us or load.length_us)
     text = f"kept up for {'the last ' if is_after_fault else ''}{long_duration(load.kept_up_us)}"
     return text + (f"{GAP}backlog cleared at {moment(load.cleared_us)}" if load.cleared_us else "")

@@ -19,10 +19,10 @@ from typing import Final
 from chainsim.report.wording.names import Names
 from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.summary import FaultLine, RunSummary
-from chainsim.support.text.names import fit_names, shown_node
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.names import fit_names, node_display_name
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import plural
-from scenarios.faults import traits_of
+from scenarios.faults import fault_class
 from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
@@ -55,7 +55,7 @@ class Targets(Names):
 
     def of(self, nodes: Iterable[str]) -> str:
         """Returns the ids of these nodes, as "v0, v1 and v2". A long list is shortened."""
-        return listed(first_few(map(shown_node, nodes))) or "a participant"
+        return join_with_and(first_few(map(node_display_name, nodes))) or "a participant"
 
     def shown(self, fault: FaultLine) -> tuple[str, ...]:
         """Returns the names for a row's label, such as ``("v0", "v1")`` or ``("lahore",)``. A fault
@@ -63,7 +63,7 @@ class Targets(Names):
         # ``PHRASE`` is the template of the remark, such as "{who} {was} down". With ``{who}``, the
         # remark will say "client", so Bank A's client is labelled just "bank-a". Without ``{who}``,
         # the label must say it: "bank-a's client".
-        label_of = party_of if "{who}" in traits_of(fault.kind).PHRASE else shown_node
+        label_of = party_of if "{who}" in fault_class(fault.kind).PHRASE else node_display_name
         # ``places`` has the cities if the scenario names only cities. It is empty for a partition.
         targets = fault.places or [label_of(node).removeprefix("city:") for node in _hit(fault)]
         return tuple(dict.fromkeys(targets)) or ("network",)
@@ -82,7 +82,7 @@ class Targets(Names):
         if fault.kind == "partition":
             is_even = len(fault.groups) == 2 and len(fault.groups[0]) == len(fault.groups[1])
             template = "network split, with {who} on one side" if is_even else "{who} cut off"
-        template = template or traits_of(fault.kind).PHRASE
+        template = template or fault_class(fault.kind).PHRASE
         nodes = _hit(fault)
         # The side of a partition may name cities. Replace each city by the validators in it.
         cities = [node.removeprefix("city:") for node in nodes if node.startswith("city:")]
@@ -108,7 +108,7 @@ class Targets(Names):
             noun = plural(len(members), kind) if len(members) > 1 and kind != "nodes" else kind
             subjects.append(f"{noun} ({'; '.join(notes)})" if notes else noun)
         # Remarks omit "was" and "were". The caller removes the double space that this leaves.
-        return template.format(who=listed(subjects) or "network", was="", kind=fault.kind)
+        return template.format(who=join_with_and(subjects) or "network", was="", kind=fault.kind)
 
     def _validators_in(self, cities: Sequence[str], fault: FaultLine) -> list[str]:
         """Returns the fault's validators that were running in these cities when it began."""

@@ -20,9 +20,9 @@ from chainsim.report.wording.network.quorum import quorum_alarm
 from chainsim.report.wording.outcome.steps import step_clauses
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.summary import CheckLine, RunSummary
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.trace.inability import Inability
-from nodes.byzantine import traits_of
+from nodes.byzantine import behaviour_traits
 
 BROKEN: Final = {
     check.name: check.phrase for check in sorted(RANKS, key=RANKS.__getitem__) if check.phrase
@@ -80,7 +80,7 @@ def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) ->
     if not outcome.judged:
         yield "nothing could be judged, so the run proves nothing"
     if summary.ended != "interrupted":
-        yield from _expected(summary, outcome, names or Names(summary))
+        yield from _expectation_clauses(summary, outcome, names or Names(summary))
 
 
 def violations(summary: RunSummary) -> list[str]:
@@ -145,7 +145,7 @@ def has_only_false_receipts(summary: RunSummary) -> bool:
     behaviours = {fault.behaviour for fault in summary.effective_faults if fault.hostile}
     return (
         bool(behaviours)
-        and all(traits_of(name).ONLY_DECEIVES_CLIENTS for name in behaviours)
+        and all(behaviour_traits(name).ONLY_DECEIVES_CLIENTS for name in behaviours)
         and failed - {"durability"} == {"client-history"}
         and any(check.name == "agreement" and check.judged for check in checks)
     )
@@ -170,11 +170,11 @@ def _stall(summary: RunSummary, failed: Collection[CheckLine]) -> str:
         behind = {finding.node for finding in findings if finding.category == "laggard"}
         if behind and all(inabilities.get(node) is Inability.HALTED for node in behind):
             why = "a contradiction between the branches" if summary.fork else "a failure"
-            return f"{why} made {listed(sorted(behind))} halt for good"
+            return f"{why} made {join_with_and(sorted(behind))} halt for good"
     return phrases[0] if phrases else "the network did not serve all users in time"
 
 
-def _expected(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
+def _expectation_clauses(summary: RunSummary, outcome: Outcome, names: Names) -> Iterator[str]:
     """Yields a clause if the scenario expects or permits the failure, and clauses on the scenario's
     actions that did not end as expected."""
     if outcome.violated and outcome.tone != "bad":

@@ -15,10 +15,10 @@ from chainsim.report.wording.network.steady_load import offer
 from chainsim.report.wording.outcome.shortfalls import shortfall_clause
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import (
-    gravely_censored,
     idle_faults,
-    loads_behind,
+    loads_that_fell_behind,
     outcome_of,
+    serious_censorship,
     untested_faults,
 )
 from chainsim.results.values.highlights import Unserved
@@ -32,7 +32,7 @@ from chainsim.results.values.service.periods import (
     Service,
 )
 from chainsim.results.values.summary import FaultLine, RunSummary
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 
 UNTESTED: Final = "met no request and caused no outage"
@@ -58,9 +58,9 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
     service, work = run.service, run.transactions
     for concern in outcome_of(run).concerns:
         if concern == "diverged":
-            yield from coming_stop(run)
+            yield from impending_halt_phrases(run)
             if not run.fork:  # after a fork, the verdict already says this
-                who = listed(first_few(line.node for line in run.divergences))
+                who = join_with_and(first_few(line.node for line in run.divergences))
                 is_noticed = any(line.noticed_us is not None for line in run.divergences)
                 ending = "" if is_noticed else ", and never noticed"
                 yield Phrase(concern, f"{who} miscalculated a balance{ending}")
@@ -73,12 +73,12 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
         elif concern == "resisted":
             yield Phrase(concern, "a coalition blocked the removal of a member")
         elif concern == "unserved":
-            who = listed(first_few(line.party for line in run.unserved))
+            who = join_with_and(first_few(line.party for line in run.unserved))
             yield Phrase(concern, f"{who} had no service, and {business_wait(run.unserved)}")
         elif concern == "outage":
             worst = service.worst_outage(LONG_OUTAGE_US)
             assert worst is not None
-            since = run.clock.at(worst.from_us) + while_closed(service, worst)
+            since = run.clock.at(worst.from_us) + closed_hours_clause(service, worst)
             outage = f"no service for {worst.length} from {since}{service.rank_of(worst)}"
             yield Phrase(concern, f"{outage} ({worst.explanation})")
         elif concern == "liveness-not-judged":
@@ -88,7 +88,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             length, count = long_duration(service.time_us(*OUTAGE_STATES)), len(service.outages())
             yield Phrase(concern, f"no service for {length} in {count:,} short outages")
         elif concern == "behind":
-            offers = listed(first_few(map(offer, loads_behind(run))))
+            offers = join_with_and(first_few(map(offer, loads_that_fell_behind(run))))
             yield Phrase(concern, f"the network falls behind a load of {offers}")
         elif concern == "unmet":
             yield unmet(run)
@@ -102,9 +102,9 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             steps = plural(work.held, "later transaction")
             yield Phrase(concern, f"{steps} still waited for an earlier one")
         elif concern == "idle-faults":
-            yield from without_effect(idle_faults(run), MAX_REASONS)
+            yield from idle_fault_phrases(idle_faults(run), MAX_REASONS)
         elif concern == "untested-faults":
-            kinds = listed(first_few(fault.kind for fault in untested_faults(run)))
+            kinds = join_with_and(first_few(fault.kind for fault in untested_faults(run)))
             faults = plural(len(untested_faults(run)), "fault")
             yield Phrase(concern, f"untested: {faults} ({kinds}) {UNTESTED}")
         elif concern == "stuck":
@@ -115,17 +115,17 @@ def unmet(run: RunResult | RunSummary) -> Phrase:
     """Count the missed expectations that don't fail the run, and name the first few."""
     missed = [line.title for line in run.expectations if line.missed]
     count = plural(len(missed), "expectation")
-    return Phrase("unmet", f"the run misses {count}: {listed(first_few(missed))}")
+    return Phrase("unmet", f"the run misses {count}: {join_with_and(first_few(missed))}")
 
 
 def _censorship(faults: Sequence[FaultLine]) -> Phrase:
     """Say whose requests were censored. It gives no count, since several faults may have censored
     the same request."""
-    entries = [entry for fault in faults for entry in gravely_censored(fault)]
+    entries = [entry for fault in faults for entry in serious_censorship(fault)]
     entries.sort(key=lambda entry: -entry.waited_us)  # only the first few are named
     faked = [entry for entry in entries if entry.faked]
-    types = listed(first_few(entry.type for entry in faked or entries))
-    parties = listed(first_few(entry.party for entry in faked or entries))
+    types = join_with_and(first_few(entry.type for entry in faked or entries))
+    parties = join_with_and(first_few(entry.party for entry in faked or entries))
     if faked:
         return Phrase("censored", f"validators faked the success of {types} of {parties}")
     length = long_duration(max(entry.waited_us for entry in entries))
@@ -143,7 +143,7 @@ def business_wait(parties: Sequence[Unserved]) -> str:
     return f"{business} waited up to {length}"
 
 
-def coming_stop(run: RunResult | RunSummary) -> Iterator[Phrase]:
+def impending_halt_phrases(run: RunResult | RunSummary) -> Iterator[Phrase]:
     """Warns if the chain still runs, but must stop: too few validators can sign a correct
     checkpoint, and PBFT orders only a limited window of blocks beyond the last stable one."""
     signers = run.fork and run.fork.too_few_signers
@@ -155,13 +155,13 @@ def coming_stop(run: RunResult | RunSummary) -> Iterator[Phrase]:
         yield Phrase("diverged", f"the chain will stop{why}")
 
 
-def while_closed(service: Service, outage: Outage) -> str:
+def closed_hours_clause(service: Service, outage: Outage) -> str:
     """A clause for an outage that began and ended outside the opening hours; otherwise empty."""
     is_outside = outage.is_over and not service.counted_us(outage.from_us, outage.until_us)
     return ", while the market was closed" if is_outside else ""
 
 
-def without_effect(faults: Iterable[FaultLine], max_reasons: int) -> Iterator[Phrase]:
+def idle_fault_phrases(faults: Iterable[FaultLine], max_reasons: int) -> Iterator[Phrase]:
     """Yields phrases such as "2 crash faults did nothing: …". Faults are grouped by kind and
     reason. The ``max_reasons`` largest groups get a phrase each, and a last phrase counts the
     rest."""

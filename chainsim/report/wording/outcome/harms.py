@@ -17,11 +17,11 @@ from chainsim.results.judging.outcome import (
 )
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording import branches as fork_wording
-from chainsim.results.wording.changes import outage_of
+from chainsim.results.wording.changes import outage_suffix
 from chainsim.support.exit_codes import ExitCode
 
 
-def default(summary: RunSummary) -> Iterator[str]:
+def issuer_default_phrases(summary: RunSummary) -> Iterator[str]:
     """Yields the phrase on an issuer's default, if there is one."""
     return (phrase.text for phrase in money_phrases(summary) if phrase.topic == "default")
 
@@ -31,18 +31,18 @@ def money(run: RunResult | RunSummary) -> Iterator[str]:
     return (phrase.text for phrase in money_phrases(run))
 
 
-def on_branch(run: RunResult | RunSummary, words: str) -> str:
+def with_branch_prefix(run: RunResult | RunSummary, words: str) -> str:
     """After a fork, prefixes a statement on money with the branch on which it was measured."""
     return f"{fork_wording.scope(run.fork)}, {words}" if run.fork and words else words
 
 
 def money_phrases(run: RunResult | RunSummary) -> Iterator[Phrase]:
     """Yields phrases on the money that failed, was late or went elsewhere, and on the cause."""
-    for phrase in _harms(run):
-        yield phrase._replace(text=on_branch(run, phrase.text))
+    for phrase in _harm_phrases(run):
+        yield phrase._replace(text=with_branch_prefix(run, phrase.text))
 
 
-def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
+def _harm_phrases(run: RunResult | RunSummary) -> Iterator[Phrase]:
     """Yields the phrases of ``money_phrases``, without the prefix that names a fork's branch."""
     concerns, totals = outcome_of(run).concerns, run.money
     is_cut_short = run.ended in ("interrupted", "failed")
@@ -53,11 +53,11 @@ def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
     changed = wording.changed(run.changes, with_party=not faults_harmed) if run.changes else ""
     others = wording.missed_bids(totals), wording.extra(totals)
     # Value *escaped* if a fault let it settle despite an authority's order, such as a freeze.
-    if escaped := wording.escaped(totals):
+    if escaped := wording.escaped_phrase(totals):
         yield Phrase("money", escaped)
     # An issuer's default, or payments that an order blocked, may explain the other failures. So
     # they come before those.
-    if not is_cut_short and (default := wording.defaulted(totals)):
+    if not is_cut_short and (default := wording.defaulted_phrase(totals)):
         yield Phrase("default", default)
         if wording.is_only_default(totals):
             failed = ""
@@ -74,10 +74,10 @@ def _harms(run: RunResult | RunSummary) -> Iterator[Phrase]:
         before, after = [changed], [*harms, *others]
     yield from (Phrase("money", words) for words in before if words)
     if causes:
-        yield Phrase("money", wording.main_cause(causes) + outage_of(causes[0]))
-    if owed := credit_wording.overnight_explained(totals):
+        yield Phrase("money", wording.main_cause(causes) + outage_suffix(causes[0]))
+    if owed := credit_wording.explain_overnight_credit(totals):
         yield Phrase("money", owed)
-    if overflow := wording.queue_overflow(totals):
+    if overflow := wording.queue_overflow_phrase(totals):
         yield Phrase("money", overflow)
     yield from (Phrase("money", words) for words in after if words)
     if totals.extension:

@@ -6,7 +6,7 @@ from typing import Final
 
 from chainsim.report.wording.outcome import alarms
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.values.window import bound_note, stated_window
+from chainsim.results.values.window import bound_note, describe_window
 from scenarios.faults import FAULTS
 from scenarios.tables.metrics import METRICS
 
@@ -39,7 +39,7 @@ def plain(summary: RunSummary, name: str) -> str:
     note = bound_note(name, summary.faults)
     # A run that was made longer than its scenario says must name the period of its uptime.
     if name == "uptime_ppm" and summary.service.lengthened_from_us:
-        return f"was the uptime in {stated_window(summary.service)}{note}"
+        return f"was the uptime in {describe_window(summary.service)}{note}"
     in_hours = IN_HOURS.get(name) if summary.service.hours else None
     return (in_hours or METRICS[name].plain) + note
 

@@ -14,8 +14,8 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from chainsim.report.wording.outcome.concerns import while_closed
-from chainsim.results.figures.legacy import recorded_completion
+from chainsim.report.wording.outcome.concerns import closed_hours_clause
+from chainsim.results.figures.legacy import legacy_completion
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.service.periods import Outage, Period, State
 from chainsim.results.values.summary import RunSummary
@@ -164,9 +164,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     states = {period.state for period in service.periods}
     is_observed = bool(states) and "unknown" not in states
     is_sound = summary.ended in ("settled", "duration") and "safety" not in outcome.violated
-    completion = (
-        summary.highlights.completion if summary.highlights else recorded_completion(summary)
-    )
+    completion = summary.highlights.completion if summary.highlights else legacy_completion(summary)
     # The number of view changes after which the same validator led again.
     leader_kept = (summary.highlights and summary.highlights.leader_kept) or 0
     has_plan = bool(money.totals) and money.source == "plan"
@@ -193,7 +191,7 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         is_over=is_over,
         is_longest_over=longest is None or longest.is_over,
         unopened_days=unopened_days,
-        is_out_of_hours=all(while_closed(service, outage) for outage in outages),
+        is_out_of_hours=all(closed_hours_clause(service, outage) for outage in outages),
         is_observed=is_observed,
         is_presumed=bool(service.presumed_us),
         has_real_days=summary.clock.is_real,

@@ -13,7 +13,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.service.periods import LONG_OUTAGE_US, Service
 from chainsim.results.values.summary import IGNORED, FaultLine, NodeLine, RunSummary
 from chainsim.simulation.meter import ResourceUse
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import spoken
 from nodes.ledger import transactions as tx
@@ -24,22 +24,25 @@ MIN_LAG: Final = 3
 """A validator that ends at least this many blocks behind the others gets a note."""
 
 
-def missed_aside(run: RunResult | RunSummary) -> Iterator[str]:
+def advisory_miss_notes(run: RunResult | RunSummary) -> Iterator[str]:
     """Names the expectations that the run missed, but that don't count because the user has changed
     the scenario for this run."""
     for line in run.expectations:
         if line.missed_keys:
-            yield f"missed, but not required after your changes: {listed(list(line.missed_keys))}"
+            yield (
+                "missed, but not required after your changes: "
+                f"{join_with_and(list(line.missed_keys))}"
+            )
 
 
 def remarks(summary: RunSummary) -> Iterator[str]:
     """Yields the general notes: those of checks and faults, and those on waits, load and lag."""
     yield from (note for note in summary.notes if not _is_concern(note))
-    yield from expected_wait(summary)
+    yield from wait_for_order_notes(summary)
     yield from (fault.note for fault in summary.faults if fault.note)
-    yield from full_windows(summary.service)
-    yield from saturation(summary.resources)
-    yield from laggards(summary)
+    yield from full_window_notes(summary.service)
+    yield from saturation_notes(summary.resources)
+    yield from lag_notes(summary)
 
 
 def _is_concern(note: str) -> bool:
@@ -47,7 +50,7 @@ def _is_concern(note: str) -> bool:
     return note.startswith("liveness is not judged: ")
 
 
-def uncounted_wait(summary: RunSummary) -> Iterator[str]:
+def uncounted_wait_notes(summary: RunSummary) -> Iterator[str]:
     """Explains a longest wait that is much longer than the longest time to finality. The wait
     includes the time in which the user's own client was down, and finality does not."""
     waited, counted_us = summary.measured.get("longest_wait"), summary.finality_us.max or 0
@@ -61,7 +64,7 @@ def losses(summary: RunSummary) -> Iterator[str]:
     if unsent := summary.figures.get("transactions_never_sent"):
         yield f"{plural(unsent, 'transaction')} could never be sent"
     if summary.settlements is None:  # a summary that an old release stored
-        yield from recorded_losses(summary)
+        yield from legacy_loss_notes(summary)
     yield from map(str, summary.settlement.extended_offers or ())
     for auction in summary.settlement.auctions:
         yield from auction.remarks()
@@ -73,13 +76,13 @@ def losses(summary: RunSummary) -> Iterator[str]:
             )
 
 
-def ignored_refusals(summary: RunSummary) -> Iterator[str]:
+def ignored_refusal_notes(summary: RunSummary) -> Iterator[str]:
     """Notes how many transactions the ledger refused, if the scenario says to ignore refusals."""
     if any(line.subject == "refusals" and line.wanted == IGNORED for line in summary.expectations):
         yield f"the ledger refused {plural(summary.transactions.failed, 'transaction')}"
 
 
-def recorded_losses(summary: RunSummary) -> Iterator[str]:
+def legacy_loss_notes(summary: RunSummary) -> Iterator[str]:
     """Yields notes on payments that missed the close and on expired trades, for a summary saved by
     release 0.5.0 or earlier. Later summaries report these among their settlements."""
     if (missed := summary.settlement.value_date.missed_close) and missed.count:
@@ -90,7 +93,7 @@ def recorded_losses(summary: RunSummary) -> Iterator[str]:
         yield f"{plural(expired, 'trade')} expired"
 
 
-def expected_wait(summary: RunSummary) -> Iterator[str]:
+def wait_for_order_notes(summary: RunSummary) -> Iterator[str]:
     """Notes that the scenario made a step, such as a payment, wait for the authority's order (such
     as a freeze) that was to block it. So the run doesn't show whether the step could have slipped
     through while the order was delayed."""
@@ -101,7 +104,7 @@ def expected_wait(summary: RunSummary) -> Iterator[str]:
         yield f"a step of {step.party} waited for the {order} that then blocked it{others}"
 
 
-def full_windows(service: Service) -> Iterator[str]:
+def full_window_notes(service: Service) -> Iterator[str]:
     """Notes for how long throughput was limited because clients had as many open requests as they
     are allowed (a full *window*)."""
     if limited := [period for period in service.periods if period.reason.kind == "windows-full"]:
@@ -109,7 +112,7 @@ def full_windows(service: Service) -> Iterator[str]:
         yield f"throughput was limited for {length} because {limited[0].cause}"
 
 
-def laggards(summary: RunSummary) -> Iterator[str]:
+def lag_notes(summary: RunSummary) -> Iterator[str]:
     """Yields the notes of ``lag``, except where heights mislead: after a fork, and in the replay of
     a fixed ``schedule`` of events, which stops without letting anyone catch up."""
     if not (summary.fork or summary.has_unrecorded_fork or summary.schedule):
@@ -136,7 +139,7 @@ def lag(
             yield f"{kind}{last.id} ends {last.lag(nodes):,} blocks behind{others}"
 
 
-def saturation(resources: Sequence[ResourceUse]) -> Iterator[str]:
+def saturation_notes(resources: Sequence[ResourceUse]) -> Iterator[str]:
     """Names, for each kind of resource, the node at which it was saturated for longest."""
     for resource, label in RESOURCES.items():
         uses = [use for use in resources if use.resource == resource and use.saturated_us]

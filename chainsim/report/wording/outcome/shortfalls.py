@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from chainsim.results.values.reserves import Shortfall
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.quantities import ppm_percent
+from chainsim.support.text.quantities import format_ppm_percent
 from chainsim.support.text.scales import spoken
 
 
@@ -25,7 +25,7 @@ def shortfall_clause(shortfall: Shortfall, clock: Clock) -> str:
     if shortfall.is_undelivered:
         source = "the vault's counts, of which the ledger never got the last"
     missing = spoken(shortfall.max_missing, series, unit)
-    share = ppm_percent(shortfall.lowest.backed_ppm)
+    share = format_ppm_percent(shortfall.lowest.backed_ppm)
     clause = (
         f"according to {source}, up to {missing} were missing from {when(shortfall.from_us)} to "
         f"{until} ({share} backed at worst); meanwhile {were(shortfall.sold)} sold and "

@@ -30,7 +30,7 @@ def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
     """Returns a row for each step with an unexpected outcome, grouped by root cause."""
     by_root: dict[object, list[FailedStep]] = {}
     first_source: dict[object, str] = {}
-    for line in _unexpected(summary):
+    for line in _unmet_step_expectations(summary):
         if not (step := line.step):
             continue
         root = line.root_cause
@@ -43,14 +43,14 @@ def failed_steps(summary: RunSummary, names: Names) -> list[FailedStep]:
         outcome = f"{f'{absent} was absent' if absent else step.fate()} ({step.code})"
         if is_dependent:
             outcome = f"it needs {rows[0].place}"
-        rows.append(FailedStep(_short(step.source), step.text, outcome, is_dependent))
+        rows.append(FailedStep(_source_without_file(step.source), step.text, outcome, is_dependent))
     return [row for rows in by_root.values() for row in rows]
 
 
 def step_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
     """Yields at most one clause, which covers all steps with an unexpected outcome. If a settlement
     failed, the summary opens with that instead, so there is normally no clause."""
-    lines = _unexpected(summary)
+    lines = _unmet_step_expectations(summary)
     if summary.money.count("failed") and not summary.fork and all(line.step for line in lines):
         return
     branch = f"{scope(summary.fork)}, " if summary.fork else ""
@@ -66,18 +66,18 @@ def step_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
 
 def common_cause(summary: RunSummary, names: Names) -> str:
     """If one party's absence caused all unexpected outcomes, returns a clause on it; else ""."""
-    parties = {_absent_party(line, names) for line in _unexpected(summary)}
+    parties = {_absent_party(line, names) for line in _unmet_step_expectations(summary)}
     if len(parties) != 1 or not (party := parties.pop()):
         return ""
     return sole_absence(summary, names).get(party, f"{party} was absent")
 
 
-def _short(source: str) -> str:
+def _source_without_file(source: str) -> str:
     """A step's place without its file: ``line 17``."""
     return source.rpartition(", ")[2]
 
 
-def _unexpected(summary: RunSummary) -> list[ExpectationLine]:
+def _unmet_step_expectations(summary: RunSummary) -> list[ExpectationLine]:
     """Returns the summary's unmet expectations that are about a step. Only those have a clause."""
     if summary.ended == "interrupted":
         return []

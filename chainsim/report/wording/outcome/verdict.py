@@ -18,16 +18,16 @@ from chainsim.report.wording.outcome.concerns import (
     Phrase,
     concerns,
 )
-from chainsim.report.wording.outcome.harms import money_phrases, on_branch
+from chainsim.report.wording.outcome.harms import money_phrases, with_branch_prefix
 from chainsim.report.wording.outcome.remarks import (
-    ignored_refusals,
+    advisory_miss_notes,
+    ignored_refusal_notes,
     losses,
-    missed_aside,
     remarks,
-    uncounted_wait,
+    uncounted_wait_notes,
 )
 from chainsim.report.wording.settlements import money as wording
-from chainsim.report.wording.settlements.obligations import still_due
+from chainsim.report.wording.settlements.obligations import still_due_phrase
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import (
     outcome_of,
@@ -37,7 +37,7 @@ from chainsim.results.values.service.periods import LONG_OUTAGE_US
 from chainsim.results.values.summary import CheckLine, RunSummary
 from chainsim.results.wording import branches as fork_wording
 from chainsim.support.exit_codes import ExitCode
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration
 
 VERDICTS: Final[dict[int, str]] = {
@@ -78,7 +78,7 @@ def failed_expectation(run: RunResult | RunSummary) -> str:
     return words + (f", and {len(others):,} more" if others else "")
 
 
-def still_waiting(summary: RunSummary) -> Iterator[str]:
+def open_request_warnings(summary: RunSummary) -> Iterator[str]:
     """Names the oldest request that had waited long for a result when the run ended. It is known
     only if the run had a user-written attack, which may censor without failing any check."""
     oldest = summary.highlights and summary.highlights.oldest_open
@@ -86,17 +86,17 @@ def still_waiting(summary: RunSummary) -> Iterator[str]:
         yield f"{oldest.type} of {oldest.party} still waited after {long_duration(oldest.wait_us)}"
 
 
-def proof(run: RunResult | RunSummary) -> Iterator[str]:
+def proven_culprit_phrases(run: RunResult | RunSummary) -> Iterator[str]:
     """Names the validators whose own signed messages prove that they cheated. Yields nothing after
     a fork, whose description already names them."""
     if run.culprits and not run.fork:
-        yield f"there is signed proof that {listed(first_few(run.culprits))} cheated"
+        yield f"there is signed proof that {join_with_and(first_few(run.culprits))} cheated"
 
 
-def result_of(summary: RunSummary) -> str:
+def result_phrase(summary: RunSummary) -> str:
     """The result in a few words, preceded by the headline of the fork if the run had one."""
     result = conclusion(outcome_of(summary), summary.exit_code)
-    return f"{fork_wording.headline(summary.fork)}; {result}" if summary.fork else result
+    return f"{fork_wording.fork_headline(summary.fork)}; {result}" if summary.fork else result
 
 
 def headline(summary: RunSummary) -> tuple[str, ...]:
@@ -113,9 +113,9 @@ def headline(summary: RunSummary) -> tuple[str, ...]:
         }.get(ExitCode(summary.exit_code))
         (before if goes_before and not summary.fork else after).append(phrase.text)
     if "censored" not in outcome_of(summary).concerns and not summary.fork:
-        after += still_waiting(summary)
-    result = "; ".join((f"{result_of(summary)}: {_counts(summary)}", *failures(summary)))
-    return (*before, result, *after, *quorum_verdict(summary), *proof(summary))
+        after += open_request_warnings(summary)
+    result = "; ".join((f"{result_phrase(summary)}: {_counts(summary)}", *failures(summary)))
+    return (*before, result, *after, *quorum_verdict(summary), *proven_culprit_phrases(summary))
 
 
 def _is_in_headline(rank: int, phrase: Phrase) -> bool:
@@ -128,7 +128,7 @@ def failures(run: RunResult | RunSummary) -> Iterator[str]:
     """Yields a phrase that lists the violated checks, and one on the first unmet expectation if
     that is why the run fails."""
     if checks := [check.name for check in run.checks if not check.ok and check.kind != "coverage"]:
-        yield f"violated: {listed(first_few(checks))}"
+        yield f"violated: {join_with_and(first_few(checks))}"
     if run.exit_code == ExitCode.EXPECTATION:
         yield f"not met: {failed_expectation(run)}"
 
@@ -153,15 +153,15 @@ def _line_and_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
     topics = {*outcome_of(summary).concerns, *(phrase.topic for phrase in serious)}
     candidates = (
         *(phrase.text for rank, phrase in enumerate(serious) if not _is_in_headline(rank, phrase)),
-        "" if "blocked" in topics else on_branch(summary, wording.blocked(summary.money)),
-        "" if "late" in topics else on_branch(summary, wording.late(summary.money)),
-        on_branch(summary, still_due(summary.obligations)),
-        on_branch(summary, wording.delayed(summary.money)),
-        *missed_aside(summary),
+        "" if "blocked" in topics else with_branch_prefix(summary, wording.blocked(summary.money)),
+        "" if "late" in topics else with_branch_prefix(summary, wording.late(summary.money)),
+        with_branch_prefix(summary, still_due_phrase(summary.obligations)),
+        with_branch_prefix(summary, wording.delayed(summary.money)),
+        *advisory_miss_notes(summary),
         *(line.note for line in summary.expectations if line.note),
-        *uncounted_wait(summary),
+        *uncounted_wait_notes(summary),
         *losses(summary),
-        *ignored_refusals(summary),
+        *ignored_refusal_notes(summary),
         *remarks(summary),
         *(f"warning: {warning}" for warning in summary.warnings),
     )

@@ -34,7 +34,7 @@ def money(changes: Changes, minor: int, asset: str) -> str:
     return amount(minor, asset, changes.units.get(asset, ""), changes.decimals)
 
 
-def headline(changes: Changes) -> str:
+def changes_headline(changes: Changes) -> str:
     """The numbers of balances and receipts that differ, with the kinds of their causes."""
     if not changes.balance_count and not changes.receipt_count:
         return "no balance and no receipt differs from the run without faults"

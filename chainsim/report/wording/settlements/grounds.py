@@ -12,7 +12,7 @@ from typing import Final
 from chainsim.report.wording.settlements.obligations import LIMITS
 from chainsim.results.values.money.setbacks import Ground, Parties, Setback
 from chainsim.results.values.money.totals import Settlements
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
 from nodes.ledger.values.codes import E_CAP, E_FREE_BAL, E_FROZEN, E_FUNDS, E_NOT_DUE
@@ -72,4 +72,4 @@ def _parties(groups: list[Parties]) -> str:
         if len(groups) > 1:  # an unnamed party may be in several groups, so a sum could be wrong
             return "several payers"
         words.append(plural(rest, "other"))
-    return listed(words)
+    return join_with_and(words)

@@ -38,9 +38,9 @@ from chainsim.results.values.money.totals import (
     Sum,
 )
 from chainsim.results.wording.changes import brief_cause
-from chainsim.results.wording.settlements import on_time, rounded
+from chainsim.results.wording.settlements import format_rounded_amount, on_time
 from chainsim.support.text.amounts import amount
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import Scale, scale_of
 from nodes.ledger import transactions as tx
@@ -63,7 +63,7 @@ def money(summary: Settlements, minor: int, asset: str) -> str:
     return amount(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
-def scale(summary: Settlements, amounts: Iterable[int], asset: str) -> Scale:
+def amount_scale(summary: Settlements, amounts: Iterable[int], asset: str) -> Scale:
     """Returns the scale, such as millions, in which a table shows these amounts."""
     return scale_of(amounts, asset, summary.units.get(asset, ""), summary.details.decimals)
 
@@ -79,7 +79,11 @@ def value(summary: Settlements, part: Sum, asset: str, *, is_exact: bool = True)
     """Format the value of some rows, which may be partly unknown."""
     if part and part.unknown == part.count:
         return f"an unknown amount of {asset}"
-    text = money(summary, part.value, asset) if is_exact else rounded(summary, part.value, asset)
+    text = (
+        money(summary, part.value, asset)
+        if is_exact
+        else format_rounded_amount(summary, part.value, asset)
+    )
     return f"at least {text}" if part.unknown else text
 
 
@@ -100,10 +104,10 @@ def in_assets(summary: Settlements, sums: Mapping[str, Sum], limit: int | None =
     if limit is not None and words[limit:]:
         last, *others = assets[limit:]
         words[limit:] = [plural(len(words) - limit, "other asset") if others else f"some {last}"]
-    return listed(words)
+    return join_with_and(words)
 
 
-def heading(summary: Settlements, column: Column, is_cut_short: bool = False) -> str:
+def column_heading(summary: Settlements, column: Column, is_cut_short: bool = False) -> str:
     """Returns a column's heading. In a run that is cut short, overdue rows might still have
     settled, so they aren't simply called failed."""
     if column == "on_time":
@@ -118,7 +122,10 @@ def outcomes(
     for column in COLUMNS[1:]:
         if part := line.part(column):
             worth = value(summary, part, line.asset)
-            yield column, f"{part.count:,} {heading(summary, column, is_cut_short)} ({worth})"
+            yield (
+                column,
+                f"{part.count:,} {column_heading(summary, column, is_cut_short)} ({worth})",
+            )
 
 
 def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
@@ -128,12 +135,12 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
         summary = _without_blocked(summary)
     if is_cut_short and summary.details.count("unpaid", "unsold"):
         verb = "had failed or was overdue" if summary.details.count("failed") else "was overdue"
-        return _harm(summary, "failed", verb)
+        return _harm_phrase(summary, "failed", verb)
     unsold = summary.details.count("unsold")
     if unsold and unsold == summary.count("failed"):
         totals = summary.details.totals
         series = first_few(total.series for total in totals if total.outcome == "unsold")
-        words = f"{values(summary, 'failed', MAX_ASSETS)} of {listed(series)}"
+        words = f"{values(summary, 'failed', MAX_ASSETS)} of {join_with_and(series)}"
         return attributed(summary, f"{words} (face value) stayed unsold", "failed")
     verb = "failed to settle or stayed unsold" if unsold else "failed to settle"
     failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
@@ -146,17 +153,17 @@ def failed(summary: Settlements, *, is_cut_short: bool = False) -> str:
         verb += " or was still unpaid"
         if not_due == failures:
             verb = "was still unpaid at the end, before its deadline"
-    return _harm(summary, "failed", verb)
+    return _harm_phrase(summary, "failed", verb)
 
 
-def failed_or_blocked(summary: Settlements) -> str:
+def failed_or_blocked_phrase(summary: Settlements) -> str:
     """Returns a phrase on all failures, including those that an order blocked as intended."""
     if summary.blocked:
-        return _harm(summary, "failed", "failed to settle or was blocked")
+        return _harm_phrase(summary, "failed", "failed to settle or was blocked")
     return failed(summary)
 
 
-def by_asset(setbacks: Iterable[Setback]) -> dict[str, Sum]:
+def totals_by_asset(setbacks: Iterable[Setback]) -> dict[str, Sum]:
     """The totals of some setbacks in each asset."""
     sums: dict[str, Sum] = {}
     for setback in setbacks:
@@ -169,8 +176,8 @@ def _without_blocked(summary: Settlements) -> Settlements:
     """Returns a copy whose totals of failures leave out what orders blocked as intended."""
     failures = [setback for setback in summary.setbacks or () if setback.result in FAILURES]
     failures = [setback for setback in failures if not setback.is_rightly_blocked]
-    total = by_asset(failures)
-    anyway = by_asset(setback for setback in failures if setback.origin == "anyway")
+    total = totals_by_asset(failures)
+    anyway = totals_by_asset(setback for setback in failures if setback.origin == "anyway")
     totals = (
         replace(
             line, failed=total.get(line.asset, Sum()), failed_anyway=anyway.get(line.asset, Sum())
@@ -182,13 +189,13 @@ def _without_blocked(summary: Settlements) -> Settlements:
 
 def blocked(summary: Settlements) -> str:
     """Returns a phrase on all that orders blocked as intended; empty if there is none."""
-    worth = in_assets(summary, by_asset(summary.blocked))
+    worth = in_assets(summary, totals_by_asset(summary.blocked))
     types = (setback.order.type for setback in summary.blocked if setback.order)
     orders = first_few(f"a {tx.NOUNS[type_]}" for type_ in types)
     return worth and f"{worth} was blocked by {' or '.join(orders)}"
 
 
-def defaulted(summary: Settlements) -> str:
+def defaulted_phrase(summary: Settlements) -> str:
     """Returns a phrase on the payments on which issuers defaulted for lack of cash, or else ""."""
     sums: dict[str, Sum] = {}
     series = []
@@ -201,7 +208,8 @@ def defaulted(summary: Settlements) -> str:
     if is_only_default(summary):
         return f"{failed(summary)}: the issuer defaulted"
     return (
-        f"the issuer of {listed(first_few(series))} defaulted on {in_assets(summary, sums, None)}"
+        f"the issuer of {join_with_and(first_few(series))} defaulted on "
+        f"{in_assets(summary, sums, None)}"
     )
 
 
@@ -211,7 +219,7 @@ def is_only_default(summary: Settlements) -> bool:
     return all(setback.defaults == setback.business for setback in failures)
 
 
-def queue_overflow(summary: Settlements) -> str:
+def queue_overflow_phrase(summary: Settlements) -> str:
     """Returns a phrase on the rows that were refused because the ledger's queue was full, or ""."""
     if not summary.queue_overflow:
         return ""
@@ -221,31 +229,31 @@ def queue_overflow(summary: Settlements) -> str:
 def late(summary: Settlements) -> str:
     """A phrase on all that settled after it was due; empty if there is none."""
     verb = "missed the close and settled late" if summary.missed_close else "settled late"
-    return _harm(summary, "late", verb)
+    return _harm_phrase(summary, "late", verb)
 
 
-def _subjects(summary: Settlements, part: Breach) -> list[Total]:
+def _totals_by_subject(summary: Settlements, part: Breach) -> list[Total]:
     """Breaks the failed or late rows down by subject, such as one coupon or one auction. Returns []
     if the summary's list of subjects was truncated, and so doesn't cover all those rows."""
     totals = [total for total in summary.details.totals if COLUMN_OF.get(total.outcome) == part]
     return totals if sum(total.count for total in totals) == summary.count(part) else []
 
 
-def _described(total: Total) -> str:
+def _subject_name(total: Total) -> str:
     """Names a total's subject for a reader who doesn't know the id of an auction or offer."""
     if total.kind == "allotment":
         return f"{plural(total.count, total.kind)} in the sale of {total.series}"
     return subject(total)
 
 
-def _harm(summary: Settlements, part: Breach, verb: str) -> str:
+def _harm_phrase(summary: Settlements, part: Breach, verb: str) -> str:
     """Returns a phrase such as "5.00 EUR settled late (2 of 9 settlements)"; empty without rows."""
     if not (count := summary.count(part)):
         return ""
-    totals = _subjects(summary, part)
+    totals = _totals_by_subject(summary, part)
     what = f"{count:,} of {plural(summary.count('due'), 'settlement')}"
     if len(totals) == 1:
-        what = _described(totals[0])
+        what = _subject_name(totals[0])
     return attributed(summary, f"{values(summary, part, MAX_ASSETS)} {verb} ({what})", part)
 
 
@@ -257,7 +265,7 @@ def attributed(summary: Settlements, words: str, part: Breach, if_all: str = "")
     if summary.has_offsets(part):
         return words
     caused = {line.asset: line.caused(part) for line in summary.totals}
-    if part == "late" and _is_later_still(summary):
+    if part == "late" and _is_later_with_faults(summary):
         if any(caused.values()):
             return f"{words}, {in_assets(summary, caused)} of it only with the faults"
         return f"{words}, and later than without the faults"
@@ -268,7 +276,7 @@ def attributed(summary: Settlements, words: str, part: Breach, if_all: str = "")
     return words + if_all
 
 
-def _is_later_still(summary: Settlements) -> bool:
+def _is_later_with_faults(summary: Settlements) -> bool:
     """Whether some row is late even without the faults, but later with them."""
     if summary.setbacks is not UNSET:
         return any(setback.result == "later" for setback in summary.setbacks)
@@ -307,7 +315,7 @@ def delayed(summary: Settlements) -> str:
     return f"{sums} settled {delay} later than planned"
 
 
-def _settled_but(summary: Settlements) -> str:
+def _settled_wording(summary: Settlements) -> str:
     return "settled on time, but" if summary.details.had_deadlines else "settled"
 
 
@@ -321,11 +329,11 @@ def _delayed_by_faults(summary: Settlements) -> str:
             for setback in summary.setbacks
             if (setback.result, setback.origin) == ("delayed", "faults")
         ]
-        sums = by_asset(caused)
+        sums = totals_by_asset(caused)
         longest_us = max((setback.longest_us for setback in caused), default=0)
         delay = f"up to {long_duration(longest_us)} "
     worth = in_assets(summary, sums)
-    return worth and f"{worth} {_settled_but(summary)} {delay}later than without the faults"
+    return worth and f"{worth} {_settled_wording(summary)} {delay}later than without the faults"
 
 
 def escaped_value(summary: Settlements) -> str:
@@ -336,14 +344,14 @@ def escaped_value(summary: Settlements) -> str:
     return in_assets(summary, sums)
 
 
-def escaped(summary: Settlements) -> str:
+def escaped_phrase(summary: Settlements) -> str:
     """A phrase on the value that escaped orders of authorities; empty if there is none."""
     return f"{escaped_value(summary)} escaped an authority's order" if summary.escapes else ""
 
 
 def extra(summary: Settlements) -> str:
     """Returns a phrase on the rows that settled with the faults, but not without them. It is empty
-    if all of them escaped an order, which ``escaped`` reports."""
+    if all of them escaped an order, which ``escaped_phrase`` reports."""
     if summary.count("extra") == sum(escape.count for escape in summary.escapes or ()):
         return ""
     sums = values(summary, "extra", MAX_ASSETS)
@@ -399,7 +407,7 @@ def impact(summary: Settlements) -> Iterator[str]:
     """Yields a phrase on any value that escaped, and then one for each asset in which the faults
     made settlements fail, be late or stay open."""
     if summary.escapes:
-        yield escaped(summary)
+        yield escaped_phrase(summary)
     for effect in summary.shown.impacts:
         if not (effect.count or effect.at_least):
             continue
@@ -412,7 +420,7 @@ def impact(summary: Settlements) -> Iterator[str]:
             words.append(f"{money(summary, effect.still_open, effect.asset)} still open")
         if effect.extra_liquidity:
             words.append(f"{figure('extra_liquidity')} of extra liquidity")
-        yield "; ".join(filter(None, (*words, conversion(effect.per_usd_e4))))
+        yield "; ".join(filter(None, (*words, exchange_rate_phrase(effect.per_usd_e4))))
 
 
 def urgent(summary: Settlements) -> Iterator[str]:
@@ -420,10 +428,12 @@ def urgent(summary: Settlements) -> Iterator[str]:
     for total in summary.shown.total_harm:
         if not (harm := total.urgent):
             continue
-        unsettled = rounded(summary, harm.value_unsettled, harm.asset)
-        words = f"{unsettled} of {rounded(summary, harm.value_due, harm.asset)} unsettled"
+        unsettled = format_rounded_amount(summary, harm.value_unsettled, harm.asset)
+        words = (
+            f"{unsettled} of {format_rounded_amount(summary, harm.value_due, harm.asset)} unsettled"
+        )
         if harm.value_settled_late:
-            words += f", {rounded(summary, harm.value_settled_late, harm.asset)} late"
+            words += f", {format_rounded_amount(summary, harm.value_settled_late, harm.asset)} late"
         if harm.at_least:
             words += ", and some still waited at the end"
         if harm.mean_delay_us is not None:
@@ -432,7 +442,7 @@ def urgent(summary: Settlements) -> Iterator[str]:
         yield words
 
 
-def conversion(per_usd_e4: Mapping[str, int]) -> str:
+def exchange_rate_phrase(per_usd_e4: Mapping[str, int]) -> str:
     """Returns a phrase on the exchange rates at which currencies were added, or else "".
     ``per_usd_e4`` has each currency's units per US dollar, times 10,000."""
     rates = (f"{Decimal(e4).scaleb(-4).normalize():,f} {code}" for code, e4 in per_usd_e4.items())

@@ -71,12 +71,12 @@ def amounts(owed: Obligations, item: Obligation | Total, *, is_exact: bool = Tru
         words += [f"tax {show(item.tax, item.currency)}", f"net {show(item.net, item.currency)}"]
     if item.unit in COMMODITY_UNITS and item.currency:
         words.append(f"for {show(item.quantity, '', item.unit)}")
-    elif is_exchange(item):
+    elif is_currency_exchange(item):
         words.append(f"for {show(item.quantity, item.unit)}")
     return words
 
 
-def is_exchange(item: Obligation | Total) -> bool:
+def is_currency_exchange(item: Obligation | Total) -> bool:
     """Whether an obligation is a currency exchange: a trade of one currency for another."""
     return item.kind == "trade" and item.unit == item.series
 
@@ -92,7 +92,7 @@ def subject(item: Obligation | Total) -> str:
         return several or f"payment {item.reference}"
     if item.kind == "auction":
         return f"unsold face value of auction {item.reference}"
-    if isinstance(item, Total) and is_exchange(item):
+    if isinstance(item, Total) and is_currency_exchange(item):
         return f"{plural(item.count, 'exchange')} of {item.series} for {item.currency}"
     if item.kind in _KINDS_WITHOUT_ID:
         name = plural(item.count, item.kind) if isinstance(item, Total) else item.kind
@@ -139,7 +139,7 @@ def result(item: Obligation | Total, day_us: int = 0) -> str:
     return LABELS[item.outcome] + reason
 
 
-def attribution(row: Obligation) -> str:
+def fault_attribution(row: Obligation) -> str:
     """Says whether the faults caused an obligation's outcome; empty unless the run was compared
     with one without faults."""
     other = row.baseline  # the same obligation in the run without faults
@@ -169,7 +169,7 @@ def delays(owed: Obligations, clock: Clock) -> Iterator[str]:
         )
 
 
-def time_scale(day_us: int) -> str:
+def compressed_days_note(day_us: int) -> str:
     """Returns a note that says how long a business day lasts in the simulation, if the scenario
     compresses days to less than 24 hours; otherwise empty."""
     if day_us == CLOCK_DAY_US:
@@ -177,14 +177,14 @@ def time_scale(day_us: int) -> str:
     return f"a business day lasts {seconds(day_us)} (calendar.day), which delays count as 24 h"
 
 
-def still_due(owed: Obligations) -> str:
+def still_due_phrase(owed: Obligations) -> str:
     """A phrase on the coupons and redemptions that are due but still open; empty without any."""
     payable = [total for total in owed.totals if total.outcome == "open" and total.kind in _ISSUERS]
-    named = ", ".join(_named(owed, total) for total in payable[:MAX_NAMED])
+    named = ", ".join(_describe_total(owed, total) for total in payable[:MAX_NAMED])
     return named and f"due and not yet paid: {named}"
 
 
-def _named(owed: Obligations, total: Total) -> str:
+def _describe_total(owed: Obligations, total: Total) -> str:
     facts = amounts(owed, total, is_exact=False)
     if total.due_date:
         facts.append(f"due {total.due}")

@@ -52,13 +52,13 @@ def shared_scale(money: Settlements, total: Line) -> Scale:
     # The harm is often far smaller than the total due. So that it doesn't round to zero, the total
     # may be shown one scale too small, as in "2,500 million".
     harm = max(total.failed.value, total.late.value) or total.delayed.value or total.due.value
-    return wording.scale(money, [harm, total.due.value // 1000], total.asset)
+    return wording.amount_scale(money, [harm, total.due.value // 1000], total.asset)
 
 
 def party_tables(money: Settlements, names: Names) -> Iterator[PartyTable]:
     """Yield a table for each asset in which a party came to harm."""
     for total in money.totals:
-        burdens = _burdens(money, total.asset, names)
+        burdens = _harm_per_party(money, total.asset, names)
         rows = [row for row in burdens if row.failed or row.late or row.extra_liquidity]
         rows.sort(key=lambda row: (bool(row.name), _amounts(row)), reverse=True)
         if rows:
@@ -69,7 +69,7 @@ def _amounts(row: Burden) -> tuple[int, int, int]:
     return row.failed.value, row.late.value, row.extra_liquidity or 0
 
 
-def _burdens(money: Settlements, asset: str, names: Names) -> Iterator[Burden]:
+def _harm_per_party(money: Settlements, asset: str, names: Names) -> Iterator[Burden]:
     """Yields each party's harm. It joins two lists of the summary: the payees and the liquidity
     needs. Both are cut to their worst entries, so a party that is missing from a list counts as
     unharmed only if that list was not cut."""

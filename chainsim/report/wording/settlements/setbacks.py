@@ -12,7 +12,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.report.wording.names import Names
-from chainsim.results.figures.legacy import recorded_setbacks
+from chainsim.results.figures.legacy import legacy_setbacks
 from chainsim.results.values.changes import Cause
 from chainsim.results.values.money.setbacks import Parties, Setback
 from chainsim.results.values.summary import RunSummary
@@ -25,7 +25,7 @@ def named_setbacks(summary: RunSummary, names: Names) -> Iterator[Setback]:
         return replace(parties, largest=tuple(map(names.party, parties.largest)))
 
     stored, outages = summary.money.setbacks, summary.service.outages()
-    for setback in recorded_setbacks(summary) if stored is UNSET else stored:
+    for setback in legacy_setbacks(summary) if stored is UNSET else stored:
         cause = setback.cause and names.in_cause(setback.cause)
         # The window lasts from the first planned time to the last deadline. An outage that covers
         # it is the cause, even without a comparison with a run without faults.

@@ -30,14 +30,14 @@ from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.settlements.grounds import ledger_reason
 from chainsim.report.wording.settlements.obligations import hours
 from chainsim.report.wording.story.facts import Story
-from chainsim.results.values.changes import Cause, joint
+from chainsim.results.values.changes import Cause, merge_causes
 from chainsim.results.values.money.obligations import FAILURES, business_minutes
 from chainsim.results.values.money.setbacks import Origin, Setback
 from chainsim.results.values.money.totals import Breach, Settlements
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.changes import brief_cause
-from chainsim.results.wording.settlements import rounded
-from chainsim.support.text.prose import first_few, listed
+from chainsim.results.wording.settlements import format_rounded_amount
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS
@@ -62,7 +62,7 @@ class Explanation(NamedTuple):
     """Whether no other text explains this loss, so that even the short summary must show it."""
 
 
-def explanations(story: Story, opening: Sequence[Phrase]) -> Iterator[Explanation]:
+def setback_explanations(story: Story, opening: Sequence[Phrase]) -> Iterator[Explanation]:
     """Explains the losses, and then other setbacks, such as what an order blocked as intended. It
     leaves out what the summary's ``opening`` sentences have already said."""
     in_opening = [phrase.setbacks for phrase in opening]
@@ -120,18 +120,18 @@ def _is_loss(story: Story, setback: Setback) -> bool:
     return any(setback.result in _RESULTS.get(concern, ()) for concern in story.outcome.concerns)
 
 
-def breaches(story: Story, column: Breach) -> list[Setback]:
+def setbacks_in_column(story: Story, column: Breach) -> list[Setback]:
     """Returns the setbacks of one column of the table of settlements: ``failed`` or ``late``."""
     results = FAILURES if column == "failed" else _RESULTS["late"]
     return [setback for setback in story.money.setbacks or () if setback.result in results]
 
 
-def explained(story: Story, setbacks: Sequence[Setback]) -> str:
+def explain_setbacks(story: Story, setbacks: Sequence[Setback]) -> str:
     """Returns a clause on some setbacks and their cause; empty if their causes differ."""
     if len(_grouped(setbacks)) != 1 or len({setback.origin for setback in setbacks}) > 1:
         return ""
     if setbacks[0].origin == "faults":
-        return f"{_what(story, setbacks)}, {_because(story, setbacks)}"
+        return f"{_setback_clause(story, setbacks)}, {_group_cause_clause(story, setbacks)}"
     # If the cause is unknown, the payer's name lets the reader relate the setback to a fault.
     payers = {setback.payers for setback in setbacks}
     is_named = setbacks[0].origin == "unknown" and not setbacks[0].cause and len(payers) == 1
@@ -143,7 +143,7 @@ def explained(story: Story, setbacks: Sequence[Setback]) -> str:
 def with_shared_cause(story: Story, column: Breach, total: Phrase) -> Phrase:
     """Adds a "because" clause to ``total``, the phrase on all failed or all late settlements, if
     they share a cause. If only those that the faults caused share one, it is added in brackets."""
-    setbacks = breaches(story, column)
+    setbacks = setbacks_in_column(story, column)
     if because := _shared_cause(story, setbacks):
         return Phrase(total.topic, f"{total.text}, {because}", setbacks)
     caused = [setback for setback in setbacks if setback.origin == "faults"]
@@ -160,9 +160,9 @@ def _shared_cause(story: Story, setbacks: Sequence[Setback]) -> str:
         return ""
     # Absences can be merged ("because A and B were down"), but other causes must be identical.
     if len({cause.family if cause.kind == "absent" else cause.root for cause in causes}) == 1:
-        return _because(story, setbacks)
+        return _group_cause_clause(story, setbacks)
     if all(cause.kind == "outage" or (cause.outage and cause.kind != "absent") for cause in causes):
-        return because_of(Cause("outage"))
+        return because_clause(Cause("outage"))
     return ""
 
 
@@ -178,7 +178,7 @@ def _clauses(story: Story, group: Sequence[Setback]) -> Iterator[str]:
     if first.origin != "faults":
         yield _unattributed_clause(story, group)
         return
-    yield f"{_what(story, group)}, {_because(story, group)}"
+    yield f"{_setback_clause(story, group)}, {_group_cause_clause(story, group)}"
     is_refused = len(group) == 1 and first.result == "failed" and first.code.startswith("E_")
     if first.order or is_refused:
         yield ledger_reason(story.money, first)
@@ -193,11 +193,11 @@ def _is_default(group: Sequence[Setback]) -> bool:
 
 def _unattributed_clause(story: Story, group: Sequence[Setback], payer: str = "") -> str:
     """Describes setbacks whose origin is ``anyway`` or ``unknown``, with the best known reason."""
-    words = _what(story, group, payer)
+    words = _setback_clause(story, group, payer)
     # ``is_offset``: the faults hit these settlements, but others made up for the value.
     # ``is_extra``: they are late, but without the faults they would not settle at all.
     if group[0].is_offset:
-        return f"{words}, {_because(story, group)}, but that is no net loss"
+        return f"{words}, {_group_cause_clause(story, group)}, but that is no net loss"
     if group[0].is_extra:
         words += ", and does not settle at all without the faults"
     elif group[0].origin == "anyway" and not group[0].order:
@@ -205,7 +205,7 @@ def _unattributed_clause(story: Story, group: Sequence[Setback], payer: str = ""
     if "safety" in story.outcome.violated:  # the recorded reason can't be relied on
         return words
     if group[0].cause:
-        words += f", {_because(story, group)}"
+        words += f", {_group_cause_clause(story, group)}"
     elif story.cause_of_steps and _waited_for_steps(story, group[0]):
         words += f", because {story.cause_of_steps}"
     elif reason := ledger_reason(story.money, *group):
@@ -221,17 +221,19 @@ def _waited_for_steps(story: Story, setback: Setback) -> bool:
     return setback.ground == "not-sent"
 
 
-def escapes(story: Story) -> Iterator[str]:
+def escape_clauses(story: Story) -> Iterator[str]:
     """Yield clauses on the value that escaped each order."""
     fates = iter(story.order_fates)
     for escape in (story.money.escapes or ())[:MAX_SETBACKS]:
-        value = rounded(story.money, escape.value, escape.asset)
+        value = format_rounded_amount(story.money, escape.value, escape.asset)
         fate = next(fates, "other")
         if fate == "lifted":
             yield f"{value} settled after {escape.order} had been lifted"
             yield f"{value} counts as escaped, because the order blocks it without the faults"
         elif escape.buyers:
-            purchases = f"{plural(escape.count, 'purchase')} by {listed(first_few(escape.buyers))}"
+            purchases = (
+                f"{plural(escape.count, 'purchase')} by {join_with_and(first_few(escape.buyers))}"
+            )
             yield f"{value} escaped {escape.order}, in {purchases}"
         else:
             yield f"{value} escaped {escape.order}"
@@ -239,7 +241,7 @@ def escapes(story: Story) -> Iterator[str]:
             yield f"the {tx.NOUNS[escape.order.type]} was never sent"
 
 
-def held_back(summary: RunSummary, names: Names) -> Iterator[str]:
+def held_back_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
     """Yields clauses on a planned step that had to follow another party's step, which was delayed.
 
     For example, a scenario plans a freeze and then a payment, and a fault delays the freeze. Either
@@ -312,14 +314,14 @@ def _grouped(setbacks: Iterable[Setback]) -> list[list[Setback]]:
     return list(groups.values())
 
 
-def _what(story: Story, group: Sequence[Setback], payer: str = "") -> str:
+def _setback_clause(story: Story, group: Sequence[Setback], payer: str = "") -> str:
     """A clause such as "5.00 EUR failed to settle (2 transfers)"."""
-    value = wording.in_assets(story.money, wording.by_asset(group))
-    business = _business(story, group) + (f", due from {payer}" if payer else "")
-    return f"{value} {_result(story, group)} ({business})"
+    value = wording.in_assets(story.money, wording.totals_by_asset(group))
+    business = _counts_by_kind_text(story, group) + (f", due from {payer}" if payer else "")
+    return f"{value} {_result_predicate(story, group)} ({business})"
 
 
-def _result(story: Story, group: Sequence[Setback]) -> str:
+def _result_predicate(story: Story, group: Sequence[Setback]) -> str:
     """Returns the predicate for a group of setbacks, such as "failed to settle"."""
     first = group[0]
     longest_us = max(setback.longest_us for setback in group)
@@ -337,7 +339,7 @@ def _result(story: Story, group: Sequence[Setback]) -> str:
                 f"missed its deadline and {'was still' if story.is_cut_short else 'stayed'} unpaid"
             )
         case "delayed":
-            delay = _up_to(group) + long_duration(longest_us)
+            delay = _up_to_prefix(group) + long_duration(longest_us)
             return f"settled {delay} later than planned"
     verb = "settled"
     # The result ``later`` means late even without the faults, so they didn't make it miss the
@@ -351,7 +353,7 @@ def _result(story: Story, group: Sequence[Setback]) -> str:
     return f"{verb} {_lateness(story.money, longest_us, group)}"
 
 
-def _up_to(group: Sequence[Setback]) -> str:
+def _up_to_prefix(group: Sequence[Setback]) -> str:
     return "up to " if sum(setback.count for setback in group) > 1 else ""
 
 
@@ -360,14 +362,14 @@ def _lateness(money: Settlements, late_us: int, group: Sequence[Setback]) -> str
     24-hour day, and says so."""
     day_us = money.details.day_us or CLOCK_DAY_US
     if day_us == CLOCK_DAY_US and late_us < MIN_DELAY_US:  # rounding up would overstate it
-        return f"{_up_to(group)}{long_duration(late_us)} late"
-    words = f"{_up_to(group)}{hours(business_minutes(late_us, day_us))} late"
+        return f"{_up_to_prefix(group)}{long_duration(late_us)} late"
+    words = f"{_up_to_prefix(group)}{hours(business_minutes(late_us, day_us))} late"
     if day_us == CLOCK_DAY_US:
         return words
     return f"{words}, with {long_duration(day_us)} counting as a day"
 
 
-def _business(story: Story, group: Sequence[Setback]) -> str:
+def _counts_by_kind_text(story: Story, group: Sequence[Setback]) -> str:
     """Counts a group's settlements by kind, such as "2 trades of PIB-5Y and a coupon"."""
     counts = Counter[str]()
     series: dict[str, set[str]] = {}
@@ -386,13 +388,13 @@ def _business(story: Story, group: Sequence[Setback]) -> str:
         name = series[noun].pop() if len(series[noun]) == 1 else ""
         is_named = name and name != group[0].asset
         words.append(counted(count, noun) + (f" of {name}" if is_named else ""))
-    return listed(words)
+    return join_with_and(words)
 
 
-def _because(story: Story, group: Sequence[Setback]) -> str:
+def _group_cause_clause(story: Story, group: Sequence[Setback]) -> str:
     """Returns the "because" clause for a group. If absent parties left securities unsold by bidding
     too late, it says that they missed the auction."""
-    cause = joint(setback.cause for setback in group)
+    cause = merge_causes(setback.cause for setback in group)
     is_absence = cause and cause.kind == "absent" and not (cause.censor or cause.outage)
     results = {setback.result for setback in group}
     if (
@@ -402,12 +404,12 @@ def _because(story: Story, group: Sequence[Setback]) -> str:
         and set(cause.parties) <= set(story.late_bidders)
     ):
         if len(results) > 1:  # The absence may have done the other harm directly.
-            return f"{because_of(cause)} and missed the auction"
-        return f"because {listed(first_few(cause.parties))} missed the auction"
-    return because_of(cause)
+            return f"{because_clause(cause)} and missed the auction"
+        return f"because {join_with_and(first_few(cause.parties))} missed the auction"
+    return because_clause(cause)
 
 
-def because_of(cause: Cause | None) -> str:
+def because_clause(cause: Cause | None) -> str:
     """A clause that begins with "because"."""
     if cause is None:
         return "because of the faults"

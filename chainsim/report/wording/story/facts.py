@@ -10,8 +10,8 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.report.wording.names import Names
-from chainsim.report.wording.network.fork import ForkAccount, account_of
-from chainsim.report.wording.network.permissions import stranded
+from chainsim.report.wording.network.fork import ForkAccount, describe_fork
+from chainsim.report.wording.network.permissions import stranded_clauses
 from chainsim.report.wording.outcome.alarms import alarms, holdings
 from chainsim.report.wording.outcome.recovery import Recovery, recovery_of
 from chainsim.report.wording.outcome.steps import common_cause
@@ -78,7 +78,7 @@ def story_of(summary: RunSummary, names: Names) -> Story:
         fork=fork_account(summary, names),
         verb_business=(summary.highlights or Highlights()).verb_business or (),
         cause_of_steps=common_cause(summary, names),
-        stranded=tuple(stranded(summary, names)),
+        stranded=tuple(stranded_clauses(summary, names)),
     )
 
 
@@ -114,4 +114,4 @@ def fork_account(summary: RunSummary, names: Names) -> ForkAccount | None:
         return None
     cheats = summary.highlights.culprits if summary.highlights else ()
     clock, has_assets = summary.clock, summary.has_assets
-    return account_of(summary.fork, clock, cheats, has_assets=has_assets, name=names.party)
+    return describe_fork(summary.fork, clock, cheats, has_assets=has_assets, name=names.party)

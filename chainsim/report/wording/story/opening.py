@@ -18,10 +18,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.report.wording.names import Names
-from chainsim.report.wording.network.faults import moment
+from chainsim.report.wording.network.faults import format_moment
 from chainsim.report.wording.network.permissions import stranded_by_faults
 from chainsim.report.wording.outcome.concerns import Phrase, business_wait, concerns
-from chainsim.report.wording.outcome.harms import on_branch
+from chainsim.report.wording.outcome.harms import with_branch_prefix
 from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.outcome.steps import step_clauses
 from chainsim.report.wording.settlements import credit as credit_wording
@@ -34,7 +34,7 @@ from chainsim.results.values.money.orders import Escape
 from chainsim.results.values.money.setbacks import Setback
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.changes import brief_cause
-from chainsim.support.text.prose import first_few, listed, times
+from chainsim.support.text.prose import first_few, format_times, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 
 MAX_SENTENCES: Final = 2
@@ -54,20 +54,20 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     if any(fault.began for fault in summary.effective_faults) or story.recovery.outages:
         has_long_outage = "outage" in story.outcome.concerns
         is_outage_first = has_long_outage and phrases and phrases[0].topic == "unserved"
-        phrases.insert(0 if is_outage_first else len(phrases), _service(summary, story))
+        phrases.insert(0 if is_outage_first else len(phrases), _outage_phrase(summary, story))
     if summary.changes and (races := summary.changes.races):
-        phrases = _with_race(phrases, _race(summary, races, names), len(races), story)
+        phrases = _with_race(phrases, _race_phrase(summary, races, names), len(races), story)
     phrases.append(_all_is_well(summary, story, is_calm=not (required or story.outcome.concerns)))
     return _cut_to_size(required, phrases, story)
 
 
 def _worst_concerns(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
-    losses = _losses(summary, story)
+    losses = _loss_phrases(summary, story)
     candidates = [*losses, *_other_concerns(summary, story, names)]
     phrases = losses or candidates[:1]
     if losses and all(loss.topic != "failed" for loss in losses):
         phrases += (phrase for phrase in candidates if phrase.topic == "blocked")
-    if stranded := _stranded(summary, story, names):
+    if stranded := _stranded_phrase(summary, story, names):
         # Stranded holdings rank below any failure, and replace the mere warnings.
         phrases = [phrase for phrase in phrases if phrase.topic in _FAILURES] + [stranded]
     absent_us = max((line.absent_us for line in summary.unserved), default=0)
@@ -82,9 +82,9 @@ def _worst_concerns(summary: RunSummary, story: Story, names: Names) -> list[Phr
 
 
 def _with_race(phrases: list[Phrase], race: Phrase, lost_races: int, story: Story) -> list[Phrase]:
-    """Puts the phrase on a race (see ``_race``) in place of the one on changed balances. It also
-    replaces the one on failures, unless there are more failures than lost races."""
-    failures = sum(setback.count for setback in cost.breaches(story, "failed"))
+    """Puts the phrase on a race (see ``_race_phrase``) in place of the one on changed balances. It
+    also replaces the one on failures, unless there are more failures than lost races."""
+    failures = sum(setback.count for setback in cost.setbacks_in_column(story, "failed"))
     explained = ("changed", "failed") if failures <= lost_races else ("changed",)
     phrases = [phrase for phrase in phrases if phrase.topic not in explained]
     position = sum(phrase.topic in _FAILURES for phrase in phrases)
@@ -102,7 +102,7 @@ def _cut_to_size(required: list[Phrase], phrases: list[Phrase], story: Story) ->
     return required + phrases[:room]
 
 
-def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
+def _loss_phrases(summary: RunSummary, story: Story) -> list[Phrase]:
     """Returns a phrase for each kind of loss: value that escaped an authority's order (such as a
     freeze that a fault delayed), settlements that failed, and settlements that were late.
 
@@ -118,20 +118,24 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
         losses.append((is_anyway, is_commodity, phrase))
 
     if money.escapes:
-        clause = wording.escaped(money) if len(money.escapes) > 1 else next(cost.escapes(story))
+        clause = (
+            wording.escaped_phrase(money)
+            if len(money.escapes) > 1
+            else next(cost.escape_clauses(story))
+        )
         add(Phrase("escaped", clause), money.escapes)
     topics = story.outcome.concerns
-    is_only_default = wording.defaulted(money) and wording.is_only_default(money)
+    is_only_default = wording.defaulted_phrase(money) and wording.is_only_default(money)
     if ("unpaid" in topics or "failed" in topics) and not is_only_default:
-        failures = cost.breaches(story, "failed")
-        phrase = Phrase("failed", cost.explained(story, failures), failures)
+        failures = cost.setbacks_in_column(story, "failed")
+        phrase = Phrase("failed", cost.explain_setbacks(story, failures), failures)
         if not phrase.text:
-            total = Phrase("failed", wording.failed_or_blocked(summary.money))
+            total = Phrase("failed", wording.failed_or_blocked_phrase(summary.money))
             phrase = cost.with_shared_cause(story, "failed", total)
         add(phrase, [setback for setback in failures if not setback.is_rightly_blocked])
     if "late" in topics:
-        late = cost.breaches(story, "late")
-        phrase = Phrase("late", cost.explained(story, late), late)
+        late = cost.setbacks_in_column(story, "late")
+        phrase = Phrase("late", cost.explain_setbacks(story, late), late)
         if not phrase.text:
             total = Phrase("late", wording.late(summary.money))
             phrase = cost.with_shared_cause(story, "late", total)
@@ -144,19 +148,19 @@ def _losses(summary: RunSummary, story: Story) -> list[Phrase]:
     return [phrase for _, _, phrase in losses]
 
 
-def _race(summary: RunSummary, races: Sequence[Race], names: Names) -> Phrase:
+def _race_phrase(summary: RunSummary, races: Sequence[Race], names: Names) -> Phrase:
     """Names the winner, loser and cause of the first race that the faults decided. Buyers race for
     *headroom*, the room that is left under a limit on the holders of a series."""
     race, *others = races
     winner, loser = names.party(race.winner), names.party(race.loser)
     words = f"{winner} got the last headroom in {race.series} instead of {loser}"
-    words += f", {cost.because_of(names.in_cause(race.cause))}"
+    words += f", {cost.because_clause(names.in_cause(race.cause))}"
     if others:
         words += f"; {plural(len(others), 'other purchase')} lost such a race"
-    return Phrase("changed", on_branch(summary, words))
+    return Phrase("changed", with_branch_prefix(summary, words))
 
 
-def _stranded(summary: RunSummary, story: Story, names: Names) -> Phrase | None:
+def _stranded_phrase(summary: RunSummary, story: Story, names: Names) -> Phrase | None:
     """Names the holdings that are *stranded* at a custodian that has lost its licence. Only those
     due to the faults are named, unless there is no run without faults to compare with."""
     clause = stranded_by_faults(summary, names)
@@ -175,7 +179,7 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
         yield Phrase("unmet", clause)
     missed = [line for line in summary.expectations if not (line.is_met or line.clause)]
     if missed and not story.outcome.violated:
-        titles = listed(first_few(line.title for line in missed))
+        titles = join_with_and(first_few(line.title for line in missed))
         yield Phrase("unmet", f"the run misses {plural(len(missed), 'expectation')}: {titles}")
     for phrase in warnings(summary):
         if phrase.topic == "unserved":
@@ -208,13 +212,15 @@ def warnings(summary: RunSummary) -> list[Phrase]:
     money, topics = summary.money, outcome_of(summary).concerns
     changed = wording.changed(summary.changes, with_party=False) if summary.changes else ""
     of_money = (
-        Phrase("overnight", credit_wording.overnight_explained(money)),
+        Phrase("overnight", credit_wording.explain_overnight_credit(money)),
         Phrase("changed", changed),
         Phrase("open", wording.still_open(money)),
         Phrase("missed-bids", wording.missed_bids(money)),
         Phrase("extended", wording.extension(money)),
     )
-    phrases = [phrase._replace(text=on_branch(summary, phrase.text)) for phrase in of_money]
+    phrases = [
+        phrase._replace(text=with_branch_prefix(summary, phrase.text)) for phrase in of_money
+    ]
     phrases += concerns(summary)
     phrases = [phrase for phrase in phrases if phrase.topic in topics]
     return sorted(phrases, key=lambda phrase: topics.index(phrase.topic))
@@ -226,7 +232,7 @@ def outage_length(summary: RunSummary, recovery: Recovery) -> str:
     return f"at least {length}" if recovery.is_presumed or not recovery.is_over else length
 
 
-def _service(summary: RunSummary, story: Story) -> Phrase:
+def _outage_phrase(summary: RunSummary, story: Story) -> Phrase:
     """One sentence on all outages."""
     recovery = story.recovery
     if not recovery.outages:
@@ -240,9 +246,9 @@ def _service(summary: RunSummary, story: Story) -> Phrase:
         return Phrase("outage", "the network kept serving" if is_sure else "no outage was seen")
     outages, length = interruptions(summary), outage_length(summary, recovery)
     if recovery.outages > 1:
-        words = f"service stopped {times(recovery.outages)}, for {length} in all"
+        words = f"service stopped {format_times(recovery.outages)}, for {length} in all"
     else:
-        words = f"at {moment(summary, outages[0].from_us)}, service stopped for {length}"
+        words = f"at {format_moment(summary, outages[0].from_us)}, service stopped for {length}"
     if not recovery.is_over:
         words += ", and had not resumed when the run ended"
     elif recovery.is_out_of_hours:

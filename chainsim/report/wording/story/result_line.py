@@ -11,9 +11,9 @@ from typing import Final
 from chainsim.report.wording.network.quorum import quorum_verdict
 from chainsim.report.wording.outcome.alarms import violations
 from chainsim.report.wording.outcome.concerns import concerns
-from chainsim.report.wording.outcome.harms import default
+from chainsim.report.wording.outcome.harms import issuer_default_phrases
 from chainsim.report.wording.outcome.recovery import interruptions
-from chainsim.report.wording.outcome.verdict import counted, failed_expectation, result_of
+from chainsim.report.wording.outcome.verdict import counted, failed_expectation, result_phrase
 from chainsim.results.judging.outcome import outcome_of, untested_faults
 from chainsim.results.values.outcome import Concern
 from chainsim.results.values.summary import RunSummary
@@ -56,7 +56,7 @@ REASONS: Final[dict[Concern, str]] = {
 
 def result_line(summary: RunSummary) -> str:
     """Returns the result with its reason, followed by any unsafe quorum or issuer's default."""
-    outcome, line = outcome_of(summary), result_of(summary)
+    outcome, line = outcome_of(summary), result_phrase(summary)
     if outcome.tone == "good":
         checks = plural(sum(check.judged for check in counted(summary)), "check")
         expectations = plural(sum(entry.asked for entry in summary.expectations), "expectation")
@@ -76,7 +76,7 @@ def result_line(summary: RunSummary) -> str:
         line += f", but {reasons[0]}"
         if reasons[1:] and len(longer := f"{line}, and {reasons[1]}") <= MAX_LENGTH:
             line = longer
-    return "; ".join((line, *quorum_verdict(summary), *default(summary)))
+    return "; ".join((line, *quorum_verdict(summary), *issuer_default_phrases(summary)))
 
 
 def _reasons(summary: RunSummary, topics: tuple[Concern, ...]) -> list[str]:

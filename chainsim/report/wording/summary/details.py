@@ -16,12 +16,12 @@ from typing import Final
 from msgspec import UNSET
 
 from chainsim.report.wording.names import Names
-from chainsim.report.wording.network.faults import moment
+from chainsim.report.wording.network.faults import format_moment
 from chainsim.report.wording.outcome.concerns import Phrase
-from chainsim.report.wording.outcome.harms import on_branch
+from chainsim.report.wording.outcome.harms import with_branch_prefix
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
-from chainsim.report.wording.settlements.obligations import still_due
+from chainsim.report.wording.settlements.obligations import still_due_phrase
 from chainsim.report.wording.story import cost
 from chainsim.report.wording.story.facts import Story
 from chainsim.report.wording.summary.table import Row, Topic
@@ -31,11 +31,11 @@ from chainsim.results.judging.tolerance import censoring_faults, voters_of
 from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.wording.settlements import rounded
+from chainsim.results.wording.settlements import format_rounded_amount
 from chainsim.support.text.names import names as node_names
 from chainsim.support.text.quantities import plural, seconds
 from chainsim.support.text.rejections import rejected
-from nodes.byzantine import traits_of
+from nodes.byzantine import behaviour_traits
 from scenarios.faults import NodeFault
 from scenarios.schema import Scenario
 from scenarios.values.units import PPM
@@ -59,43 +59,43 @@ def details(
 ) -> Iterator[Row]:
     """Yields the rows that neither the short summary nor a table has. The caller drops those whose
     text is empty."""
-    escapes = list(cost.escapes(story))
+    escapes = list(cost.escape_clauses(story))
     # If there is just one escape, the opening has described it already, so drop its first clause.
     is_in_opening = any(phrase.topic == "escaped" for phrase in opening)
     if len(story.money.escapes or ()) == 1 and is_in_opening:
         del escapes[0]
-    yield from (Row("escaped", on_branch(summary, clause)) for clause in escapes)
-    for cause in cost.explanations(story, opening):
+    yield from (Row("escaped", with_branch_prefix(summary, clause)) for clause in escapes)
+    for cause in cost.setback_explanations(story, opening):
         if not cause.is_main:
-            yield Row("cause", on_branch(summary, cause.text))
-    for clause in credit_wording.caveats(summary.money, names.party):
-        yield Row("credit", on_branch(summary, clause))
-    yield Row("due", on_branch(summary, still_due(summary.obligations)))
+            yield Row("cause", with_branch_prefix(summary, cause.text))
+    for clause in credit_wording.credit_caveats(summary.money, names.party):
+        yield Row("credit", with_branch_prefix(summary, clause))
+    yield Row("due", with_branch_prefix(summary, still_due_phrase(summary.obligations)))
     # Summaries saved by release 0.5.0 or earlier have totals without auctions, so list those here.
     if summary.money.source == "obligations":
         yield from _unsettled_auctions(summary)
     if "extended" not in story.outcome.concerns:  # A day that was extended has a warning instead.
-        yield Row("extension", on_branch(summary, wording.extension(summary.money)))
+        yield Row("extension", with_branch_prefix(summary, wording.extension(summary.money)))
     if summary.money.setbacks is UNSET and summary.effective_faults:
         # A summary from an old release lacks ``setbacks``, and with them the lengths of delays. The
         # short summary shows only delays that it knows to be long, so show them here.
-        yield Row("delayed", on_branch(summary, wording.delayed(summary.money)))
-    yield from _held_up(summary)
-    yield Row("order", "; ".join(cost.held_back(summary, names)))
+        yield Row("delayed", with_branch_prefix(summary, wording.delayed(summary.money)))
+    yield from _hold_up_rows(summary)
+    yield Row("order", "; ".join(cost.held_back_clauses(summary, names)))
     if story.fork:
         yield Row("fork", story.fork.remarks)
     faulty = faulty_validators(summary, scenario)
     if not faulty.exceeds_tolerance and "safety" not in story.outcome.violated:
         yield faulty.row  # Otherwise, the short summary has it.
-    yield from _attacks(summary)
+    yield from _attack_rows(summary)
     # Once safety is violated, the records of the validators' states can't be relied on.
     if "safety" not in story.outcome.violated:
-        yield from _validators(summary)
+        yield from _validator_rows(summary)
     if scenario and scenario.network.loss:
         yield Row("links", f"set to lose {100 * scenario.network.loss / PPM:g} % of all messages")
     yield from (Row("warning", text, style="warning") for text in summary.warnings)
     yield Row("hint", cost.comparison_hint(summary, story), Topic.ROUTINE)
-    yield Row("hint", _spared_standbys(summary, scenario), Topic.ROUTINE)
+    yield Row("hint", _spared_standby_hint(summary, scenario), Topic.ROUTINE)
 
 
 def _unsettled_auctions(summary: RunSummary) -> Iterator[Row]:
@@ -106,19 +106,19 @@ def _unsettled_auctions(summary: RunSummary) -> Iterator[Row]:
             yield Row("auction", f"{auction.series}: {plural(lapsed, 'winning bid')} lapsed")
 
 
-def _held_up(summary: RunSummary) -> Iterator[Row]:
+def _hold_up_rows(summary: RunSummary) -> Iterator[Row]:
     """Yields a row for each asset with the peak value that the faults kept waiting. An asset is
     skipped if some of that value never settled, since that is reported as a failure instead."""
     money = summary.money.shown
     waited = [held for held in money.hold_ups if held.value_held_up and not held.never_settled]
     for held in waited[: wording.MAX_ASSETS]:
-        value = rounded(money, held.value_held_up, held.asset)
+        value = format_rounded_amount(money, held.value_held_up, held.asset)
         if held.converted_from:
             value = f"the equivalent of {value}"
         yield Row("held up", f"{value} at the worst moment; it waited {wording.waits(held)}")
 
 
-def _attacks(summary: RunSummary) -> Iterator[Row]:
+def _attack_rows(summary: RunSummary) -> Iterator[Row]:
     """Yields rows on attacks: Byzantine validators against which there is no proof, the waits that
     they caused, rejected forgeries, and the requests of attacking clients."""
     highlights = summary.highlights or Highlights()
@@ -130,7 +130,7 @@ def _attacks(summary: RunSummary) -> Iterator[Row]:
         # This attack works only for a leader. Name the attackers that never got the chance.
         idle = [deeds.node for deeds in fault.deeds or () if not deeds.has_led]
         accomplices = [node for node in idle if node not in (*acted, *summary.culprits)]
-        if accomplices and traits_of(fault.behaviour).AS_PRIMARY:
+        if accomplices and behaviour_traits(fault.behaviour).AS_PRIMARY:
             yield Row("attack", f"{node_names(accomplices)} never led, but would have censored too")
     waits = highlights.attack_waits
     if waits and not outcome_of(summary).violated:
@@ -158,11 +158,11 @@ def _attacks(summary: RunSummary) -> Iterator[Row]:
         yield Row("attack", "the amounts cover the planned business, not what an attacker moved")
 
 
-def _validators(summary: RunSummary) -> Iterator[Row]:
+def _validator_rows(summary: RunSummary) -> Iterator[Row]:
     """Yields rows on the validators that run but don't vote, and on those that self-repaired."""
     highlights = summary.highlights or Highlights()
     for node, since_us in voters_of(summary).alone.items():
-        since = moment(summary, since_us)
+        since = format_moment(summary, since_us)
         yield Row("not voting", f"{node} since {since}: it waits in a later view than the others")
     changes = highlights.reconfigurations
     if behind := [node for change in changes for node in change.not_caught_up or ()]:
@@ -176,7 +176,7 @@ def _validators(summary: RunSummary) -> Iterator[Row]:
             yield Row("repair", f"{node_names(nodes)} {deed}", Topic.ROUTINE)
 
 
-def _spared_standbys(summary: RunSummary, scenario: Scenario | None) -> str:
+def _spared_standby_hint(summary: RunSummary, scenario: Scenario | None) -> str:
     """Returns a hint if a fault may be too mild because it spared the nodes' standby sites.
 
     That is so if it took down several nodes by name, not by city, and one of them restarted at its

@@ -21,7 +21,7 @@ from chainsim.results.values.highlights import (
 )
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import RunSummary
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
 from nodes.ledger import transactions as tx
@@ -54,7 +54,9 @@ def event_rows(summary: RunSummary, names: Names) -> list[EventRow]:
     events += (_contested_vote(vote, names) for vote in highlights.membership_votes or ())
     events += (_act_event(act, summary, names) for act in highlights.all_acts)
     if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
-        events.append((NEVER_US, "new holidays", f"moved {listed(moved)} to another business day"))
+        events.append(
+            (NEVER_US, "new holidays", f"moved {join_with_and(moved)} to another business day")
+        )
     # Holdings are stranded if their custodian is an exchange whose licence is not in force.
     for firm in highlights.custody or ():
         what = holdings(firm.holdings, summary) if firm.is_stranded else "nothing"

@@ -16,7 +16,7 @@ from chainsim.report.wording.outcome.verdict import counted
 from chainsim.report.wording.summary.check_tables import FAILS
 from chainsim.report.wording.summary.table import Row
 from chainsim.results.values.summary import CheckLine, RunSummary
-from chainsim.support.text.names import fit_names, shown_node
+from chainsim.support.text.names import fit_names, node_display_name
 from chainsim.support.text.quantities import plural
 
 MAX_FAILURES: Final = 3
@@ -34,31 +34,31 @@ def findings(summary: RunSummary) -> list[Row]:
     rows = [row for check in explained for row in _explanation(summary, check)]
     if others := [check.name for check in failed if check not in explained]:
         count = plural(len(others), "more check" if explained else "check")
-        rows.append(_failure(f"{count}: {fit_names(others, 2 * NAME_CELLS)}"))
+        rows.append(_failure_row(f"{count}: {fit_names(others, 2 * NAME_CELLS)}"))
     return rows
 
 
-def _failure(text: str) -> Row:
+def _failure_row(text: str) -> Row:
     return Row(FAILS.text, text, style="bad")
 
 
 def _explanation(summary: RunSummary, check: CheckLine) -> Iterator[Row]:
     first = check.findings[0] if check.findings else None
     if first and first.stall:
-        yield _failure(f"{check.name}: {first.stall.stuck}")
-        yield from _others_waiting(check)
+        yield _failure_row(f"{check.name}: {first.stall.stuck}")
+        yield from _other_stalled_rows(check)
         yield Row("cause", first.stall.short_explanation or first.stall.explanation)
     elif first and check.kind == "safety" and check.name in _BUILT_IN:
         # The finding's own text is full of hashes, so use the check's plain wording in ``BROKEN``.
         place = f"at {summary.clock.at(first.at_us)}"
         if first.node:
-            place += f", at {shown_node(first.node)}"
-        yield _failure(f"{check.name}: {BROKEN[check.name]} (first seen {place})")
+            place += f", at {node_display_name(first.node)}"
+        yield _failure_row(f"{check.name}: {BROKEN[check.name]} (first seen {place})")
     else:
-        yield _failure(f"{check.name}: {check.detail}")
+        yield _failure_row(f"{check.name}: {check.detail}")
 
 
-def _others_waiting(check: CheckLine) -> Iterator[Row]:
+def _other_stalled_rows(check: CheckLine) -> Iterator[Row]:
     """Yield rows that name the stalled nodes, except the one in the check's first finding."""
     first, *later = check.findings
     stalls: dict[str, Stall] = {}
@@ -68,7 +68,7 @@ def _others_waiting(check: CheckLine) -> Iterator[Row]:
     if stalls and not first.node:  # the first finding is about the whole network
         yield Row("waiting", stalls.pop(next(iter(stalls))).stuck)
     if stalls:
-        nodes = fit_names([shown_node(node) for node in stalls], NAME_CELLS)
+        nodes = fit_names([node_display_name(node) for node in stalls], NAME_CELLS)
         yield Row("", f"Others that waited include {nodes}.")
 
 
@@ -76,7 +76,7 @@ def _main_failures(failed: Sequence[CheckLine], *, is_forked: bool) -> list[Chec
     """Chooses the failed checks to explain: all that test a user's rules, and then the earliest
     built-in one of each kind (such as safety, liveness or money)."""
     earliest: dict[str, CheckLine] = {}
-    for check in sorted(failed, key=_failed_us):
+    for check in sorted(failed, key=_first_failure_us):
         if check.name in _BUILT_IN:
             earliest.setdefault(check.kind, check)
     if is_forked:
@@ -87,5 +87,5 @@ def _main_failures(failed: Sequence[CheckLine], *, is_forked: bool) -> list[Chec
     return [check for check in failed if check.name not in _BUILT_IN] + list(earliest.values())
 
 
-def _failed_us(check: CheckLine) -> int:
+def _first_failure_us(check: CheckLine) -> int:
     return min((finding.at_us for finding in check.findings), default=0)

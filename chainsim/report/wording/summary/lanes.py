@@ -25,7 +25,7 @@ from chainsim.results.values.service.voters import Exclusion
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.results.values.window import bound_note
 from chainsim.support.text.names import fit_names
-from chainsim.support.text.prose import first_few, single_spaced, times
+from chainsim.support.text.prose import collapse_spaces, first_few, format_times
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.trace.inability import Inability
 from scenarios.schema import Scenario
@@ -84,7 +84,7 @@ class Timeline(NamedTuple):
         "serving", or else "closed", "absent", "impaired" or "blank"."""
         if lane is self.service:
             return list(summary.service.strip(cells)) or ["unknown"] * cells
-        return _strip(summary, lane.periods, cells)
+        return _lane_cell_states(summary, lane.periods, cells)
 
 
 def timeline_of(
@@ -96,7 +96,7 @@ def timeline_of(
         return None
     start, end = clock_time(summary, 0), clock_time(summary, _end_us(summary))
     service = _service_lane(summary, recovery)
-    short_ends = _day(summary, 0) or start, _day(summary, _end_us(summary)) or end
+    short_ends = _date_label(summary, 0) or start, _date_label(summary, _end_us(summary)) or end
     return Timeline(start, end, service, faults, list(_standby_lane(summary)), short_ends)
 
 
@@ -105,11 +105,11 @@ def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
     targets, outages = Targets(summary, scenario), summary.service.outages()
     lanes = []
     for (nodes, phrase), periods in by_deed(summary, targets, scenario, targets.shown).items():
-        what = single_spaced(phrase)  # ``Targets`` omits "was", which leaves a double space.
+        what = collapse_spaces(phrase)  # ``Targets`` omits "was", which leaves a double space.
         when = _when(summary, periods)
         if any(_has_site_switch(summary, period) for period in periods):
             when += " or until a site switch"
-        if effects := _after_effects(summary, periods):
+        if effects := _non_voting_periods(summary, periods):
             is_alone = all(effect.why is Inability.ALONE for effect in effects)
             state = "waited alone for a new leader" if is_alone else "stopped voting"
             affected = list(dict.fromkeys(effect.node for effect in effects))
@@ -149,7 +149,7 @@ def _has_site_switch(summary: RunSummary, fault: FaultLine) -> bool:
     return any(move.node in nodes and from_us < move.at_us < until_us for move in _moves(summary))
 
 
-def _after_effects(summary: RunSummary, periods: Sequence[FaultLine]) -> list[Exclusion]:
+def _non_voting_periods(summary: RunSummary, periods: Sequence[FaultLine]) -> list[Exclusion]:
     """Returns the periods after a fault in which its validators were up again, but did not vote."""
     voters, effects = voters_of(summary), []
     for period in periods:
@@ -217,10 +217,10 @@ def clock_time(summary: RunSummary, at_us: int, since_us: int | None = None) -> 
     clock = summary.clock
     if since_us is not None and clock.date(since_us) == clock.date(at_us):
         return clock.time(at_us)
-    return f"{_day(summary, at_us)} {clock.time(at_us)}".lstrip()
+    return f"{_date_label(summary, at_us)} {clock.time(at_us)}".lstrip()
 
 
-def _day(summary: RunSummary, at_us: int) -> str:
+def _date_label(summary: RunSummary, at_us: int) -> str:
     """Returns a time's date, such as "5 Jan", if the run spans several calendar days; else ""."""
     clock = summary.clock
     local = clock.moment(at_us)
@@ -245,16 +245,16 @@ def _when(summary: RunSummary, periods: Sequence[FaultLine]) -> str:
         words = f"first at {start}, last at {clock_time(summary, until_us, from_us)}"
     else:
         words = f"{start} to {clock_time(summary, until_us, from_us)}"
-    return f"{times(len(periods))} within {words}" if len(periods) > 1 else words
+    return f"{format_times(len(periods))} within {words}" if len(periods) > 1 else words
 
 
-def _strip(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:
+def _lane_cell_states(summary: RunSummary, periods: Sequence[FaultLine], cells: int) -> list[str]:
     """Returns the state of each cell of a fault's lane. Every period takes at least one cell, and
     "absent" overwrites "impaired"."""
     length_us = max(_end_us(summary), 1)
     states = ["serving" if periods else "blank"] * cells
     spans = [(*_span(summary, period), period.kind in ABSENCES) for period in periods]
-    effects = _after_effects(summary, periods)
+    effects = _non_voting_periods(summary, periods)
     for effect in effects:
         # A lane stands for all its nodes, so it shows only the time in which none of them voted.
         current = [other for other in effects if other.covers(effect.from_us)]

@@ -24,7 +24,7 @@ from chainsim.results.values.money.market import auction_overview
 from chainsim.results.values.money.obligations import BREACHES, Obligation
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.branches import scope
-from chainsim.results.wording.settlements import rounded
+from chainsim.results.wording.settlements import format_rounded_amount
 from chainsim.support.text.moments import Clock
 
 STYLES: Final[dict[str, Style]] = {
@@ -38,7 +38,7 @@ EXPORT: Final = "chainsim export --format csv lists all"
 _ANSWERS: Final = {True: Cell("✓ yes", "good"), False: Cell("✗ no", "bad"), None: Cell("○ unknown")}
 
 
-def scoped(title: str, summary: RunSummary) -> str:
+def title_with_branch(title: str, summary: RunSummary) -> str:
     """Returns a table's title; after a fork, it names the one branch that the table covers."""
     return f"{title} {scope(summary.fork)}" if summary.fork else title
 
@@ -59,7 +59,7 @@ def objective_table(summary: RunSummary, recovery: Recovery) -> Table:
 
 def event_table(summary: RunSummary, names: Names) -> Table:
     """Lists events such as licence changes, freezes and refusals, earliest first."""
-    title = scoped("Business events", summary)
+    title = title_with_branch("Business events", summary)
     return Table(title, (">when", "event", "details"), event_rows(summary, names))
 
 
@@ -100,7 +100,7 @@ def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
         # only with the next block, and an idle chain makes none.
         if row.outcome == "unpaid" and row.kind == "payment" and row.due_us is not None:
             lines.append(f"due {clock.at(row.due_us)}")
-        cause = row_wording.attribution(row)
+        cause = row_wording.fault_attribution(row)
         lines.append("(as above)" if cause and cause == previous_cause else cause)
         previous_cause = cause
         outcome = Cell("\n".join(filter(None, lines)), STYLES.get(row.outcome, "warning"))
@@ -109,10 +109,10 @@ def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
         subject = " ".join(filter(None, (row.kind, row.reference, asset)))
         parties = names.account(row.debtor), names.account(row.creditor)
         amounts = "\n".join(row_wording.amounts(details, row))
-        rows.append((*parties, subject, row.series, amounts, *_times(row, clock), outcome))
+        rows.append((*parties, subject, row.series, amounts, *_time_cells(row, clock), outcome))
     notes = [left_out(details.count(*BREACHES) + details.delayed - len(rows), EXPORT)]
     if details.count("unpaid", "late"):
-        notes.append(row_wording.time_scale(details.day_us))
+        notes.append(row_wording.compressed_days_note(details.day_us))
     times = (">due by", ">planned", ">settled or failed")
     columns = ("payer", "payee", "for", "series", ">amount", *times, "outcome")
     note = "\n".join(filter(None, notes))
@@ -120,7 +120,7 @@ def setback_table(summary: RunSummary, names: Names, limit: int) -> Table:
     return Table(title, columns, rows, note, page_only=("series", *times))
 
 
-def _times(row: Obligation, clock: Clock) -> Iterator[str]:
+def _time_cells(row: Obligation, clock: Clock) -> Iterator[str]:
     """Yields three cells: a settlement's deadline, its planned time, and the time at which it
     settled or failed. Each cell has the date on its first line, and the time on its second."""
     day, time = row.due_date, ""
@@ -155,7 +155,11 @@ def credit_table(summary: RunSummary, names: Names, limit: int) -> Table:
         for day in credit.banks[:limit]:
             row = [names.party(day.party), str(day.date or "whole run")]
             for minor in (day.line, day.peak_use, day.overnight):
-                row.append("unknown" if minor is None else rounded(money, minor, day.currency))
+                row.append(
+                    "unknown"
+                    if minor is None
+                    else format_rounded_amount(money, minor, day.currency)
+                )
             rows.append(row)
     columns = ("bank", ">day", ">credit line", ">peak use", ">overnight")
     return Table("Largest uses of intraday credit", columns, rows)
@@ -166,8 +170,8 @@ def change_tables(summary: RunSummary, names: Names, limit: int) -> Iterator[Tab
     effects on parties, and the balances and receipts that differ."""
     if not (changes := summary.changes):
         return
-    headline = [[changes_wording.headline(changes)]]
-    yield Table(scoped("What the faults changed", summary), [""], headline)
+    headline = [[changes_wording.changes_headline(changes)]]
+    yield Table(title_with_branch("What the faults changed", summary), [""], headline)
 
     costs = changes.costs[:limit]
     effects = [(names.party(cost.party), changes_wording.cost(changes, cost)) for cost in costs]

@@ -14,9 +14,9 @@ from chainsim.report.wording.network.fork import side
 from chainsim.report.wording.summary.table import Cell, Table, left_out
 from chainsim.results.values.service.periods import LABELS
 from chainsim.results.values.summary import NodeLine, RunSummary
-from chainsim.support.text.names import shown_node
-from chainsim.support.text.prose import first_few, listed
-from chainsim.support.text.quantities import long_duration, per_second, percent, plural, seconds
+from chainsim.support.text.names import node_display_name
+from chainsim.support.text.prose import first_few, join_with_and
+from chainsim.support.text.quantities import format_rate, long_duration, percent, plural, seconds
 from consensus.declaring.lookup import known
 from scenarios.tables.metrics import METRICS
 
@@ -82,7 +82,7 @@ def fault_table(summary: RunSummary) -> Table:
     for fault in summary.faults:
         nodes = fault.who + fault.at_standbys
         if fault.places:
-            nodes += f": {', '.join(map(shown_node, fault.nodes))}"
+            nodes += f": {', '.join(map(node_display_name, fault.nodes))}"
         lines = [nodes, fault.no_effect and f"did nothing: {fault.no_effect}"]
         lines += [*fault.what_each_did(summary.clock), fault.censorship, fault.note]
         kind = f"{fault.kind}: {fault.behaviour}" if fault.behaviour else fault.kind
@@ -130,7 +130,7 @@ def baseline_table(summary: RunSummary) -> Table:
             values = {name: getattr(pace, field) for name, pace in paces.items()}
             return [Cell(text(v), "", f"beside.{name}.{field}", v) for name, v in values.items()]
 
-        rates = both("throughput_per_hour", per_second)
+        rates = both("throughput_per_hour", format_rate)
         rows.append(["throughput", *rates, summary.throughput_remark])
         for name in ("p50", "p99", "max"):
             disturbed_us, baseline_us = (getattr(pace.finality_us, name) for pace in paces.values())
@@ -166,7 +166,7 @@ def watcher_table(summary: RunSummary) -> Table:
             parts.append(f"that block was {age} old at the end")
         troubles = []
         if watcher.outdated:
-            troubles.append(f"out of date: {listed(first_few(watcher.outdated))}")
+            troubles.append(f"out of date: {join_with_and(first_few(watcher.outdated))}")
         if watcher.skipped:
             troubles.append(f"{plural(watcher.skipped, 'block')} skipped")
         if watcher.liars:

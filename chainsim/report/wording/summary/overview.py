@@ -8,18 +8,18 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from chainsim.report.wording.names import Names, names_of
-from chainsim.report.wording.story.cost import explanations
+from chainsim.report.wording.story.cost import setback_explanations
 from chainsim.report.wording.story.facts import Story, story_of
 from chainsim.report.wording.story.opening import opening
 from chainsim.report.wording.story.result_line import result_line
 from chainsim.report.wording.summary.details import details
 from chainsim.report.wording.summary.findings import findings
 from chainsim.report.wording.summary.lanes import Timeline, timeline_of
-from chainsim.report.wording.summary.rows import figures, unexpected
+from chainsim.report.wording.summary.rows import figures, unexpected_result_rows
 from chainsim.report.wording.summary.table import Row
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.values.window import lengthening
-from chainsim.support.text.parties import with_labels
+from chainsim.results.values.window import lengthened_run_note
+from chainsim.support.text.parties import with_party_labels
 from chainsim.support.text.prose import sentences
 from chainsim.support.text.quantities import long_duration, plural
 from consensus.declaring.lookup import PROTOCOLS
@@ -54,31 +54,31 @@ def overview_of(
     """Returns the overview of a run. The parties' names come from ``names``, or else from the
     ``scenario``; without either, only validators have names."""
     names = names or names_of(summary, scenario)
-    labelled, story = with_labels(summary, summary.party_names), story_of(summary, names)
+    labelled, story = with_party_labels(summary, summary.party_names), story_of(summary, names)
     phrases = opening(labelled, story, names)
     # The figures omit the topics that the opening covers, and add the causes that it leaves out.
     topics = {phrase.topic for phrase in phrases}
-    causes = [cause.text for cause in explanations(story, phrases) if cause.is_main]
+    causes = [cause.text for cause in setback_explanations(story, phrases) if cause.is_main]
     heading = story.fork.heading if story.fork else ""
     return Overview(
-        setting=_setting(summary),
+        setting=_describe_run_setup(summary),
         opening=f"{heading} {sentences(phrase.text for phrase in phrases)}".strip(),
         timeline=timeline_of(summary, story.recovery, scenario),
-        steps=list(unexpected(labelled, names)),
-        figures=_distinct(list(figures(labelled, scenario, topics, causes))),
+        steps=list(unexpected_result_rows(labelled, names)),
+        figures=_distinct_rows(list(figures(labelled, scenario, topics, causes))),
         findings=findings(summary),
         verdict=result_line(labelled),
-        details=_distinct(list(details(summary, story, names, scenario, phrases))),
+        details=_distinct_rows(list(details(summary, story, names, scenario, phrases))),
         story=story,
     )
 
 
-def _distinct(rows: list[Row]) -> list[Row]:
+def _distinct_rows(rows: list[Row]) -> list[Row]:
     """Drops empty and duplicate rows, such as the same note on two periods of a fault."""
     return [row for row in dict.fromkeys(rows) if row.text]
 
 
-def _setting(summary: RunSummary) -> str:
+def _describe_run_setup(summary: RunSummary) -> str:
     """Names the network, the measured time and the seed."""
     # The size is that of the first validator set. The table of business events has later changes.
     founders = [node for node in summary.nodes if not node.terms or node.terms[0].from_height <= 1]
@@ -88,7 +88,7 @@ def _setting(summary: RunSummary) -> str:
     if summary.world == "processes":
         time += " of real processes"
     # If an added fault made the run longer than planned, say so. The date then doesn't fit.
-    if lengthened := lengthening(summary.service):
+    if lengthened := lengthened_run_note(summary.service):
         time += f" ({lengthened})"
     elif summary.clock.is_real and summary.world != "processes":
         time += f" from {summary.clock.date(0)}"

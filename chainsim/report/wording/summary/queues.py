@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from chainsim.results.values.money.market import Queues
 from chainsim.support.text.amounts import amount
-from chainsim.support.text.quantities import ppm_percent, seconds
+from chainsim.support.text.quantities import format_ppm_percent, seconds
 from scenarios.values.money import Decimals
 from scenarios.values.units import PPM
 
@@ -31,5 +31,5 @@ def queue_rows(queues: Queues, gap: str, decimals: Decimals) -> Iterator[tuple[s
             yield "time queued", gap.join(f"{name} {seconds(us)}" for name, us in times.items())
     for currency, cash in queues.liquidity.items():
         used, settled = (amount(n, currency, decimals=decimals) for n in (cash.used, cash.settled))
-        share = ppm_percent(PPM * cash.used // cash.settled)
+        share = format_ppm_percent(PPM * cash.used // cash.settled)
         yield "queue liquidity", f"{used} to settle {settled} of queued payments ({share})"

@@ -47,16 +47,21 @@ from typing import Final, Literal, NamedTuple
 from msgspec import UNSET
 
 from chainsim.report.wording.names import Names
-from chainsim.report.wording.network.faults import moment
+from chainsim.report.wording.network.faults import format_moment
 from chainsim.report.wording.network.fork import side
 from chainsim.report.wording.network.permissions import holdings
 from chainsim.report.wording.network.steady_load import brief_load_text, load_text
 from chainsim.report.wording.outcome.concerns import UNTESTED, UNTESTED_LIMIT, business_wait
-from chainsim.report.wording.outcome.harms import on_branch
-from chainsim.report.wording.outcome.remarks import losses, missed_aside, remarks, uncounted_wait
+from chainsim.report.wording.outcome.harms import with_branch_prefix
+from chainsim.report.wording.outcome.remarks import (
+    advisory_miss_notes,
+    losses,
+    remarks,
+    uncounted_wait_notes,
+)
 from chainsim.report.wording.outcome.shortfalls import shortfall_clause
 from chainsim.report.wording.outcome.steps import failed_steps
-from chainsim.report.wording.outcome.verdict import still_waiting
+from chainsim.report.wording.outcome.verdict import open_request_warnings
 from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.story.cost import MIN_DELAY_US
@@ -70,16 +75,16 @@ from chainsim.results.judging.tolerance import voters_of
 from chainsim.results.values.acts import Act
 from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.money.totals import COLUMN_OF, Breach
-from chainsim.results.values.service.periods import spans_of
+from chainsim.results.values.service.periods import absence_spans
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
-from chainsim.results.values.window import bound_note, labelled
+from chainsim.results.values.window import bound_note, labelled_figure
 from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import entry_failure
 from chainsim.support.text.holder_limits import excess
 from chainsim.support.text.holder_limits import figure as limit_figure
-from chainsim.support.text.names import fit_names, shown_node
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.names import fit_names, node_display_name
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, long_rounded_us, plural, seconds
 from chainsim.trace.inability import Inability
 from consensus.declaring.lookup import known
@@ -112,7 +117,7 @@ SHOWN_ELSEWHERE: Final = (
 """The concerns that get no ``warning`` row, because the timeline or other rows show them."""
 
 
-def unexpected(summary: RunSummary, names: Names) -> Iterator[Row]:
+def unexpected_result_rows(summary: RunSummary, names: Names) -> Iterator[Row]:
     """Yields rows on what ended unexpectedly: the first failed step of each root cause, then the
     unmet expectations, and last the steps that failed only because an earlier one did."""
     if summary.ended == "interrupted":
@@ -141,19 +146,19 @@ def figures(
     ``causes`` explains the losses that the opening leaves unexplained.
     """
     yield from load_rows(summary)
-    yield Row("blocks", _blocks(summary), Topic.PERFORMANCE)
-    yield Row("finality", _finality(summary), Topic.PERFORMANCE)
-    yield Row("settled", _settled(summary))
+    yield Row("blocks", _blocks_text(summary), Topic.PERFORMANCE)
+    yield Row("finality", _finality_text(summary), Topic.PERFORMANCE)
+    yield Row("settled", _settlement_counts_text(summary))
     # The first shortfall is the worst, and the opening may have reported it.
     for shortfall in summary.shortfalls[1:] if "shortfall" in reported else summary.shortfalls:
-        text = on_branch(summary, shortfall_clause(shortfall, summary.clock))
+        text = with_branch_prefix(summary, shortfall_clause(shortfall, summary.clock))
         yield Row("shortfall", text, Topic.WARNING, "warning")
-    yield from _losses(summary)
+    yield from _loss_rows(summary)
     for limit in (summary.highlights or Highlights()).above_limits or ():
-        yield Row("limit", on_branch(summary, excess(limit)), Topic.LOSS, "warning")
+        yield Row("limit", with_branch_prefix(summary, excess(limit)), Topic.LOSS, "warning")
     yield from _early_warnings(summary, reported)
     if "overnight" not in reported:
-        owed = on_branch(summary, credit_wording.overnight_explained(summary.money))
+        owed = with_branch_prefix(summary, credit_wording.explain_overnight_credit(summary.money))
         yield Row("overnight", owed, Topic.LOSS, "warning")
     yield from _delayed(summary)
     yield from validator_rows.outage_rows(summary, scenario)
@@ -164,22 +169,24 @@ def figures(
     yield from validator_rows.censorship_rows(summary)
     yield from validator_rows.divergence_rows(summary)
     yield from (Row("cause", text, Topic.CAUSE) for text in causes)
-    yield from _lost_service(summary)
-    yield Row("validators", GAP.join(_states(summary, summary.nodes)))
+    yield from _lost_service_rows(summary)
+    yield Row("validators", GAP.join(_abnormal_state_phrases(summary, summary.nodes)))
     if summary.unserved and "unserved" not in reported:
-        who = listed(first_few(line.party for line in summary.unserved))
+        who = join_with_and(first_few(line.party for line in summary.unserved))
         yield Row("waited", f"{who}: {business_wait(summary.unserved)}", Topic.WARNING, "warning")
     for text in _warnings(summary, reported):
         yield Row("warning", text, Topic.WARNING, "warning")
     if summary.culprits and not summary.fork:
-        yield Row("evidence", f"signed proof that {listed(first_few(summary.culprits))} cheated")
+        yield Row(
+            "evidence", f"signed proof that {join_with_and(first_few(summary.culprits))} cheated"
+        )
     # A refusal only shows that a rule worked, so it comes after warnings and proofs of cheating.
-    yield from _limit_refusals(summary)
-    yield Row("observers", GAP.join(_states(summary, summary.observers)))
+    yield from _limit_refusal_rows(summary)
+    yield Row("observers", GAP.join(_abnormal_state_phrases(summary, summary.observers)))
     yield from _idle_faults(summary)
     yield from _auctions(summary)
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
-    yield Row("refused", _refused(summary), Topic.ROUTINE)
+    yield Row("refused", _refusal_counts_text(summary), Topic.ROUTINE)
     yield from (Row("note", text) for text in (*losses(summary), *remarks(summary)))
 
 
@@ -194,7 +201,7 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
         if is_behind or load.was_served_slowly or (is_first and load.arrivals > 1):
             text = brief_load_text(load)
             if is_tested:
-                text = load_text(load, summary.measured, partial(moment, summary))
+                text = load_text(load, summary.measured, partial(format_moment, summary))
             if len(loads) > 1:
                 text = f"workload[{load.workload}]: {text}"
             # On a full screen, the topic decides whether this row is dropped in favour of losses.
@@ -204,9 +211,9 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
 
 def _early_warnings(summary: RunSummary, reported: Container[str]) -> Iterator[Row]:
     # Warnings about what the run did not test come early, because nothing else shows these gaps.
-    yield from (Row("set aside", text, Topic.WARNING) for text in missed_aside(summary))
-    yield Row("not planned", _unplanned(summary), Topic.WARNING, "warning")
-    yield from _untested(summary)
+    yield from (Row("set aside", text, Topic.WARNING) for text in advisory_miss_notes(summary))
+    yield Row("not planned", _unplanned_payments_text(summary), Topic.WARNING, "warning")
+    yield from _untested_fault_rows(summary)
     for phrase in warnings(summary):
         if phrase.topic == "liveness-not-judged" and phrase.topic not in reported:
             yield Row("warning", phrase.text, Topic.WARNING, "warning")
@@ -238,28 +245,28 @@ def _auctions(summary: RunSummary) -> Iterator[Row]:
             yield Row("auction", f"{sale.series}: {share} figures as published")
 
 
-def _unplanned(summary: RunSummary) -> str:
+def _unplanned_payments_text(summary: RunSummary) -> str:
     """Names the coupons and redemptions that fell due only because ``--fault`` lengthened the
     run."""
     payments = (summary.highlights or Highlights()).unplanned or ()
     named = [f"the {due.kind} of {due.series} on {due.due_date}" for due in payments]
-    return f"{listed(first_few(named))} fell due in the added time" if named else ""
+    return f"{join_with_and(first_few(named))} fell due in the added time" if named else ""
 
 
-def _untested(summary: RunSummary) -> Iterator[Row]:
+def _untested_fault_rows(summary: RunSummary) -> Iterator[Row]:
     """Yields a row on the faults during which no request was pending, and a row on the scenario's
     limits on outages that held only because no fault tested them."""
     if faults := untested_faults(summary):
         named = first_few(f"{fault.kind}{_who_and_when(summary, fault)}" for fault in faults)
-        yield Row("untested", f"{listed(named)} {UNTESTED}", Topic.WARNING, "warning")
+        yield Row("untested", f"{join_with_and(named)} {UNTESTED}", Topic.WARNING, "warning")
     if titles := first_few(line.title for line in summary.expectations if line.untested):
-        text = f"the limit on {listed(titles)}: {UNTESTED_LIMIT}"
+        text = f"the limit on {join_with_and(titles)}: {UNTESTED_LIMIT}"
         yield Row("untested", text, Topic.WARNING, "warning")
 
 
 def _who_and_when(summary: RunSummary, fault: FaultLine) -> str:
     who = f" of {fit_names(fault.places or fault.nodes, NAME_CELLS)}" if fault.nodes else ""
-    return who + (f" at {moment(summary, fault.from_us)}" if fault.began else "")
+    return who + (f" at {format_moment(summary, fault.from_us)}" if fault.began else "")
 
 
 class _LostTime(NamedTuple):
@@ -277,7 +284,7 @@ class _LostTime(NamedTuple):
     """Each failed entry node, with the way in which it failed."""
 
 
-def _lost_service(summary: RunSummary) -> Iterator[Row]:
+def _lost_service_rows(summary: RunSummary) -> Iterator[Row]:
     """Yields rows on the time that parties lost while the others were served, the longest first."""
     service = summary.service
     slowed = [client for client in service.clients if (client.entry_us or 0) >= NOTABLE_ENTRY_US]
@@ -296,11 +303,11 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
         lost = _LostTime(
             length_us=lost_us or entry_us,
             was_served=not lost_us,
-            has_outage=lost_us < spans_of(real_gaps).within(0, service.length_us),
+            has_outage=lost_us < absence_spans(real_gaps).within(0, service.length_us),
             entry_us=long_rounded_us(entry_us),
             entry_nodes=tuple((client.entry_nodes or {}).items()) if entry_us else (),
         )
-        alike.setdefault(lost, []).append(shown_node(client.id))
+        alike.setdefault(lost, []).append(node_display_name(client.id))
     for lost, ids in sorted(alike.items(), reverse=True):
         words = long_duration(lost.length_us)
         if lost.has_outage:
@@ -313,11 +320,11 @@ def _lost_service(summary: RunSummary) -> Iterator[Row]:
         yield Row("waited" if lost.was_served else "no service", f"{who}: {words}", Topic.WARNING)
 
 
-def _losses(summary: RunSummary) -> Iterator[Row]:
+def _loss_rows(summary: RunSummary) -> Iterator[Row]:
     """Yields rows on the value that escaped an order, failed, was late, is open or is stranded."""
     money = summary.money
     if escaped := wording.escaped_value(money):
-        yield Row("escaped", on_branch(summary, escaped), Topic.LOSS, "warning")
+        yield Row("escaped", with_branch_prefix(summary, escaped), Topic.LOSS, "warning")
     columns: list[Literal[Breach, "open"]] = ["failed", "late", "open"]
     # If the faults caused only lateness, that row comes first.
     if not any(line.caused("failed") for line in money.totals):
@@ -330,17 +337,19 @@ def _losses(summary: RunSummary) -> Iterator[Row]:
                 text = wording.attributed(money, text, column, ", due to the faults")
             if column == "failed" and money.blocked:
                 text += f"; of the total, {wording.blocked(money)}"
-            text += _planned_time(summary, column)
-            yield Row(wording.heading(money, column, summary.is_cut_short), text, Topic.LOSS)
+            text += _planned_time_suffix(summary, column)
+            yield Row(wording.column_heading(money, column, summary.is_cut_short), text, Topic.LOSS)
     if money.count("extra"):  # it offsets what failed because of the faults
         yield Row("extra", wording.extra(money), Topic.LOSS, "warning")
     for firm in (summary.highlights or Highlights()).custody or ():
         if firm.is_stranded:
-            text = on_branch(summary, f"{holdings(firm.holdings, summary)} at {firm.custodian}")
+            text = with_branch_prefix(
+                summary, f"{holdings(firm.holdings, summary)} at {firm.custodian}"
+            )
             yield Row("stranded", text, Topic.LOSS, "warning")
 
 
-def _limit_refusals(summary: RunSummary) -> Iterator[Row]:
+def _limit_refusal_rows(summary: RunSummary) -> Iterator[Row]:
     """Yields a row for each holding limit (such as a cap per investor) that blocked a purchase. The
     row describes the first such purchase, and gives the limit's value at that time."""
     by_limit: dict[object, list[Act]] = {}
@@ -361,10 +370,10 @@ def _limit_refusals(summary: RunSummary) -> Iterator[Row]:
             text += f", when {name} was {limit_figure(name, first.limit_value)}"
         if (count := first.count + sum(act.count for act in others)) > 1:
             text += f" (the first of {count:,} refusals)"
-        yield Row("limit", on_branch(summary, text), Topic.REFUSAL)
+        yield Row("limit", with_branch_prefix(summary, text), Topic.REFUSAL)
 
 
-def _planned_time(summary: RunSummary, column: Literal[Breach, "open"]) -> str:
+def _planned_time_suffix(summary: RunSummary, column: Literal[Breach, "open"]) -> str:
     """Says when the failed, late or open settlements should have happened: "; planned for 10:00" or
     "; due on …". Returns "" if the summary doesn't have the details of all of them."""
     rows = [row for row in summary.money.details.worst if COLUMN_OF.get(row.outcome) == column]
@@ -383,9 +392,9 @@ def _warnings(summary: RunSummary, reported: Container[str]) -> Iterator[str]:
         if phrase.topic not in SHOWN_ELSEWHERE and phrase.topic not in reported:
             yield phrase.text
     yield from verb_warnings(summary)
-    yield from still_waiting(summary)
+    yield from open_request_warnings(summary)
     yield from (line.note for line in summary.expectations if line.note)
-    yield wording.queue_overflow(summary.money)
+    yield wording.queue_overflow_phrase(summary.money)
     yield wording.SOURCES[summary.money.source] if summary.money.totals else ""
     for watcher in summary.watchers:
         if watcher.stopped:
@@ -396,7 +405,7 @@ def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
     """Groups the summary's figures by display row; returns each row's text by its label."""
     rows: dict[str, list[str]] = {}
     for figure in summary.shown("row"):
-        text = labelled(figure, summary.service, summary.virtual_time_us)
+        text = labelled_figure(figure, summary.service, summary.virtual_time_us)
         text += bound_note(figure.name, summary.faults)
         rows.setdefault(figure.metric.row, []).append(text)
     if summary.service.unknown_us:
@@ -406,7 +415,7 @@ def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
     return {row: gap.join(words) for row, words in rows.items()}
 
 
-def _finality(summary: RunSummary) -> str:
+def _finality_text(summary: RunSummary) -> str:
     # A load test's own row has the percentiles. Those of all transactions would differ a little.
     repeated = PERCENTILES if any(load.is_tested for load in summary.load.steady) else ()
     words = GAP.join(
@@ -421,10 +430,10 @@ def _finality(summary: RunSummary) -> str:
     is_counted = wait and not summary.service.clients and wait.max <= (summary.finality_us.max or 0)
     if wait and outage and is_counted and wait.max > outage.length_us:
         words += f",\nincluding up to {seconds(wait.max)} that a step waited for earlier steps"
-    return ";\n".join(filter(None, (words, *uncounted_wait(summary))))
+    return ";\n".join(filter(None, (words, *uncounted_wait_notes(summary))))
 
 
-def _blocks(summary: RunSummary) -> str:
+def _blocks_text(summary: RunSummary) -> str:
     work = summary.transactions
     # Blocks may also hold probes (empty test transactions), hence "user transaction".
     final = plural(work.final, "user transaction")
@@ -443,7 +452,7 @@ def _blocks(summary: RunSummary) -> str:
     return words + (f" ({attempted} attempted)" if attempted > changes else "")
 
 
-def _settled(summary: RunSummary) -> str:
+def _settlement_counts_text(summary: RunSummary) -> str:
     """Returns the row that counts the settlements, such as "9 of 10 settled, 1 late; …"."""
     money = summary.money
     if not money.totals:
@@ -474,7 +483,7 @@ def _settled(summary: RunSummary) -> str:
     return f"{words}, measured {scope(summary.fork)}" if summary.fork else words
 
 
-def _refused(summary: RunSummary) -> str:
+def _refusal_counts_text(summary: RunSummary) -> str:
     """Returns the text that counts the ledger's refusals, such as "2 steps, as expected · 5
     transactions in all"."""
     verbs = (line for line in summary.expectations if line.subject == "verb" and line.applicable)
@@ -486,7 +495,7 @@ def _refused(summary: RunSummary) -> str:
     return GAP.join(words)
 
 
-def _states(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
+def _abnormal_state_phrases(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
     """Yields phrases such as "v1 down" for the nodes that ended the run in an abnormal state."""
     states: dict[str, list[str]] = {}
     voters = voters_of(summary)

@@ -12,20 +12,20 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from chainsim.report.wording.business import counted, noun_of
-from chainsim.report.wording.network.faults import moment
+from chainsim.report.wording.network.faults import format_moment
 from chainsim.report.wording.outcome.recovery import interruptions
 from chainsim.report.wording.summary.table import Row, Topic
-from chainsim.results.judging.outcome import gravely_censored, outcome_of
+from chainsim.results.judging.outcome import outcome_of, serious_censorship
 from chainsim.results.judging.tolerance import censoring_faults, voters_of, worst_coalition
 from chainsim.results.values.service.periods import Outage, Period
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.wording.changes import entry_failure
 from chainsim.support.text.names import names
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.trace.inability import Inability
-from nodes.byzantine import traits_of
+from nodes.byzantine import behaviour_traits
 from scenarios.derived_facts import conduct
 from scenarios.schema import Scenario
 
@@ -42,13 +42,13 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
     origin = outage.origin
     which = "in the longest stop, " if len(outages) > 1 else ""
     if origin.state == "no-quorum":
-        yield Row("no quorum", which + _shortage(summary, origin, scenario))
+        yield Row("no quorum", which + _quorum_shortage_text(summary, origin, scenario))
     elif origin.state == "no-leader":
         yield Row("no leader", which + origin.reason.worded("; ", is_over=outage.is_over))
     elif origin.state == "stalled":
         # Older releases recorded only the text of a cause.
         cause = origin.reason.worded("; ", is_over=outage.is_over) or origin.cause
-        yield Row("stalled", which + (cut_off_by(outage) or cause))
+        yield Row("stalled", which + (cut_off_cause(outage) or cause))
     waits = [outage.doubled for outage in outages if outage.doubled]
     if doubled := max(waits, key=lambda period: period.length_us, default=None):
         timeout = long_duration(doubled.reason.timeout_us)
@@ -58,7 +58,7 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
         yield Row("time-out", text)
 
 
-def _shortage(summary: RunSummary, period: Period, scenario: Scenario | None) -> str:
+def _quorum_shortage_text(summary: RunSummary, period: Period, scenario: Scenario | None) -> str:
     """Compares the validators that could vote in a period without a quorum with those needed."""
     voters = voters_of(summary)
     if voters.spare_at(period.from_us) >= 0:  # older releases didn't record who could vote
@@ -88,7 +88,7 @@ def leader_rows(summary: RunSummary) -> Iterator[Row]:
         text = f"all could lead, as the first validators included none of the list ({listed})"
     for validators in sets:
         is_in_force = not set(summary.leaders).isdisjoint(validators.members)
-        since = moment(summary, validators.from_us)
+        since = format_moment(summary, validators.from_us)
         if was_in_force and not is_in_force:
             text += f"; from {since} all could, as the validator set had no listed one"
         elif is_in_force and not was_in_force:
@@ -97,7 +97,7 @@ def leader_rows(summary: RunSummary) -> Iterator[Row]:
     yield Row("leaders", text)
 
 
-def cut_off_by(outage: Outage, name: Callable[[str], str] = str) -> str:
+def cut_off_cause(outage: Outage, name: Callable[[str], str] = str) -> str:
     """The cause of an outage in which no party could reach the ledger; empty for any other."""
     reason = outage.origin.reason
     if reason.kind != "clients-cut-off":
@@ -155,7 +155,7 @@ def censorship_rows(summary: RunSummary) -> Iterator[Row]:
         return
     noun, is_one = noun_of(entry.type for entry in entries), sum(e.count for e in entries) == 1
     if deceived := [entry for entry in entries if entry.faked or entry.deceived]:
-        who = listed(first_few(entry.party for entry in deceived))
+        who = join_with_and(first_few(entry.party for entry in deceived))
         what = counted(1, noun) if is_one else f"{noun}s"
         is_never_executed = all((entry.faked or 0) >= (entry.deceived or 0) for entry in deceived)
         fate = "no block contains" if is_never_executed else "had not been executed"
@@ -168,12 +168,15 @@ def censorship_rows(summary: RunSummary) -> Iterator[Row]:
         text = f"the {noun} reached the ledger after {length}, and was refused"
     elif all(entry.accepted == entry.count for entry in entries):
         text = f"the ledger accepted {'the' if is_one else 'every'} {noun} in the end"
-        if not any(map(gravely_censored, faults)):  # otherwise a warning states the wait
+        if not any(map(serious_censorship, faults)):  # otherwise a warning states the wait
             text += f", after {length}" if is_one else f", after up to {length}"
     else:
         share = "only some" if any(entry.accepted for entry in entries) else "none"
         text = f"by the end, the ledger had accepted {share} of the {noun}s"
-    if any(fault.censored and traits_of(fault.behaviour).ONLY_DECEIVES_CLIENTS for fault in faults):
+    if any(
+        fault.censored and behaviour_traits(fault.behaviour).ONLY_DECEIVES_CLIENTS
+        for fault in faults
+    ):
         text += "; no client accepted a false confirmation"
     yield Row("censored", text)
 
@@ -183,12 +186,17 @@ def divergence_rows(summary: RunSummary) -> Iterator[Row]:
     for line in summary.divergences:
         if line.noticed_us is not None:
             until = "for good" if line.node in summary.muted else "until its data was replaced"
-            end = f"noticed at {moment(summary, line.noticed_us)}, and stopped voting {until}"
+            end = (
+                f"noticed at {format_moment(summary, line.noticed_us)}, and stopped voting {until}"
+            )
         elif line.replaced_us is not None:
-            end = f"had the correct ledger again at {moment(summary, line.replaced_us)}, unnoticed"
+            end = (
+                f"had the correct ledger again at {format_moment(summary, line.replaced_us)}, "
+                "unnoticed"
+            )
         else:
             end = "never noticed"
         error = f"wrong balance of {line.account} in block {line.height:,}"
-        error += f", at {moment(summary, line.at_us)}"
+        error += f", at {format_moment(summary, line.at_us)}"
         finals = f"{plural(line.finals, 'transaction')} became final meanwhile"
         yield Row("diverged", f"{line.node}: {error}; {end}; {finals}", Topic.DIVERGENCE)

@@ -22,7 +22,7 @@ from chainsim.results.judging.remedy import (
     Verdict,
     unblocked,
 )
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import long_duration, seconds
 
 ShowAmount = Callable[[int, str], str]
@@ -62,7 +62,7 @@ def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change")
     for group in groups:
         # Sort delays last, so that the limit drops them before it drops any amount of money.
         shown += sorted(group, key=lambda shift: shift.figure == "mean_delay")[:MAX_SHIFTS]
-    words += [_shift(shift, show, names_asset=len(judgement.assets) > 1) for shift in shown]
+    words += [_shift_clause(shift, show, names_asset=len(judgement.assets) > 1) for shift in shown]
     stated = {shift.asset for shift in shown if shift.figure == "overnight_credit"}
     for asset, minor in judgement.overnight.items():
         if asset not in stated:
@@ -72,7 +72,7 @@ def clauses(judgement: Judgement, show: ShowAmount, subject: str = "the change")
     if judgement.offset:
         words.append("that change in late value doesn't count, because late is better than never")
     if rest := [shift.asset for shift in shifts if shift not in shown]:
-        words.append(f"more figures changed in {listed(list(dict.fromkeys(rest)))}")
+        words.append(f"more figures changed in {join_with_and(list(dict.fromkeys(rest)))}")
     if not judgement.has_delay:
         words.append("the mean delay was not recorded, so only values are compared")
     return words
@@ -86,7 +86,7 @@ def _non_redundant(group: Sequence[Shift]) -> list[Shift]:
     ]
 
 
-def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
+def _shift_clause(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
     """Returns the clause on one shift. With ``names_asset``, a delay says which asset it is for."""
     noun = NOUNS[shift.figure]
     if shift.is_urgent:
@@ -94,9 +94,9 @@ def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
     if shift.figure == "mean_delay":
         if names_asset:
             noun += f" in {shift.asset}"
-        before, after = map(_delay, (shift.before, shift.after))
+        before, after = map(_format_delay, (shift.before, shift.after))
         if before == after:  # both were rounded to the same minute
-            before, after = map(exact_delay, (shift.before, shift.after))
+            before, after = map(format_exact_delay, (shift.before, shift.after))
     else:
         before = show(shift.before, shift.asset)
         after = show(shift.after, shift.asset)
@@ -105,14 +105,14 @@ def _shift(shift: Shift, show: ShowAmount, *, names_asset: bool) -> str:
     return f"the {noun} {verb} from {before} to {bounded(after, shift.after_at_least)}"
 
 
-def _delay(us: int) -> str:
+def _format_delay(us: int) -> str:
     """Formats a delay: exactly below 5 min, and rounded above. ``long_duration`` gives short delays
     in seconds, and a fall from "5 min" to "181 s" would look like a rise."""
     minutes = (us + 500_000) // 60_000_000  # whole minutes, after rounding to the second
-    return exact_delay(us) if minutes < 5 else long_duration(us)
+    return format_exact_delay(us) if minutes < 5 else long_duration(us)
 
 
-def exact_delay(us: int) -> str:
+def format_exact_delay(us: int) -> str:
     """Formats a delay to the nearest second, such as ``1 h 2 min 5 s``."""
     minutes, rest = divmod((us + 500_000) // 1_000_000, 60)
     if not minutes:
@@ -126,7 +126,7 @@ def bounded(text: str, at_least: bool) -> str:
     return f"at least {text}" if at_least else text
 
 
-def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _delay) -> str:
+def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _format_delay) -> str:
     """Describes the harm in one run, as in ``5.00 EUR unsettled and a mean delay of at least 2 h``.
     Returns "" if all values are zero, and the mean delay is at most a second."""
     words = []
@@ -146,4 +146,4 @@ def losses(harm: Harm, show: ShowAmount, show_delay: Callable[[int], str] = _del
             delay = bounded(show_delay(part.mean_delay_us), part.delay_at_least)
             asset = f" in {part.asset}" if len(harm) > 1 else ""
             words.append(f"a mean delay of {delay}{asset}")
-    return listed(words)
+    return join_with_and(words)

@@ -12,7 +12,7 @@ from datetime import date
 from typing import Any, Final
 
 from chainsim.report.wording.variants.settings import Settings, entry_noun, field_of, noun
-from chainsim.support.text.prose import abridged, first_few, listed
+from chainsim.support.text.prose import abridge_list, first_few, join_with_and
 from chainsim.support.text.quantities import plural
 from scenarios.syntax.raw import Raw
 
@@ -25,7 +25,7 @@ _KEYWORDS: Final = {
 """Phrases for the words that some fields take in place of a table or an array."""
 
 
-def standby_site(city: str, after: str) -> str:
+def standby_site_phrase(city: str, after: str) -> str:
     """The phrase for a standby site, given the words for its city and its delay."""
     return f"a standby site in {city} after {after}"
 
@@ -46,7 +46,7 @@ class ValueWords:
         if isinstance(value, dict):
             return self._table(path, value)
         if isinstance(value, list):
-            return self._array(path, value, rivals)
+            return self._describe_array(path, value, rivals)
         if isinstance(value, bool):
             return "on" if value else "off"
         text = value.isoformat() if isinstance(value, date) else str(value)
@@ -60,7 +60,7 @@ class ValueWords:
         field = field_of(path)
         if field == "standby" and table.keys() == {"city", "after"}:
             city, after = (self.of(f"{path}.{name}", table[name]) for name in ("city", "after"))
-            return standby_site(city, after)
+            return standby_site_phrase(city, after)
         if "file" in table:  # its other fields have the file's content
             return str(table["file"])
         head = " ".join(str(table[name]) for name in ("kind", "id") if name in table)
@@ -69,13 +69,13 @@ class ValueWords:
         if "city" in table:
             head = f"{head} in {self.of('city', table['city'])}".lstrip()
         details = [
-            self._field(f"{path}.{name}", value)
+            self._describe_field(f"{path}.{name}", value)
             for name, value in table.items()
             if name not in ("kind", "id", "city")
         ]
-        return " with ".join(filter(None, (head, listed(details)))) or "the defaults"
+        return " with ".join(filter(None, (head, join_with_and(details)))) or "the defaults"
 
-    def _field(self, path: str, value: object) -> str:
+    def _describe_field(self, path: str, value: object) -> str:
         words = self.of(path, value)
         if field_of(path) == "standby":  # its phrase names the field
             return words
@@ -83,16 +83,16 @@ class ValueWords:
             return plural(len(str(value).strip().splitlines()), "line") + " of text"
         return f"{noun(path)} ({words})" if isinstance(value, dict) else f"{noun(path)} {words}"
 
-    def _array(self, path: str, items: list[Any], rivals: Sequence[object]) -> str:
+    def _describe_array(self, path: str, items: list[Any], rivals: Sequence[object]) -> str:
         if items and all(isinstance(item, dict) for item in items):
             return self._entries(
                 path, items, [rival for rival in rivals if isinstance(rival, list)]
             )
         words = [self.of(f"{path}[{index}]", item) for index, item in enumerate(items)]
-        words = abridged(words, MAX_ITEMS)
+        words = abridge_list(words, MAX_ITEMS)
         if field_of(path) == "via":  # a client tries them in this order
             return " then ".join(words) or "direct access to all validators"
-        return listed(words) or "none"
+        return join_with_and(words) or "none"
 
     def _entries(self, path: str, entries: list[Raw], rivals: Sequence[list[Any]]) -> str:
         """Describes an array of tables by its length, and by the entries that are not the same in
@@ -132,7 +132,7 @@ def _identity(entry: Raw) -> tuple[object, object]:
     return entry.get("kind"), entry.get("id")
 
 
-def distinct_words(settings: Settings, path: str, values: Sequence[object]) -> list[str]:
+def distinct_value_phrases(settings: Settings, path: str, values: Sequence[object]) -> list[str]:
     """Returns a phrase for each of the ``values`` of one setting, such that no two are equal. Times
     and amounts are rounded, unless that would make two phrases alike."""
     phrases: list[str] = []

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from chainsim.report.wording.names import city_name, own_system, unique_roles
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.moments import Clock
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
 from scenarios.market.raw_genesis import RawGenesis
@@ -121,9 +121,9 @@ class Settings:
 
     def name(self, path: str) -> str:
         """A setting's name without an article: ``close of auction march``."""
-        return " of ".join(filter(None, self._parts(path)))
+        return " of ".join(filter(None, self._name_parts(path)))
 
-    def _parts(self, path: str) -> list[str]:
+    def _name_parts(self, path: str) -> list[str]:
         """Returns the words for a setting's field, and then for each entry that contains it,
         innermost first: ``["close", "auction march"]``."""
         here: Any = self._document
@@ -140,7 +140,7 @@ class Settings:
                 # When the setting is the entry's own id, kind or name, identify the entry by
                 # number.
                 is_named = isinstance(here, dict) and steps[position] not in ("id", "kind", "name")
-                owners.insert(0, self._owner(fields[-1], step, here if is_named else {}))
+                owners.insert(0, self._container_name(fields[-1], step, here if is_named else {}))
                 fields = []
         return [" ".join(map(noun, fields)), *owners]
 
@@ -154,7 +154,7 @@ class Settings:
                 if index < len(ids):
                     action = f"moving {self.node(ids[index])}'s server"
             case *_, int(), "standby":
-                holder = self._parts(path)[1]
+                holder = self._name_parts(path)[1]
                 if not isinstance(new.stated, dict):
                     return f"removing the standby site of {holder}"
                 instead = f" instead of {old.phrase}" if isinstance(old.stated, dict) else ""
@@ -175,10 +175,13 @@ class Settings:
         index = int(position)
         entry = self._document[array][index]
         if array != "faults":
-            return self._entry(array, index, entry)
+            return self._entry_name(array, index, entry)
         words = [entry["kind"]]
         for preposition, targets in targets_of(entry).items():
-            words += [preposition, listed(first_few(self.value("node", node) for node in targets))]
+            words += [
+                preposition,
+                join_with_and(first_few(self.value("node", node) for node in targets)),
+            ]
         for field in ("at", "for", "until"):
             if field in entry:
                 words += [field, self.value(field, entry[field])]
@@ -195,16 +198,16 @@ class Settings:
             return parse_moment(text) or self._clock.rounded(parse_duration(text))
         return text
 
-    def _owner(self, array: str, index: int, entry: Raw) -> str:
+    def _container_name(self, array: str, index: int, entry: Raw) -> str:
         """Names the entry that contains a setting. If a scenario has only one workload of some
         kind, that is enough to name it, as in "the auction"."""
         if array == "workload" and entry.get("kind") and not entry.get("id"):
             kinds = [other.get("kind") for other in self._document[array] if other]
             if kinds.count(entry["kind"]) == 1:
                 return f"the {entry['kind'].replace('-', ' ')}"
-        return self._entry(array, index, entry)
+        return self._entry_name(array, index, entry)
 
-    def _entry(self, array: str, index: int, entry: Raw) -> str:
+    def _entry_name(self, array: str, index: int, entry: Raw) -> str:
         """Names an entry by its id or, if it has none, by its position, counted from 1."""
         kind, id_ = _SINGULARS.get(array, array), entry.get("id")
         if id_ and kind in ("party", "validator"):

@@ -55,7 +55,7 @@ class _Solver:
         for group, linked in groups:
             key = (group, linked, min(cap, group.bit_count()))
             if key not in self._known:
-                self._known[key] = self._condition(*key, depth)
+                self._known[key] = self._branch_on_unit(*key, depth)
             total = add(self._known[key], total, cap)
             self._steps += (key[2] + 1) * (cap + 1) + len(units)
         return total
@@ -78,10 +78,10 @@ class _Solver:
                 groups.append((group, linked))
         return [(group, tuple(sorted(linked))) for group, linked in groups]
 
-    def _condition(self, mask: int, units: tuple[int, ...], cap: int, depth: int) -> Counts:
+    def _branch_on_unit(self, mask: int, units: tuple[int, ...], cap: int, depth: int) -> Counts:
         """The distribution for one group: the weighted sum of two cases, in which a chosen city or
         owner is up or down."""
-        chosen = self._choose(mask, units)
+        chosen = self._choose_branch_unit(mask, units)
         unit, covered = self._layout.shared[chosen]
         rest = tuple(index for index in units if index != chosen)
         size, down = (covered & mask).bit_count(), unit.down
@@ -90,7 +90,7 @@ class _Solver:
             total[min(count, cap)] += down * p
         return total
 
-    def _choose(self, mask: int, units: tuple[int, ...]) -> int:
+    def _choose_branch_unit(self, mask: int, units: tuple[int, ...]) -> int:
         """Choose the unit to branch on next: one that covers all of ``mask``, if there is one.
 
         Otherwise count the cities and the owners that have several validators. Take the largest

@@ -5,9 +5,9 @@ is up. The hours follow from failure and repair rates, without simulation. ``uni
 validators, cities and owners that can fail, and an ``JointOutage`` stops some validators together.
 ``halt`` is the number of failed validators at which the quorum is lost.
 
-``cases`` splits the calculation by which cities with standby sites are down, so that the outages
-within a case are independent. Probabilities are complex numbers, whose imaginary part carries a
-failure rate (see ``model``); only the real part is used here.
+``standby_cases`` splits the calculation by which cities with standby sites are down, so that the
+outages within a case are independent. Probabilities are complex numbers, whose imaginary part
+carries a failure rate (see ``model``); only the real part is used here.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from math import prod
 
 from chainsim.results.figures.downtime import exact
 from chainsim.results.figures.downtime.model import YEAR_HOURS, JointOutage, Layout, Unit
-from chainsim.results.figures.downtime.standby import NEGLIGIBLE, cases
+from chainsim.results.figures.downtime.standby import NEGLIGIBLE, standby_cases
 from scenarios.tables.standby_spec import Standby
 
 
@@ -33,15 +33,15 @@ def leaderless_hours(
     if len(leaders) >= halt:  # losing all leaders then loses the quorum too
         return 0.0
     share = 0.0
-    for case in cases(units, standbys):
+    for case in standby_cases(units, standbys):
         ways = _ways_to_stop(leaders, case.probability.real, frozenset(), case.outages)
         for probability, down, undecided in ways:
             if len(down) < halt:
-                share += probability * _keeps_quorum(ids, down, undecided, halt)
+                share += probability * _quorum_probability(ids, down, undecided, halt)
     return share * YEAR_HOURS
 
 
-def fully_led_hours(
+def all_leaders_up_hours(
     ids: Sequence[str],
     leaders: Sequence[str],
     units: Sequence[Unit],
@@ -50,11 +50,11 @@ def fully_led_hours(
 ) -> float:
     """The expected yearly time in which all ``leaders`` are up, and so is a quorum of ``ids``."""
     share, leading = 0.0, frozenset(leaders)
-    for case in cases(units, standbys):
+    for case in standby_cases(units, standbys):
         of_leaders = [outage for outage in case.outages if leading.intersection(outage.validators)]
         of_others = [outage for outage in case.outages if leading.isdisjoint(outage.validators)]
         all_up = case.probability.real * prod(1 - outage.down.real for outage in of_leaders)
-        share += all_up * _keeps_quorum(ids, frozenset(), of_others, halt)
+        share += all_up * _quorum_probability(ids, frozenset(), of_others, halt)
     return share * YEAR_HOURS
 
 
@@ -81,7 +81,7 @@ def _ways_to_stop(
         probability -= with_outage  # The later cases are those without this outage.
 
 
-def _keeps_quorum(
+def _quorum_probability(
     ids: Sequence[str], down: frozenset[str], undecided: Sequence[JointOutage], halt: int
 ) -> float:
     """The probability that a quorum is up, if the validators ``down`` have failed and each of the

@@ -59,7 +59,7 @@ class JointOutage(NamedTuple):
     down: complex
 
 
-def units_of(members: Sequence[Validator], reliability: Reliability) -> tuple[Unit, ...]:
+def failure_units_of(members: Sequence[Validator], reliability: Reliability) -> tuple[Unit, ...]:
     """List the validators, cities and owners of ``members`` that have failure and repair times.
     The default for owners doesn't apply to a validator that only owns itself."""
     units = []

@@ -46,7 +46,7 @@ class Combination(NamedTuple):
 def largest(layout: Layout) -> list[tuple[float, Combination]]:
     """The sets of failed cities and owners that most often cost the quorum, each with its part of
     that probability, largest first."""
-    combinations = _search(layout, _tails(layout), lambda ranked: ranked[:BEAM])
+    combinations = _search_combinations(layout, _tail_bounds(layout), lambda ranked: ranked[:BEAM])
     parts = [
         ((combination.probability * layout.halts(combination.mask)).real, combination)
         for combination in combinations
@@ -56,18 +56,18 @@ def largest(layout: Layout) -> list[tuple[float, Combination]]:
 
 def estimate(layout: Layout, seed: int) -> tuple[complex, float]:
     """An estimate of P(no quorum), and the half-width of its 95 % confidence interval."""
-    keep, tails = partial(_resample, Stream(seed, "downtime")), _tails(layout)
+    keep, tails = partial(_resample, Stream(seed, "downtime")), _tail_bounds(layout)
     totals = [
         sum(
             (combination.probability * layout.halts(combination.mask) for combination in sample), 0j
         )
-        for sample in (_search(layout, tails, keep) for _ in range(REPEATS))
+        for sample in (_search_combinations(layout, tails, keep) for _ in range(REPEATS))
     ]
     error = STUDENT_95 * stdev(total.real for total in totals) / REPEATS**0.5
     return sum(totals) / REPEATS, error
 
 
-def _tails(layout: Layout) -> list[list[float]]:
+def _tail_bounds(layout: Layout) -> list[list[float]]:
     """Return ``tails``, where ``tails[i][k]`` bounds the probability of losing the quorum if units
     0 to i have taken down k validators. It is only an upper bound, because a validator that is in
     several failed units is counted for each."""
@@ -81,7 +81,7 @@ def _tails(layout: Layout) -> list[list[float]]:
     return tails[::-1]
 
 
-def _search(
+def _search_combinations(
     layout: Layout, tails: list[list[float]], keep: Callable[[list[Combination]], list[Combination]]
 ) -> list[Combination]:
     """Build the combinations unit by unit. ``keep`` prunes the ranked list after each unit."""

@@ -34,7 +34,7 @@ class Case(NamedTuple):
     outages: list[JointOutage]
 
 
-def cases(units: Sequence[Unit], standbys: Mapping[str, Standby]) -> Iterator[Case]:
+def standby_cases(units: Sequence[Unit], standbys: Mapping[str, Standby]) -> Iterator[Case]:
     """Yield the cases of validators with these ``standbys``; without any, there is only one."""
     cities = {standby.city for standby in standbys.values()}
     hosts = [unit for unit in units if unit.kind == "city" and unit.name in cities]

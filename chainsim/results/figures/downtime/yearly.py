@@ -33,9 +33,9 @@ from chainsim.results.figures.downtime.model import (
     JointOutage,
     Layout,
     Unit,
-    units_of,
+    failure_units_of,
 )
-from chainsim.results.figures.downtime.standby import Case, cases
+from chainsim.results.figures.downtime.standby import Case, standby_cases
 from chainsim.results.figures.validators.coalitions import to_halt
 from consensus.types import Bound
 from scenarios.schema import Validator
@@ -159,7 +159,7 @@ def no_quorum(
     standbys: Mapping[str, Standby] = {},
 ) -> NoQuorum:
     """The expected yearly time in which ``ids`` lack a quorum; ``seed`` is for sampling."""
-    return _down_together(ids, units, standbys, to_halt(len(ids), fault_model), seed)
+    return _joint_downtime(ids, units, standbys, to_halt(len(ids), fault_model), seed)
 
 
 def entry_downtime(
@@ -169,8 +169,8 @@ def entry_downtime(
     ids = tuple(node.id for node in nodes)
     hours: float = YEAR_HOURS  # if the parties have no node left
     if nodes:
-        units, standbys = units_of(nodes, reliability), standbys_of(nodes)
-        hours = _down_together(ids, units, standbys, len(ids), seed).hours_per_year
+        units, standbys = failure_units_of(nodes, reliability), standbys_of(nodes)
+        hours = _joint_downtime(ids, units, standbys, len(ids), seed).hours_per_year
     return EntryDowntime(nodes=ids, parties=parties, hours_per_year=hours)
 
 
@@ -179,7 +179,7 @@ def standbys_of(nodes: Sequence[Validator]) -> dict[str, Standby]:
     return {node.id: node.second_site for node in nodes if node.second_site}
 
 
-def _down_together(
+def _joint_downtime(
     ids: Sequence[str], units: Sequence[Unit], standbys: Mapping[str, Standby], halt: int, seed: int
 ) -> NoQuorum:
     """The expected yearly time in which at least ``halt`` of the nodes are down."""
@@ -189,7 +189,7 @@ def _down_together(
     hours: dict[Contributor, float] = defaultdict(float)
     # Each case is one combination of standby cities that are down. Probabilities are complex: the
     # imaginary part carries the rate of outages, scaled by ``STEP`` (see ``model``).
-    for case in cases(units, standbys):
+    for case in standby_cases(units, standbys):
         layout = Layout(ids, case.outages, halt)
         solved = exact.no_quorum(layout)
         probability, spread = sampling.estimate(layout, seed) if solved is None else (solved, 0.0)

@@ -27,7 +27,7 @@ from typing import Final, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.comparison.harm import business_of
+from chainsim.results.comparison.harm import business_key
 from chainsim.results.figures.harm.turns import Senders, Turns, senders_of
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.obligations import FAILURES
@@ -147,8 +147,8 @@ def _waits_in(table: SettlementTable, valuation: Valuation) -> Iterator[HeldAmou
     expected, actual = _flows(table, valuation)
     debts = _debts(table)
     for (business, asset), flow in expected.items():
-        owed = _capped(flow, debts[business]) if business in debts else flow
-        yield from _waits(asset, owed, actual.get((business, asset), []))
+        owed = _cap_flow(flow, debts[business]) if business in debts else flow
+        yield from _match_waits(asset, owed, actual.get((business, asset), []))
 
 
 def _debts(table: SettlementTable) -> dict[Hashable, int]:
@@ -162,7 +162,7 @@ def _debts(table: SettlementTable) -> dict[Hashable, int]:
     for row in table.rows:
         if row.kind not in ("coupon", "redemption"):
             continue
-        business = business_of(row, 0)
+        business = business_key(row, 0)
         debts.setdefault(business, 0)
         if not row.is_owed:
             continue
@@ -177,7 +177,7 @@ def _debts(table: SettlementTable) -> dict[Hashable, int]:
     return {business: minor for business, minor in debts.items() if business not in unknown}
 
 
-def _capped(flow: _Flow, limit: int) -> _Flow:
+def _cap_flow(flow: _Flow, limit: int) -> _Flow:
     """The earliest settlements of a flow, up to a total of ``limit``."""
     capped = []
     for at_us, minor, intended_us, senders in sorted(flow):
@@ -198,7 +198,7 @@ def _flows(
         if row.is_routine_refund:
             continue
         for account, twin in row.comparisons.items():
-            business = business_of(row, next(positions))
+            business = business_key(row, next(positions))
             plan = table.intended_us(row), senders_of(table, row, account)
             if twin.settled_us is not None:
                 for asset, minor in row.by_asset(account, twin.value, valuation):
@@ -209,7 +209,7 @@ def _flows(
     return expected, actual
 
 
-def _waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[HeldAmount]:
+def _match_waits(asset: str, expected: _Flow, actual: _Flow) -> Iterator[HeldAmount]:
     """Yields the waits of one business by matching its expected amounts with its settled ones,
     oldest first. What never settled waits until ``NEVER_US``."""
     arrivals = iter(sorted(actual))

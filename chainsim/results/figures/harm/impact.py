@@ -19,9 +19,9 @@ from typing import Final
 
 from msgspec import UNSET
 
-from chainsim.results.figures.money.totals import escaped_rows, usage
+from chainsim.results.figures.money.totals import escaped_rows, liquidity_usage
 from chainsim.results.history.request_log import RequestRow
-from chainsim.results.tables.requests.held_back import waits_for_orders
+from chainsim.results.tables.requests.held_back import steps_held_for_orders
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
@@ -97,10 +97,10 @@ def impacts(
 
     for row in table.rows:
         for account in row.comparisons:
-            harm = _harm(row, account)
+            harm = _harmed_amount(row, account)
             if harm == 0:
                 continue
-            is_own = _is_own(table, row, account, requests.planned, away)
+            is_own = _is_senders_own_harm(table, row, account, requests.planned, away)
             for asset, minor in row.by_asset(account, harm, valuation):
                 tally = tallies[valuation.unit_of(asset)]
                 tally.assets.add(asset)
@@ -117,13 +117,13 @@ def impacts(
 
     # The simulator holds some steps back until a delayed order has arrived. Those had no chance to
     # escape, so the escaped value is only a lower bound.
-    for _, _, row in waits_for_orders(scenario, requests, table):
+    for _, _, row in steps_held_for_orders(scenario, requests, table):
         for account in row.blocked_by:
             for asset, _ in row.by_asset(account, row.value(account), valuation):
                 tallies[valuation.unit_of(asset)].escaped_at_least = True
 
     # Liquidity is summed by day, because the same cash can serve again on the next one.
-    for need in usage(table):
+    for need in liquidity_usage(table):
         if need.extra:
             tally = tallies[valuation.unit_of(need.currency)]
             tally.assets.add(need.currency)
@@ -132,7 +132,7 @@ def impacts(
     return tuple(tallies[unit].impact(unit, valuation) for unit in valuation.ordered(tallies))
 
 
-def _harm(row: Movement, account: str) -> int | None:
+def _harmed_amount(row: Movement, account: str) -> int | None:
     """The amount of a row that the faults made fail, be late or stay open; None if unknown."""
     comparison = row.comparisons[account]
     if row.outcome == "open" and comparison.effect == "lost":
@@ -151,7 +151,7 @@ def _absences(requests: Requests, scenario: Scenario) -> Mapping[str, Spans]:
     return away
 
 
-def _is_own(
+def _is_senders_own_harm(
     table: SettlementTable,
     row: Movement,
     account: str,

@@ -155,7 +155,7 @@ def _harms(
 def waited_us(table: SettlementTable, row: Movement) -> int | None:
     """The time from a row's start to its settlement, or else to the scenario's end.
     None if it was not to settle within the scenario."""
-    start_us = row.plan.start_us or planned_time(table, row)
+    start_us = row.plan.start_us or planned_settlement_us(table, row)
     if start_us is None or row.outcome not in COLUMN_OF:
         return None
     if (settled_us := row.settled_us) is not None:
@@ -167,7 +167,7 @@ def waited_us(table: SettlementTable, row: Movement) -> int | None:
     return table.end_us - start_us if start_us <= table.end_us else None
 
 
-def planned_time(table: SettlementTable, row: Movement) -> int | None:
+def planned_settlement_us(table: SettlementTable, row: Movement) -> int | None:
     """When a row was to settle; None in a deployment, which has no plan."""
     if not table.clock.timed:
         return None

@@ -16,14 +16,14 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.results import body_in
+from chainsim.checks.results import transaction_body_of
 from chainsim.results.figures.highlights.steps import is_incidental, verb_of
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
 from chainsim.support.text.amounts import Units, amount
-from chainsim.support.text.holder_limits import stated_changes
+from chainsim.support.text.holder_limits import describe_limit_changes
 from chainsim.support.text.receipts import readable
 from chainsim.support.text.refusals import HOLDERS, limit_in
 from consensus.messages import Request
@@ -41,7 +41,7 @@ MAX_ALIKE: Final = 8
 """Larger groups of similar acts are merged, so that the summary doesn't grow with the run."""
 
 
-def acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, ...]:
+def notable_acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, ...]:
     """The acts of a run, apart from those of attacking clients."""
     groups = defaultdict[object, list[Act]](list)
     for act in _single_acts(result, attackers):
@@ -53,9 +53,9 @@ def acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, ...]:
         if len(alike) <= MAX_ALIKE:
             acts += alike
         elif alike[0].limit == HOLDERS:  # The summary gives the first one's buyer and amount.
-            acts += (alike[0], _merged(alike[1:]))
+            acts += (alike[0], _merge_acts(alike[1:]))
         else:
-            acts.append(_merged(alike))
+            acts.append(_merge_acts(alike))
     return tuple(acts)
 
 
@@ -89,7 +89,7 @@ class _Deliveries:
     def of(self, request: Request, lapse_code: str = "") -> Iterator[Leg]:
         """Yields the request's own transfers or, if it has none, those of the trade or sale that it
         names. With ``lapse_code``, the latter count only if they lapsed with that code."""
-        body = body_in(request)
+        body = transaction_body_of(request)
         if body is None:
             return
         for leg in body.legs():
@@ -159,13 +159,13 @@ def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) 
     def owner_of(account: str) -> str | None:
         return table.accounts[account].owner if account in table.accounts else None
 
-    body = body_in(request)
+    body = transaction_body_of(request)
     if isinstance(body, tx.SeriesRestrict):
-        return replace(act, series=body.series, detail=stated_changes(body))
+        return replace(act, series=body.series, detail=describe_limit_changes(body))
     if isinstance(body, tx.SeriesHalt | tx.SeriesResume):
         return replace(act, series=body.series)
     if isinstance(body, tx.VaultReport):
-        return replace(act, series=body.series, detail=_reported(body, table))
+        return replace(act, series=body.series, detail=_stock_report_text(body, table))
     act = replace(act, subject=_subject(body), amounts=_amounts(body, table))
     if isinstance(body, tx.Transfer | tx.ForcedTransfer) and is_move(body, owner_of):
         target = table.accounts[body.target]
@@ -176,7 +176,7 @@ def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) 
     return None
 
 
-def _reported(report: tx.VaultReport, table: SettlementTable) -> str:
+def _stock_report_text(report: tx.VaultReport, table: SettlementTable) -> str:
     if report.amount is None:
         return "stock confirmed"
     return f"stock of {amount(report.amount, '', table.units[report.series])}"
@@ -195,7 +195,7 @@ def _amounts(body: tx.Body | None, table: SettlementTable) -> tuple[AssetTotal, 
     return ()
 
 
-def _merged(acts: Sequence[Act]) -> Act:
+def _merge_acts(acts: Sequence[Act]) -> Act:
     """Merges similar acts into one. It names a sender or subject only if all have the same."""
 
     def shared(names: set[str]) -> str:

@@ -16,7 +16,7 @@ from typing import get_args
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from chainsim.results.figures.highlights.acts import acts_of
+from chainsim.results.figures.highlights.acts import notable_acts_of
 from chainsim.results.figures.highlights.order_fates import order_fate
 from chainsim.results.figures.highlights.permissions import (
     LicenceChanges,
@@ -26,11 +26,11 @@ from chainsim.results.figures.highlights.permissions import (
 from chainsim.results.figures.highlights.steps import (
     early_refusals,
     is_incidental,
-    tallies,
+    step_tallies,
     verb_business,
 )
 from chainsim.results.figures.measures import wait_of
-from chainsim.results.figures.money.loss_attribution import Portion, ground_of, portions
+from chainsim.results.figures.money.loss_attribution import Portion, ground_of, split_by_origin
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.figures.validators.membership_votes import contested_votes
 from chainsim.results.history.receipts import Receipts
@@ -56,10 +56,10 @@ from chainsim.results.values.money.clock import BusinessClock
 from chainsim.results.values.money.obligations import BREACHES, Kind
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import Spans
-from nodes.byzantine import is_users
+from nodes.byzantine import is_user_attack
 from nodes.hostile_clients import ATTACKS
 from nodes.ledger import transactions as tx
-from nodes.ledger.outcomes.custody import Custody, custodian_of, custody_of, is_stranded
+from nodes.ledger.outcomes.custody import Custody, custodian_of, custody_by_firm, is_stranded
 from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_NONCE, OK
 from nodes.ledger.values.receipts import NETTING
 from nodes.ledger.values.records import LOST_LICENCES
@@ -74,7 +74,7 @@ def highlights_of(result: RunResult) -> Highlights:
     requests = result.measures.tables.requests
     table = result.measures.tables.settlements
     steps = requests.planned
-    attacks = tuple(_attacks(result, steps))
+    attacks = tuple(_client_attacks(result, steps))
     attackers = {attack.client for attack in attacks}
     results = Counter(
         (receipt.type, receipt.code)
@@ -92,15 +92,15 @@ def highlights_of(result: RunResult) -> Highlights:
         for move in history.moves
     )
     fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
-    completion, omits_blocked = _completion(result)
+    completion, omits_blocked = _judge_completion(result)
     licence_changes = _licence_changes(result)
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
-        licences=_licences(steps),
+        licences=_firms_by_licence_state(steps),
         licence_changes=tuple(licence_changes) or UNSET,
-        frozen=_frozen(steps, table),
-        abandoned=_abandoned(steps),
-        moved=_moved(table),
+        frozen=_frozen_totals(steps, table),
+        abandoned=_abandoned_trade_counts(steps),
+        moved=_moved_due_date_counts(table),
         nettings=sum(int(dict(receipt.data)["payments"]) > 1 for receipt in nettings),
         attacks=attacks,
         culprits=history.culprits,
@@ -114,17 +114,17 @@ def highlights_of(result: RunResult) -> Highlights:
         moves=tuple(moves) or UNSET,
         divergences=tuple(_divergences(history, requests)) or UNSET,
         attack_waits=_attack_waits(result) or UNSET,
-        oldest_open=_oldest_open(result) or UNSET,
+        oldest_open=_oldest_open_request(result) or UNSET,
         unserved=result.unserved or UNSET,
         membership_votes=tuple(contested_votes(result)) or UNSET,
-        steps=tallies(requests) or UNSET,
+        steps=step_tallies(requests) or UNSET,
         verb_business=verb_business(result) or UNSET,
         early_refusals=early_refusals(result) or UNSET,
         failed_issues=failed_issues(requests, Receipts(result.chain)) or UNSET,
-        custody=tuple(_left_behind(licence_changes, table)) or UNSET,
-        taken_over=tuple(_taken_over(table)) or UNSET,
+        custody=tuple(_holdings_left_behind(licence_changes, table)) or UNSET,
+        taken_over=tuple(_holdings_taken_over(table)) or UNSET,
         withdrawn_admissions=tuple(_withdrawn_admissions(requests)) or UNSET,
-        acts=acts_of(result, attackers),
+        acts=notable_acts_of(result, attackers),
         above_limits=result.above_limits or UNSET,
         shortfalls=result.shortfalls or UNSET,
         unplanned=result.unplanned or UNSET,
@@ -133,11 +133,13 @@ def highlights_of(result: RunResult) -> Highlights:
     )
 
 
-def _oldest_open(result: RunResult) -> OpenRequest | None:
+def _oldest_open_request(result: RunResult) -> OpenRequest | None:
     """The first sent request without a result, if the scenario has a Byzantine behaviour written by
     the user, which may have censored it. Otherwise None."""
     faults = result.scenario.faults if result.scenario else ()
-    if not any(isinstance(fault, ByzantineFault) and is_users(fault.behaviour) for fault in faults):
+    if not any(
+        isinstance(fault, ByzantineFault) and is_user_attack(fault.behaviour) for fault in faults
+    ):
         return None
     requests = result.measures.tables.requests
     for row in requests.open:
@@ -150,7 +152,7 @@ def _attack_waits(result: RunResult) -> AttackWaits | None:
     """How long requests waited during Byzantine attacks, and how long without the faults."""
     attacks = Spans.merged(_attack_spans(result))
     tables = result.measures.tables
-    rows = list(_held_up(attacks, tables.of_workload.requests)) if attacks else []
+    rows = list(_held_up_requests(attacks, tables.of_workload.requests)) if attacks else []
     during_us = [us for us in map(tables.requests.finality_us, rows) if us is not None]
     if not during_us:
         return None
@@ -187,7 +189,7 @@ def _attack_spans(result: RunResult) -> Iterator[tuple[int, int]]:
             yield change.from_us, change.until_us
 
 
-def _held_up(attacks: Spans, requests: Requests) -> Iterator[RequestRow]:
+def _held_up_requests(attacks: Spans, requests: Requests) -> Iterator[RequestRow]:
     """Yield the requests that were open during an attack, and those that queued up behind them:
     one act can stop the ledger for a whole time-out."""
     backlog_until_us = 0
@@ -200,7 +202,7 @@ def _held_up(attacks: Spans, requests: Requests) -> Iterator[RequestRow]:
             yield row
 
 
-def _licences(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:
+def _firms_by_licence_state(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:
     """Maps each licence state to the firms that were put into it."""
     firms: dict[str, list[str]] = {}
     for step in steps:
@@ -211,7 +213,7 @@ def _licences(steps: Sequence[RequestRow]) -> dict[str, tuple[str, ...]]:
     return {state: tuple(dict.fromkeys(ids)) for state, ids in firms.items()}
 
 
-def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[AssetTotal, ...]:
+def _frozen_totals(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[AssetTotal, ...]:
     """The total amount of each asset that successful FREEZE orders named."""
     sums = Counter[str]()
     for step in steps:
@@ -224,7 +226,7 @@ def _frozen(steps: Sequence[RequestRow], table: SettlementTable) -> tuple[AssetT
     )
 
 
-def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:
+def _abandoned_trade_counts(steps: Sequence[RequestRow]) -> dict[str, int]:
     """Counts the trades that were cancelled after a refused attempt to settle, by refusal code."""
     refusals: dict[str, str] = {}
     counts = Counter[str]()
@@ -239,14 +241,14 @@ def _abandoned(steps: Sequence[RequestRow]) -> dict[str, int]:
     return dict(counts)
 
 
-def _moved(table: SettlementTable) -> dict[Kind, int]:
+def _moved_due_date_counts(table: SettlementTable) -> dict[Kind, int]:
     """Counts, by kind, the settlements whose due date was moved."""
     # A coupon that is paid in batches has several rows.
     moved = {(row.kind, row.series, row.reference) for row in table.rows if row.due.is_moved}
     return dict(Counter(kind for kind, _, _ in sorted(moved)))
 
 
-def _attacks(result: RunResult, steps: Sequence[RequestRow]) -> Iterator[Attack]:
+def _client_attacks(result: RunResult, steps: Sequence[RequestRow]) -> Iterator[Attack]:
     """Yields, for each Byzantine client, how many of its unplanned requests succeeded and
     failed."""
     attackers = [node for fault in result.faults if fault.kind in ATTACKS for node in fault.nodes]
@@ -275,7 +277,7 @@ def _licence_changes(result: RunResult) -> list[LicenceChange]:
     return licences.changes
 
 
-def _left_behind(
+def _holdings_left_behind(
     changes: Sequence[LicenceChange], table: SettlementTable
 ) -> Iterator[Custody[AssetTotal]]:
     """Yields the final holdings at each custodian that lost its licence during the run."""
@@ -318,7 +320,7 @@ def _withdrawn_admissions(requests: Requests) -> Iterator[tuple[str, int]]:
             yield node, requests.ended_us(vote)
 
 
-def _taken_over(table: SettlementTable) -> Iterator[Custody[AssetTotal]]:
+def _holdings_taken_over(table: SettlementTable) -> Iterator[Custody[AssetTotal]]:
     """Yields the holdings that investors moved to each new custodian, in order of arrival."""
     arrivals = ((leg.target, leg.asset, leg.amount) for leg in table.moves)
     firms = {firm.custodian: firm for firm in _custody(arrivals, table)}
@@ -332,10 +334,10 @@ def _custody(
     def total(minor: int, asset: str) -> AssetTotal:
         return AssetTotal(asset, table.units.get(asset, ""), minor)
 
-    return custody_of(table.parties, table.accounts, amounts, total)
+    return custody_by_firm(table.parties, table.accounts, amounts, total)
 
 
-def _completion(result: RunResult) -> tuple[Completion, bool]:
+def _judge_completion(result: RunResult) -> tuple[Completion, bool]:
     """Judges whether the settlements due on days with outages were completed.
 
     Those that an authority's order blocked are left out; the second result says if there are any.
@@ -345,7 +347,7 @@ def _completion(result: RunResult) -> tuple[Completion, bool]:
     table = result.measures.tables.settlements
     stopped = result.service.spans(*OUTAGE_STATES)
     outages = (*stopped, *_absences_of_opener(result.measures.tables.requests, stopped))
-    days = Spans.merged(_whole_days(table.clock, *outage) for outage in outages)
+    days = Spans.merged(_extend_to_business_days(table.clock, *outage) for outage in outages)
     verdicts: set[Completion] = {"complete"}
     omits_blocked = False
     for row in table.rows:
@@ -355,13 +357,13 @@ def _completion(result: RunResult) -> tuple[Completion, bool]:
             midnight_us = table.clock.cut_off(row.plan.at_us)
             if row.settled_us > midnight_us and midnight_us - 1 in stopped:
                 verdicts.add("missed")
-        if row.outcome not in (*BREACHES, "open") or _decided_us(row) not in days:
+        if row.outcome not in (*BREACHES, "open") or _due_or_failed_us(row) not in days:
             continue
         if row.outcome == "open":
             verdicts.add("unknown")
             continue
         for account in row.amounts:
-            for part in portions(row, account, table):
+            for part in split_by_origin(row, account, table):
                 if part.account in part.row.blocked_by and part.origin != "faults":
                     omits_blocked = True  # an authority meant it not to settle
                 else:
@@ -382,7 +384,7 @@ def _absences_of_opener(requests: Requests, stopped: Spans) -> Iterator[tuple[in
                 yield absence
 
 
-def _whole_days(clock: BusinessClock, from_us: int, until_us: int) -> tuple[int, int]:
+def _extend_to_business_days(clock: BusinessClock, from_us: int, until_us: int) -> tuple[int, int]:
     """Extend an outage to its business days. A row may be due at the very end of its day, so each
     day is shifted by a microsecond."""
     if from_us < (end_us := clock.end_of_day_at(from_us)):  # or else it began on a closed day
@@ -390,7 +392,7 @@ def _whole_days(clock: BusinessClock, from_us: int, until_us: int) -> tuple[int,
     return from_us, clock.end_of_day_at(until_us - 1) + 1
 
 
-def _decided_us(row: Movement) -> int:
+def _due_or_failed_us(row: Movement) -> int:
     """When a row fell due, or failed if that was earlier."""
     return min(filter(None, (row.due.at_us, row.ended_us)), default=row.plan.at_us or 0)
 
@@ -406,7 +408,7 @@ def _completion_for(part: Portion, table: SettlementTable, stopped: Spans) -> Co
         return "apart" if part.origin == "anyway" else "missed"
     ground, code = ground_of(part.row, table)
     is_kept_out = ground == "not-received" or code == E_DEADLINE
-    return "missed" if is_kept_out and _decided_us(part.row) - 1 in stopped else "unknown"
+    return "missed" if is_kept_out and _due_or_failed_us(part.row) - 1 in stopped else "unknown"
 
 
 def _divergences(history: History, requests: Requests) -> Iterator[Divergence]:

@@ -24,7 +24,7 @@ from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import FaultLine
 from nodes.byzantine.coalition import removed_by
 from nodes.ledger.values.codes import E_QUORUM
-from scenarios.faults import traits_of
+from scenarios.faults import fault_class
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, ProactiveRecovery
@@ -50,24 +50,24 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
         if fault.hits_both_sites:
             line = replace(line, standbys=nodes_with_standby(scenario, line.nodes))
         if isinstance(fault, Partition):
-            return replace(line, groups=sides_of(fault, validators))
+            return replace(line, groups=partition_sides(fault, validators))
         if isinstance(fault, ByzantineFault):
             if fault.traits.DEFENDS_MEMBERS and (refusers := _refusers(line, requests)):
                 line = replace(line, refusers=refusers, nothing="")
             if fault.traits.CENSORS:
                 line = replace(line, censored=censored_in(line, fault, requests, censorship))
             return replace(line, behaviour=fault.behaviour)
-        if line.kind == "remove-validator" and (refusers := _defeated_by(line, requests)):
+        if line.kind == "remove-validator" and (refusers := _removal_blockers(line, requests)):
             return replace(line, refusers=refusers, nothing="")
         if isinstance(fault, Crash):
-            return _until_return(line, fault, history)
+            return _extend_over_failed_boots(line, fault, history)
         return line
 
     lines = map(completed, fault_periods(requests))
-    return tuple(part for line in lines for part in until_restarts(line, history))
+    return tuple(part for line in lines for part in cut_at_restarts(line, history))
 
 
-def until_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
+def cut_at_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
     """Yields a fault's period, cut short for the nodes that a ``restart`` fault brought back from a
     crash or power loss. Nodes that come back at different times get separate lines."""
     by_end: dict[int | None, list[str]] = {}
@@ -107,7 +107,7 @@ def revived_crashes(history: History) -> set[int]:
         line.index
         for line in history.faults
         if line.until_us is None
-        and all(part.until_us is not None for part in until_restarts(line, history))
+        and all(part.until_us is not None for part in cut_at_restarts(line, history))
     }
 
 
@@ -144,10 +144,10 @@ def _is_tested(line: FaultLine, requests: Requests) -> bool:
     """Whether a fault's period overlaps a request or an outage, or left a validator not voting."""
     if not line.began:
         return False
-    if issubclass(traits_of(line.kind), _REQUEST_FAULTS) or _has_after_effect(line, requests):
+    if issubclass(fault_class(line.kind), _REQUEST_FAULTS) or _has_after_effect(line, requests):
         return True
     history = requests.history
-    parts = until_restarts(line, history)
+    parts = cut_at_restarts(line, history)
     until_us = max(NEVER_US if part.until_us is None else part.until_us for part in parts)
     # A node may need longer to return than its fault lasts.
     stops = (stop for node in line.nodes for stop in history.stops.get(node, ()))
@@ -183,7 +183,7 @@ def _refusers(line: FaultLine, requests: Requests) -> tuple[str, ...]:
     return tuple(node for node in line.nodes if node in refusers)
 
 
-def _defeated_by(removal: FaultLine, requests: Requests) -> tuple[str, ...]:
+def _removal_blockers(removal: FaultLine, requests: Requests) -> tuple[str, ...]:
     """Returns the validators that refused to sign a removal, if the ledger rejected it for that."""
     if not removal.nothing:
         return ()
@@ -194,12 +194,12 @@ def _defeated_by(removal: FaultLine, requests: Requests) -> tuple[str, ...]:
     return ()
 
 
-def _until_return(line: FaultLine, crash: Crash, history: History) -> FaultLine:
+def _extend_over_failed_boots(line: FaultLine, crash: Crash, history: History) -> FaultLine:
     """Extend a crash while its validators refuse to boot because they lost their record of
     votes."""
     if line.until_us is None:
         return line
-    back_us = {node: _back_us(node, line.until_us, crash, history) for node in line.nodes}
+    back_us = {node: _running_again_us(node, line.until_us, crash, history) for node in line.nodes}
     if lost := [node for node in line.nodes if back_us[node] == NEVER_US]:
         note = f"{', '.join(lost)} can't return: a key whose votes are lost may not vote again"
         note += "; rejoins = true overrides this" if crash.mode == "amnesia" else ""
@@ -207,7 +207,7 @@ def _until_return(line: FaultLine, crash: Crash, history: History) -> FaultLine:
     return replace(line, until_us=max(back_us.values(), default=line.until_us))
 
 
-def _back_us(node: str, until_us: int, crash: Crash, history: History) -> int:
+def _running_again_us(node: str, until_us: int, crash: Crash, history: History) -> int:
     """Returns when a node runs again after a crash that was to end at ``until_us``. That is later
     only if its boot failed, and ``NEVER_US`` if it never came back."""
     failed_us = history.failed_boots.get(node, ())
@@ -222,7 +222,7 @@ def _back_us(node: str, until_us: int, crash: Crash, history: History) -> int:
     return back_us if any(until_us <= at_us <= last_us for at_us in failed_us) else until_us
 
 
-def sides_of(partition: Partition, validators: Iterable[str]) -> tuple[tuple[str, ...], ...]:
+def partition_sides(partition: Partition, validators: Iterable[str]) -> tuple[tuple[str, ...], ...]:
     """A partition's groups, plus one group of the validators that it doesn't name.
 
     No group is added if it uses selectors such as ``primary``, which can't be resolved here.

@@ -22,7 +22,7 @@ def order_fate(escape: Escape, steps: Sequence[RequestRow], table: SettlementTab
     """The fate of the order behind ``escape``. ``steps`` are the run's planned transactions; if
     several of them issue the order, ``unsent`` and ``lifted`` must hold for them all."""
     order = escape.order
-    order_steps = [step for step in steps if _cites(step, order.type, order)]
+    order_steps = [step for step in steps if _refers_to_order(step, order.type, order)]
     if order_steps and all(step.sent_us is None for step in order_steps):
         return "unsent"
     if not order_steps or order.type in ("FORCED_TRANSFER", "KEY_RECOVER"):  # nothing lifts these
@@ -30,7 +30,7 @@ def order_fate(escape: Escape, steps: Sequence[RequestRow], table: SettlementTab
     if order.type == "FREEZE":
         # A payment can pass a freeze that is still in force, if the account has enough other cash.
         # So "lifted" also requires an UNFREEZE for each FREEZE.
-        lifts = [step for step in steps if _cites(step, "UNFREEZE", order)]
+        lifts = [step for step in steps if _refers_to_order(step, "UNFREEZE", order)]
         if len(lifts) < len(order_steps):
             return "other"
         order_steps += lifts
@@ -47,7 +47,7 @@ def order_fate(escape: Escape, steps: Sequence[RequestRow], table: SettlementTab
     return "lifted" if came_first else "other"
 
 
-def _cites(step: RequestRow, type_: str, order: AuthorityOrder) -> bool:
+def _refers_to_order(step: RequestRow, type_: str, order: AuthorityOrder) -> bool:
     """Whether ``step`` is a ``type_`` transaction by the order's authority, about the same order or
     series. An order without a reference matches every such transaction."""
     if not step.plan or (step.plan.type, step.plan.party) != (type_, order.authority):

@@ -12,7 +12,7 @@ from typing import Final
 
 from msgspec import UNSET
 
-from chainsim.checks.results import body_in
+from chainsim.checks.results import transaction_body_of
 from chainsim.results.history.run_history import History
 from chainsim.results.values.highlights import LicenceChange, Reconfiguration
 from nodes.block import Block
@@ -26,7 +26,7 @@ def licence_steps(block: Block) -> Iterator[tuple[Receipt, LicenceSet]]:
     """Yield each LICENCE_SET that took effect in a block, with its receipt."""
     for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
         if receipt.type == "LICENCE_SET" and receipt.code == OK:
-            body = body_in(request)
+            body = transaction_body_of(request)
             assert isinstance(body, LicenceSet)
             yield receipt, body
 

@@ -15,7 +15,7 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.highlights import StepTally, VerbBusiness
 from chainsim.support.text.refusals import limit_in
-from scenarios.verbs.outcome import is_harmless
+from scenarios.verbs.outcome import is_harmless_refusal
 
 
 def is_incidental(row: RequestRow, requests: Requests) -> bool:
@@ -26,11 +26,11 @@ def is_incidental(row: RequestRow, requests: Requests) -> bool:
     """
     if not row.code.startswith("E_"):
         return False
-    is_price_fixed = verb_of(row) and is_harmless(row.type, row.code)
+    is_price_fixed = verb_of(row) and is_harmless_refusal(row.type, row.code)
     return bool(is_price_fixed) or row.cleans_up is not None or row.step in requests.stops
 
 
-def tallies(requests: Requests) -> tuple[StepTally, ...]:
+def step_tallies(requests: Requests) -> tuple[StepTally, ...]:
     """Counts the receipts by type, code, verb and limit. Only two sorts are counted: those of a
     verb's steps, and those that name a limit on a series' holders."""
     rows = (row for row in requests.rows if row.chain_code and not is_incidental(row, requests))

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from datetime import date
 from typing import NamedTuple
 
-from chainsim.results.figures.harm.total_harm import planned_time
+from chainsim.results.figures.harm.total_harm import planned_settlement_us
 from chainsim.results.tables.settlements.liquidity import PartyDay
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
@@ -46,7 +46,7 @@ def liquidity_bounds(
 def _planned(table: SettlementTable) -> Iterator[tuple[int, Movement]]:
     """Yield the rows that were to settle within the scenario, each with its time."""
     for row in table.rows:
-        at_us = planned_time(table, row)
+        at_us = planned_settlement_us(table, row)
         if at_us is None or row.outcome not in COLUMN_OF:
             continue
         if row.kind == "trade" and row.due.date:

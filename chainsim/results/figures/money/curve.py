@@ -55,7 +55,7 @@ class _Settled:
         return self._values[first, last]
 
 
-def curves(
+def settled_value_curves(
     table: SettlementTable, undisturbed: SettlementTable, valuation: Valuation, clock: Clock
 ) -> Iterator[Curve]:
     """Yields a curve for each of the table's ``hold_ups``, if days last 24 hours and anything
@@ -103,7 +103,7 @@ def _curve(
         asset=hold_up.asset,
         close_us=close_us,
         has_backlog=actual.between(0, day.start - 1) < baseline.between(0, day.start - 1),
-        points=_simplified(samples, fixed_us),
+        points=_simplify_curve(samples, fixed_us),
     )
 
 
@@ -124,7 +124,7 @@ def _chosen_day(hold_up: HoldUp, baseline: _Settled, clock: Clock) -> range:
     return max(days, key=lambda day: baseline.between(day.start, day[-1]))
 
 
-def _simplified(samples: Sequence[CurvePoint], fixed_us: set[int]) -> tuple[CurvePoint, ...]:
+def _simplify_curve(samples: Sequence[CurvePoint], fixed_us: set[int]) -> tuple[CurvePoint, ...]:
     """Reduces samples to ``MAX_POINTS`` (Ramer-Douglas-Peucker).
 
     Starts with those at ``fixed_us``, and repeatedly adds the sample that is farthest from the

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from chainsim.checks.money.books import Books
-from chainsim.checks.results import all_receipts, body_in
+from chainsim.checks.results import all_receipts, transaction_body_of
 from chainsim.results.values.acts import AssetTotal
 from chainsim.support.text.amounts import unit_of
 from nodes.block import Block
@@ -49,5 +49,5 @@ def history_of(chain: Iterable[Block]) -> Iterator[Accepted]:
                 continue
             body = None
             if receipt.type in TRACED_TYPES:
-                body = body_in(block.batch.requests[receipt.index])
+                body = transaction_body_of(block.batch.requests[receipt.index])
             yield Accepted(receipt.type, body, receipt.postings)

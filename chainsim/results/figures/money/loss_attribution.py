@@ -25,9 +25,9 @@ from msgspec.structs import replace
 from chainsim.results.figures.money.worst_rows import limit_of
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.values.changes import Cause, joint
+from chainsim.results.values.changes import Cause, merge_causes
 from chainsim.results.values.money.obligations import BREACHES, Comparison, Kind
-from chainsim.results.values.money.orders import joint_order
+from chainsim.results.values.money.orders import merge_orders
 from chainsim.results.values.money.setbacks import (
     Business,
     Ground,
@@ -66,7 +66,7 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
         if row.is_routine_refund or (row.outcome not in BREACHES and not row.is_delayed):
             continue
         for account in row.amounts:
-            for part in portions(row, account, table):
+            for part in split_by_origin(row, account, table):
                 order = row.blocked_by.get(account)
                 reason = _ground_of_portion(part, table), limit_of(row), order and order.family
                 cause = part.cause and part.cause.family
@@ -84,7 +84,7 @@ def setbacks_of(table: SettlementTable) -> tuple[Setback, ...]:
     return tuple(setbacks)
 
 
-def short_borrowers(table: SettlementTable) -> tuple[str, ...]:
+def banks_short_of_cash(table: SettlementTable) -> tuple[str, ...]:
     """The banks whose payments waited or failed for lack of cash, despite a credit line."""
     loans = {(day.party, day.currency, day.date) for day in table.credit if day.line}
     if not loans:
@@ -100,7 +100,7 @@ def short_borrowers(table: SettlementTable) -> tuple[str, ...]:
     return tuple(sorted(banks))
 
 
-def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Portion]:
+def split_by_origin(row: Movement, account: str, table: SettlementTable) -> Iterator[Portion]:
     """Split a row that failed, was late or was delayed into what the faults added and the rest.
 
     The first case that applies decides.
@@ -160,16 +160,16 @@ def portions(row: Movement, account: str, table: SettlementTable) -> Iterator[Po
 
 
 def _cause_of_harm(row: Movement, twin: Comparison) -> Cause | None:
-    cause = plain_cause(twin.cause)
+    cause = simplify_cause(twin.cause)
     if cause and cause.move and row.settled_us is not None:
         # ``move`` is an investor's change of custodian. It explains no delay, so skip it.
-        cause = plain_cause(cause.delay or None)
+        cause = simplify_cause(cause.delay or None)
     if twin.cause and twin.prolonged_by:  # an absent party explains the delay; keep any outage too
         cause = replace(twin.prolonged_by, outage=twin.cause.outage or twin.prolonged_by.outage)
     return cause
 
 
-def plain_cause(cause: Cause | None) -> Cause | None:
+def simplify_cause(cause: Cause | None) -> Cause | None:
     """Simplifies a cause: a deadline missed or a step unfinished in an outage becomes just
     "outage". None if the cause is unknown."""
     if cause is None or cause.kind == "unknown":
@@ -272,16 +272,16 @@ def _setback(
         ground=ground,
         code=code,
         limit=limit_of(first.row),
-        order=joint_order(orders) if orders else UNSET,
-        cause=joint(part.cause for part in group),
+        order=merge_orders(orders) if orders else UNSET,
+        cause=merge_causes(part.cause for part in group),
         window_us=(from_us, until_us) if is_unexplained and from_us < until_us else UNSET,
         asset=first.row.asset,
         count=len(group),
         value=sum(part.value or 0 for part in group),
         unknown=sum(part.value is None for part in group),
-        business=_business(group),
-        payers=_parties(payers),
-        payees=_parties(payees),
+        business=_deal_totals(group),
+        payers=_top_parties(payers),
+        payees=_top_parties(payees),
         longest_us=max(part.longest_us for part in group),
         baseline_us=max(part.baseline_us for part in group),
         day_value=0 if day is None else day_values[day, first.row.asset],
@@ -292,7 +292,7 @@ def _setback(
     )
 
 
-def _business(group: Sequence[Portion]) -> tuple[Business, ...]:
+def _deal_totals(group: Sequence[Portion]) -> tuple[Business, ...]:
     """The number of deals and their value, by kind and series. All rows of one coupon or auction
     count as one deal."""
     values = Counter[tuple[Kind, str]]()
@@ -304,6 +304,6 @@ def _business(group: Sequence[Portion]) -> tuple[Business, ...]:
     return tuple(Business(*key, len(deals[key]), value) for key, value in values.most_common())
 
 
-def _parties(values: Counter[str]) -> Parties:
+def _top_parties(values: Counter[str]) -> Parties:
     ranked = [party for party, _ in values.most_common() if party]
     return Parties(tuple(ranked[:MAX_NAMED]), len(ranked))

@@ -30,7 +30,7 @@ from nodes.ledger.issuance.auction_report import (
     NonCompetitive,
     auction_reports,
 )
-from nodes.ledger.transactions import types_with
+from nodes.ledger.transactions import types_with_trait
 from nodes.ledger.values.receipts import Receipt
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
@@ -46,7 +46,7 @@ DVP_STEPS: Final[dict[str, str]] = {
     "DVP_EXPIRE": "expired",
 }
 
-CANCELLING: Final = types_with("cancels trades")
+CANCELLING: Final = types_with_trait("cancels trades")
 """The transaction types that may cancel open trades as a side effect."""
 
 COMPARED: Final = (
@@ -64,7 +64,7 @@ COMPARED: Final = (
 CASH: Final = tuple(name for name in COMPARED if "realised" in name or "accrued" in name)
 
 
-def cancelled_by(receipt: Receipt) -> int:
+def count_cancelled_trades(receipt: Receipt) -> int:
     """The number of trades that a transaction cancelled as a side effect."""
     return sum(name == "dvp" for name, _ in receipt.data) if receipt.type in CANCELLING else 0
 
@@ -86,7 +86,7 @@ def settlement(scenario: Scenario, blocks: Iterable[Block], tables: Tables) -> S
         if receipt.type in DVP_STEPS and receipt.code == "OK":
             steps[DVP_STEPS[receipt.type]] += 1
         elif receipt.type in CANCELLING and receipt.code == "OK":
-            steps["cancelled"] += cancelled_by(receipt)
+            steps["cancelled"] += count_cancelled_trades(receipt)
         elif receipt.type in AUCTION_RECEIPT_TYPES:
             auctions.append(receipt)
     logs = {
@@ -117,15 +117,15 @@ def settlement(scenario: Scenario, blocks: Iterable[Block], tables: Tables) -> S
 
 
 def _auction(report: AuctionReport, log: str, settled_on: date | None) -> Auction:
-    published = _published(log, report) if log else {}
+    published = _read_published_bids(log, report) if log else {}
     return Auction(
         series=report.series,
-        title=f"{report.id}, {_standing(report, settled_on)}",
+        title=f"{report.id}, {_auction_status_text(report, settled_on)}",
         state=report.status,
         source=f"the central bank's published log ({log})" if log else "",
         rows=(
             *(_row(row, published.get(row.bid_no, {}), report.places) for row in report.rows),
-            *(_unpriced(bid, report) for bid in report.without_price),
+            *(_non_competitive_bid_row(bid, report) for bid in report.without_price),
         ),
         totals=_totals(report),
         unsold=report.unsold,
@@ -133,7 +133,7 @@ def _auction(report: AuctionReport, log: str, settled_on: date | None) -> Auctio
     )
 
 
-def _standing(report: AuctionReport, settled_on: date | None) -> str:
+def _auction_status_text(report: AuctionReport, settled_on: date | None) -> str:
     """An auction's status and settlement date, for display."""
     due = report.settlement_date
     if report.status != "SETTLED":
@@ -143,7 +143,7 @@ def _standing(report: AuctionReport, settled_on: date | None) -> str:
     return f"settled {due}" if settled_on in (None, due) else f"settled {settled_on} (due {due})"
 
 
-def _published(log: str, report: AuctionReport) -> dict[int, dict[str, str]]:
+def _read_published_bids(log: str, report: AuctionReport) -> dict[int, dict[str, str]]:
     """Reads a real auction's published bids from the bundled CSV file, by bid number.
 
     The published cash columns assume that every bid was paid in full. If one was not in this run,
@@ -179,7 +179,7 @@ def _row(row: BidRow, published: dict[str, str], places: int) -> AuctionRow:
     )
 
 
-def _unpriced(bid: NonCompetitive, report: AuctionReport) -> AuctionRow:
+def _non_competitive_bid_row(bid: NonCompetitive, report: AuctionReport) -> AuctionRow:
     """The row of a non-competitive bid, which pays the average or the uniform price."""
     places = report.places
     return AuctionRow(

@@ -15,7 +15,7 @@ import msgspec
 
 from chainsim.results.figures.formulas import percentile
 from chainsim.results.values.money.market import Liquidity, QueueLine, Queues
-from nodes.ledger.transactions import types_with
+from nodes.ledger.transactions import types_with_trait
 from nodes.ledger.values.codes import E_DUP, E_NONCE
 from nodes.ledger.values.receipts import (
     DVP_EXPIRE,
@@ -36,7 +36,7 @@ _EXITS: Final = {
     DVP_SETTLE: ("trades", "settled"),
     DVP_EXPIRE: ("trades", "expired"),
     "DVP_CANCEL": ("trades", "cancelled"),
-    **dict.fromkeys(types_with("cancels trades"), ("trades", "cancelled")),
+    **dict.fromkeys(types_with_trait("cancels trades"), ("trades", "cancelled")),
 }
 """The type of each receipt that takes items out of a queue -> (that queue, the outcome). Such a
 receipt has one ``queued_us`` for each item."""
@@ -69,7 +69,8 @@ class QueueMeter:
 
     def add(self, receipt: Receipt) -> None:
         """Update the queue statistics with the chain's next successful receipt."""
-        # A netting's payments have receipts of their own, from which ``_settle`` books them.
+        # A netting's payments have receipts of their own, from which ``_collect_netted_payment``
+        # books them.
         if receipt.type != NETTING:
             for posting in receipt.postings:
                 self._balances[posting.account, posting.asset, posting.partition] += posting.delta
@@ -87,7 +88,7 @@ class QueueMeter:
             self._counts[kind, outcome] += len(waits_us)
             self._waits_us[kind] += waits_us
             if receipt.type == PAYMENT_SETTLE:
-                self._settle(dict(receipt.data))
+                self._collect_netted_payment(dict(receipt.data))
 
     def refuse(self, receipt: Receipt) -> None:
         """Counts a transaction that a queue refused to admit, unless it was refused as a
@@ -95,7 +96,7 @@ class QueueMeter:
         if receipt.type in _ENTRIES and receipt.code not in (E_DUP, E_NONCE):
             self._counts[_ENTRIES[receipt.type], "refused"] += 1
 
-    def _settle(self, payment: Mapping[str, str]) -> None:
+    def _collect_netted_payment(self, payment: Mapping[str, str]) -> None:
         """Collect one payment of a netting. After the last, test whether they were gridlocked, by
         trying to book them one by one."""
         asset, amount = payment["asset"], int(payment["amount"])

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.results.figures.money.totals import condense
+from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.results.history.request_log import RequestLog, RequestRow, waited_for
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.requests.wait_starts import set_starts
@@ -76,7 +76,7 @@ class RunningTable:
     def read(self, now_us: int) -> Update:
         """Reads the table at the present time. The checks' audit of the ledger must have processed
         all blocks so far."""
-        self._admit(now_us)
+        self._admit_rows(now_us)
         # Work out when each verb's wait began. That can depend on earlier steps that are finished,
         # so all steps of verbs take part.
         verbs = {position: self._step(position) for position in self._verbs}
@@ -91,16 +91,16 @@ class RunningTable:
         digests = {row.opened_by for row in finished}
         self._ended = [row for row in self._ended if row.opened_by not in digests]
         self._current.difference_update(row.plan.origin.step for row in finished if row.plan.origin)
-        newly = condense(replace(table, rows=finished), with_parties=False)
+        newly = summarise_settlements(replace(table, rows=finished), with_parties=False)
         self.finished.extend(finished)
-        self._totals = _merged((*self._totals, *newly.totals))
+        self._totals = _sum_lines_by_asset((*self._totals, *newly.totals))
         table = replace(table, rows=[row for row in table.rows if row.opened_by not in digests])
-        rest = condense(table, with_parties=False)
+        rest = summarise_settlements(table, with_parties=False)
         self._without_deadline += newly.details.without_deadline
         timing = Timing(without_deadline=self._without_deadline + rest.details.without_deadline)
         # The figures of the whole run are those totals plus the remaining rows.
         money = Settlements(
-            totals=_merged((*self._totals, *rest.totals)),
+            totals=_sum_lines_by_asset((*self._totals, *rest.totals)),
             details=Obligations(decimals=rest.details.decimals, timing=timing),
             units=dict(table.units),
             exchanges=rest.exchanges,
@@ -108,7 +108,7 @@ class RunningTable:
         )
         return Update(finished, table, steps, money)
 
-    def _admit(self, now_us: int) -> None:
+    def _admit_rows(self, now_us: int) -> None:
         """Takes in the payments that are due or next, and the rows that have just ended."""
         steps = self._requests.planned
         due = bisect_right(self._payments, now_us, key=lambda position: steps[position].due_us)
@@ -137,7 +137,7 @@ def _is_finished(row: Movement) -> bool:
     return bool(row.ending and row.opened_by and origin and origin.type in PAYMENTS)
 
 
-def _merged(lines: Iterable[Line]) -> tuple[Line, ...]:
+def _sum_lines_by_asset(lines: Iterable[Line]) -> tuple[Line, ...]:
     """Adds up the lines of each asset."""
     totals: dict[str, Line] = {}
     for line in lines:

@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.checks.results import all_receipts, body_in
+from chainsim.checks.results import all_receipts, transaction_body_of
 from chainsim.results.history.request_log import Position, RequestRow
 from chainsim.results.values.acts import AssetTotal
 from chainsim.results.values.reserves import Shortfall, backing_of
@@ -77,7 +77,7 @@ def statement_of(
     return None
 
 
-def statements_in(blocks: Iterable[Block]) -> Iterator[StockStatement]:
+def stock_statements_in(blocks: Iterable[Block]) -> Iterator[StockStatement]:
     """The statements of all vaults in some blocks, in their order."""
     for block in blocks:
         yield from filter(None, (_statement_at(block, receipt) for receipt in block.receipts))
@@ -86,7 +86,7 @@ def statements_in(blocks: Iterable[Block]) -> Iterator[StockStatement]:
 def _statement_at(block: Block, receipt: Receipt) -> StockStatement | None:
     if receipt.type not in STATEMENT_TYPES:
         return None
-    body = body_in(block.batch.requests[receipt.index])
+    body = transaction_body_of(block.batch.requests[receipt.index])
     return statement_of(body, receipt.code, receipt.detail, dict(receipt.data))
 
 
@@ -132,7 +132,7 @@ def _reported_counts(
             # A count that a later one has overtaken is refused, but it was true in its time.
             if receipt.type not in STATEMENT_TYPES or receipt.code not in (OK, E_LATE):
                 continue
-            body, row = body_in(request), row_at.get((receipt.height, receipt.index))
+            body, row = transaction_body_of(request), row_at.get((receipt.height, receipt.index))
             if isinstance(body, tx.VaultAttest | tx.VaultReport):
                 keepers[body.series] = request.sender
             if isinstance(body, tx.VaultReport) and body.amount is not None:
@@ -219,7 +219,7 @@ class _Vaults:
         if redeemed is not None:
             stock -= self._redeemed[series] - redeemed
         self._latest[series], self.stock[series] = count, stock
-        self._review(series, at_us)
+        self._update_shortfall(series, at_us)
 
     def on_business(self, receipt: Receipt, at_us: int | None) -> None:
         """Follow a successful transaction's effect on the supply, the stock and the shortfalls."""
@@ -232,7 +232,7 @@ class _Vaults:
             if receipt.type == "COMMODITY_REDEEM":
                 self.stock[series] += change
                 self._redeemed[series] -= change
-            self._review(series, at_us)
+            self._update_shortfall(series, at_us)
 
     def _count_deals(self, receipt: Receipt) -> None:
         """Add what a receipt sold or redeemed to the totals of the ongoing shortfalls."""
@@ -245,7 +245,7 @@ class _Vaults:
                 shortfall = replace(shortfall, redeemed=shortfall.redeemed + deal.quantity)
             self.lasting[deal.asset] = shortfall
 
-    def _review(self, series: str, at_us: int | None) -> None:
+    def _update_shortfall(self, series: str, at_us: int | None) -> None:
         """Begin, deepen or end the shortfall of a series whose stock or supply has changed."""
         total = partial(AssetTotal, series, self._units[series])
         stock, supply, count = self.stock[series], self._supply[series], self._latest[series]

@@ -22,7 +22,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.figures.money.loss_attribution import setbacks_of, short_borrowers
+from chainsim.results.figures.money.loss_attribution import banks_short_of_cash, setbacks_of
 from chainsim.results.figures.money.overtime import extension_of
 from chainsim.results.figures.money.worst_rows import interleaved, limit_of, summarise
 from chainsim.results.tables.settlements.liquidity import PartyDay
@@ -31,7 +31,7 @@ from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.changes import MAX_CAUSES, Cause
 from chainsim.results.values.money.credit import credit_totals
 from chainsim.results.values.money.obligations import BREACHES
-from chainsim.results.values.money.orders import AuthorityOrder, Escape, joint_order
+from chainsim.results.values.money.orders import AuthorityOrder, Escape, merge_orders
 from chainsim.results.values.money.totals import COLUMN_OF, Line, Part, Settlements, Sum, Usage
 from scenarios.values.units import PPM
 
@@ -52,7 +52,7 @@ class _Entry(msgspec.Struct, gc=False):
     """The share of ``value`` that is late or fails only because of the faults."""
 
 
-def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlements:
+def summarise_settlements(table: SettlementTable, *, with_parties: bool = True) -> Settlements:
     """Returns a table's totals. The lists of parties take the longest, and can be left out."""
     is_compared = table.baseline_liquidity is not None
     due = [row for row in table.rows if row.outcome in COLUMN_OF]
@@ -81,9 +81,9 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
     return Settlements(
         source="plan" if table.clock.timed else "chain",
         is_compared=is_compared,
-        totals=tuple(_line(asset, "", group) for asset, group in entries.items()),
-        payers=tuple(_by_party(table, entries, 0)) if with_parties else (),
-        payees=tuple(_by_party(table, entries, 1)) if with_parties else (),
+        totals=tuple(_sum_entries(asset, "", group) for asset, group in entries.items()),
+        payers=tuple(_lines_by_party(table, entries, 0)) if with_parties else (),
+        payees=tuple(_lines_by_party(table, entries, 1)) if with_parties else (),
         details=summarise(due, table.clock.day_us, table.decimals, by_value=True),
         missed_close=_has_missed_close(table),
         causes=_causes(table),
@@ -97,7 +97,7 @@ def condense(table: SettlementTable, *, with_parties: bool = True) -> Settlement
         baseline_harm=table.baseline_harm,
         hold_ups=table.hold_ups,
         credit=credit_totals(table.credit) or msgspec.UNSET,
-        short_borrowers=(with_parties and short_borrowers(table)) or msgspec.UNSET,
+        short_borrowers=(with_parties and banks_short_of_cash(table)) or msgspec.UNSET,
         unconverted=table.unconverted or msgspec.UNSET,
         curves=table.curves or msgspec.UNSET,
         extension=extension_of(table) or msgspec.UNSET,
@@ -128,10 +128,10 @@ def _escapes(table: SettlementTable) -> Iterator[Escape]:
     for (asset, family), value in values.most_common():
         group = orders[asset, family]
         named = tuple(sorted(buyers[asset, family])) or msgspec.UNSET
-        yield Escape(joint_order(group), asset, len(group), value, named)
+        yield Escape(merge_orders(group), asset, len(group), value, named)
 
 
-def _line(asset: str, party: str, entries: Sequence[_Entry]) -> Line:
+def _sum_entries(asset: str, party: str, entries: Sequence[_Entry]) -> Line:
     """Sum entries into a ``Line``. The ``_anyway`` parts exclude what only the faults caused."""
     values = defaultdict[str, list[int | None]](list)
     for entry in entries:
@@ -162,7 +162,7 @@ def _baseline_parts(row: Movement, account: str) -> Iterator[Part]:
         yield "late_anyway" if row.outcome == "late" else "failed_anyway"
 
 
-def _by_party(
+def _lines_by_party(
     table: SettlementTable, entries: Mapping[str, Sequence[_Entry]], side: int
 ) -> Iterator[Line]:
     """For each asset, yield a line for each of the worst-hit payers (side 0) or payees (side 1),
@@ -180,11 +180,11 @@ def _by_party(
             severity = 0 if entry.row.outcome in BREACHES else 1 if entry.row.is_delayed else 2
             ranks[party][severity] += entry.value or 1
         if side == 0 and {entry.row.kind for entry in by_party.get("", ())} == {"auction"}:
-            yield replace(_line(asset, "", by_party.pop("")), is_unsold=True)
+            yield replace(_sum_entries(asset, "", by_party.pop("")), is_unsold=True)
         for party in nlargest(MAX_PARTIES, filter(None, ranks), key=ranks.__getitem__):
-            yield _line(asset, party, by_party.pop(party))
+            yield _sum_entries(asset, party, by_party.pop(party))
         if by_party:
-            yield _line(asset, "", list(chain.from_iterable(by_party.values())))
+            yield _sum_entries(asset, "", list(chain.from_iterable(by_party.values())))
 
 
 def _has_missed_close(table: SettlementTable) -> bool:
@@ -221,7 +221,7 @@ def _causes(table: SettlementTable) -> tuple[Cause, ...]:
     return tuple(first[root] for root, _ in shares.most_common(MAX_CAUSES))
 
 
-def usage(table: SettlementTable, extra_keys: Iterable[PartyDay] = ()) -> Iterator[Usage]:
+def liquidity_usage(table: SettlementTable, extra_keys: Iterable[PartyDay] = ()) -> Iterator[Usage]:
     """Yield the liquidity used, with and without faults, for each (day, party, currency) that had
     a net debit in either run or is in ``extra_keys``."""
     actual, baseline = table.liquidity, table.baseline_liquidity
@@ -238,9 +238,9 @@ def usage(table: SettlementTable, extra_keys: Iterable[PartyDay] = ()) -> Iterat
 
 
 def _largest_usage(table: SettlementTable) -> tuple[Usage, ...]:
-    """For each currency, the entries of ``usage`` that the faults raised the most."""
+    """For each currency, the entries of ``liquidity_usage`` that the faults raised the most."""
     by_currency: dict[str, list[Usage]] = defaultdict(list)
-    for need in usage(table):
+    for need in liquidity_usage(table):
         by_currency[need.currency].append(need)
     rank = attrgetter("extra", "used")
     return tuple(interleaved(nlargest(MAX_PARTIES, needs, rank) for needs in by_currency.values()))

@@ -30,7 +30,7 @@ from chainsim.results.values.money.obligations import (
     Timing,
     Total,
     business_minutes,
-    net_of,
+    net_of_tax,
 )
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.values import details
@@ -133,7 +133,7 @@ def _worst(rows: Sequence[Movement], day_us: int, by_value: bool) -> Iterator[Ob
         ranks[row.asset if by_value else ""] += nsmallest(MAX_WORST, keys)
     turns = interleaved(nsmallest(MAX_WORST, keys) for keys in ranks.values())
     for *_, place, account in islice(turns, MAX_WORST):
-        yield _listed(rows[place], account, day_us)
+        yield _as_obligation(rows[place], account, day_us)
 
 
 def _is_routine(total: Total) -> bool:
@@ -161,9 +161,9 @@ def _total(group: Sequence[Movement], day_us: int) -> Total:
         due_date=min((row.due.date for row in group if row.due.date), default=None),
         last_due_date=max((row.due.date for row in group if row.due.date), default=None),
         late_minutes=business_minutes(max(row.lateness.us for row in group), day_us),
-        delayed=_delayed([row for row in group if row.is_delayed]),
+        delayed=_delayed_total([row for row in group if row.is_delayed]),
         tax=tax,
-        net=net_of(amount, tax),
+        net=net_of_tax(amount, tax),
         quantity=sum(sum(row.goods.quantities.values()) for row in group),
         unit=first.goods.unit,
         met_deadlines=is_on_time or UNSET,
@@ -176,7 +176,7 @@ def _sum(group: Sequence[Movement]) -> tuple[int, int | None]:
     return len(amounts), None if None in amounts else sum(filter(None, amounts))
 
 
-def _delayed(group: Sequence[Movement]) -> Delayed | None:
+def _delayed_total(group: Sequence[Movement]) -> Delayed | None:
     if not group:
         return None
     count, amount = _sum(group)
@@ -191,7 +191,7 @@ def _delayed(group: Sequence[Movement]) -> Delayed | None:
     )
 
 
-def _listed(row: Movement, account: str, day_us: int) -> Obligation:
+def _as_obligation(row: Movement, account: str, day_us: int) -> Obligation:
     debtor, creditor = row.sides(account)
     tax = row.payout.taxes.get(account, 0)
     return Obligation(
@@ -214,7 +214,7 @@ def _listed(row: Movement, account: str, day_us: int) -> Obligation:
         planned_us=row.plan.start_us,
         delay_us=row.delay_us,
         tax=tax,
-        net=net_of(row.amounts[account], tax),
+        net=net_of_tax(row.amounts[account], tax),
         unit=row.goods.unit,
         baseline=row.comparisons.get(account),
     )

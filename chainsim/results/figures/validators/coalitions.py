@@ -30,7 +30,7 @@ from chainsim.support.exit_codes import Refused
 from consensus.types import Bound, Committee, FaultBound, max_byzantine, quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.governance.validators import FEWEST
-from scenarios.derived_facts import conduct, configured_bound, seats
+from scenarios.derived_facts import conduct, configured_fault_bound, seats
 from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import owner_of
 from scenarios.plan.newcomers import all_ledger_nodes
@@ -195,14 +195,14 @@ def to_fork(n: int, fault_model: Bound = "byzantine") -> int:
 def to_hold_lead(scenario: Scenario, n: int) -> int:
     """The fewest of ``n`` validators that may keep requests out for good. If they are too few to
     halt by silence, they must depose each honest leader before it commits a block: a race."""
-    bound = configured_bound(scenario)
+    bound = configured_fault_bound(scenario)
     if conduct(scenario).joins_early:  # honest validators join a view change of f + 1
         return max_byzantine(n, bound) + 1
     # Only a quorum ends a view early, so an honest leader fails only if it lacks votes.
     return to_halt(n, bound)
 
 
-def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
+def attack_thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     """Returns the threshold of each goal among ``n`` validators, assuming that all may lead. The
     threshold for ``FAKE_PAYMENT`` assumes that clients talk to the validators directly.
 
@@ -214,7 +214,7 @@ def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     members to keep a request out, and can fork only when it is a member's turn to lead. With
     ``gossip``, one side of a fork may get the other side's block first.
     """
-    bound = configured_bound(scenario)
+    bound = configured_fault_bound(scenario)
     silence = to_halt(n, bound)
     fork = to_fork(n, bound)
     lead = to_hold_lead(scenario, n)
@@ -254,12 +254,12 @@ def thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     return needed
 
 
-def thresholds_for(
+def attack_thresholds_for(
     scenario: Scenario, ids: Sequence[str], members: Collection[str]
 ) -> dict[Goal, Threshold]:
     """The thresholds among the validators ``ids``, for a coalition that is drawn from ``members``.
-    They differ from ``thresholds`` if it has all of the leaders, or none."""
-    needed = thresholds(scenario, len(ids))
+    They differ from ``attack_thresholds`` if it has all of the leaders, or none."""
+    needed = attack_thresholds(scenario, len(ids))
     leaders = set(leaders_among(scenario, ids))
     if leaders.isdisjoint(members):
         # To delay a request, they must depose honest leaders or deny them a quorum, as for a veto.

@@ -24,11 +24,11 @@ from chainsim.results.values.fork import (
     DisputedTransaction,
 )
 from chainsim.results.values.money.valuation import Valuation
-from chainsim.support.text.amounts import Units, tokens_of, unit_of
+from chainsim.support.text.amounts import Units, token_decimals, unit_of
 from consensus.messages import Batch
 from nodes.block import Block
 from nodes.byzantine.coalition import PAYMENTS
-from nodes.ledger.conventions.currencies import places_of
+from nodes.ledger.conventions.currencies import decimal_places_of
 from nodes.ledger.succession import opening_balances
 from nodes.ledger.values.receipts import Posting, Receipt
 from nodes.ledger.values.records import BalanceKey
@@ -62,19 +62,22 @@ def differences_of(
     branches = with_validators if len(with_validators) > 1 else branches
     length = min(map(len, branches.values()))
     compared = [blocks[:length] for blocks in branches.values()]
-    shared = _changes(tree.lineage(split - 1, rivals[0].parent), tree)
+    shared = _balance_changes(tree.lineage(split - 1, rivals[0].parent), tree)
     shared.update(opening_balances(books.genesis))  # now the balances just before the fork
     series = {id_: unit_of(security.terms) for id_, security in books.securities.items()}
-    units, valuation = Units(series, tokens_of(books.genesis)), Valuation(scenario, books.genesis)
-    balances = _balances(shared, [_changes(blocks, tree) for blocks in compared], books)
+    units, valuation = (
+        Units(series, token_decimals(books.genesis)),
+        Valuation(scenario, books.genesis),
+    )
+    balances = _balances(shared, [_balance_changes(blocks, tree) for blocks in compared], books)
     return Differences(
         branches=tuple(branch.name for branch in branches),
         height=split + length - 1,
         balances=tuple(sorted(balances, key=lambda balance: -_at_stake(balance, units, valuation))),
-        transactions=tuple(_transactions(compared)),
+        transactions=tuple(_disputed_transactions(compared)),
         later_transactions=tuple(len(_receipts(blocks[length:])) for blocks in branches.values()),
         units=units,
-        spent_twice=tuple(_spent_twice(shared, compared)),
+        spent_twice=tuple(_double_spends(shared, compared)),
         first_block=tuple(_contrasts([blocks[0].batch for blocks in compared])),
     )
 
@@ -90,7 +93,7 @@ def _contrasts(batches: Sequence[Batch]) -> Iterator[Contrast]:
         yield "proposer"
 
 
-def _spent_twice(
+def _double_spends(
     shared: Counter[BalanceKey], branches: Iterable[Sequence[Block]]
 ) -> Iterator[tuple[str, str, int]]:
     """Yields (account, asset, amount) for each overdraft that would arise if the payments of all
@@ -112,7 +115,7 @@ def _spent_twice(
         yield account, asset, minor
 
 
-def _changes(blocks: Iterable[Block], tree: BlockTree) -> Counter[BalanceKey]:
+def _balance_changes(blocks: Iterable[Block], tree: BlockTree) -> Counter[BalanceKey]:
     changes = Counter[BalanceKey]()
     for block in blocks:
         postings = [posting for receipt in receipts_of([block]) for posting in receipt.postings]
@@ -138,7 +141,7 @@ def _at_stake(balance: DisputedBalance, units: Units, valuation: Valuation) -> F
     it. A security counts with its face value."""
     currency = units.series.get(balance.asset, balance.asset)
     worth = valuation.worth(max(balance.amounts) - min(balance.amounts), currency)
-    return worth / Fraction(10) ** places_of(valuation.unit_of(currency), units.decimals)
+    return worth / Fraction(10) ** decimal_places_of(valuation.unit_of(currency), units.decimals)
 
 
 def _receipts(blocks: Iterable[Block]) -> dict[tuple[str, int, str], Receipt]:
@@ -154,7 +157,7 @@ def _receipts(blocks: Iterable[Block]) -> dict[tuple[str, int, str], Receipt]:
     return results
 
 
-def _transactions(branches: Sequence[Sequence[Block]]) -> Iterator[DisputedTransaction]:
+def _disputed_transactions(branches: Sequence[Sequence[Block]]) -> Iterator[DisputedTransaction]:
     results = [_receipts(blocks) for blocks in branches]
     for key in sorted(set().union(*results)):
         receipts = [branch_results.get(key) for branch_results in results]

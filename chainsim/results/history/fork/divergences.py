@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from chainsim.results.values.highlights import Divergence
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Diverged, Executed, Installed, Reached
-from consensus.causes import Cause, cause_of
+from consensus.causes import Cause, parse_cause
 from consensus.types import Digest, NodeId
 
 
@@ -51,7 +51,7 @@ class Divergences:
 
     def _on_halt(self, record: Reached) -> None:
         summary = self.lines.get(record.node)
-        if summary and summary.noticed_us is None and cause_of(record.cause) is Cause.DIVERGED:
+        if summary and summary.noticed_us is None and parse_cause(record.cause) is Cause.DIVERGED:
             self.lines[record.node] = replace(summary, noticed_us=record.at_us)
 
     def _on_block(self, record: Executed | Installed) -> None:

@@ -109,10 +109,10 @@ class ForkFinder:
         )
         measured = tuple(branch.name for branch in correct)
         return replace(
-            fork, inquiry="diverged", measured=measured, too_few_signers=self._too_few_signers()
+            fork, inquiry="diverged", measured=measured, too_few_signers=self._signer_shortage()
         )
 
-    def _too_few_signers(self) -> Signers | UnsetType:
+    def _signer_shortage(self) -> Signers | UnsetType:
         """Returns the number of validators that can still sign a correct checkpoint, and the quorum
         that they fall short of; UNSET if they suffice. Diverged validators can't help: no two of
         them sign the same checkpoint, and one that has noticed its error signs none."""

@@ -81,7 +81,7 @@ class BlockTree:
         split = self.split_height()
         if split is None or self.is_sealed:
             return False
-        longest = self._longest(split)
+        longest = self._longest_branch(split)
         if not longest or longest[-1].header == self.chain[-1].header:
             return False
         for block in self.chain.truncate(split):
@@ -94,7 +94,7 @@ class BlockTree:
             self.chain.add(height, block)
         return True
 
-    def _longest(self, split: Sequence) -> list[Block]:
+    def _longest_branch(self, split: Sequence) -> list[Block]:
         """The blocks of the longest branch, from ``split`` on. Ties go to the branch that is the
         tip of most nodes, and then to the one that was executed first."""
         holders = Counter(tip.hash for tip in self.tips.values())

@@ -31,7 +31,7 @@ from chainsim.results.values.service.periods import (
     Absence,
     ClientDowntime,
     Service,
-    spans_of,
+    absence_spans,
 )
 from chainsim.results.values.service.triggers import Trigger
 from chainsim.results.values.spans import NEVER_US, Membership, Spans
@@ -201,7 +201,7 @@ class Absences:
         )
         overlaps = {}
         for node, periods in absences.items():
-            if spans := spans_of(periods, "down", "paused") & self._blocked.spans(node):
+            if spans := absence_spans(periods, "down", "paused") & self._blocked.spans(node):
                 overlaps[node] = [*spans.between(0, service.length_us)]
         return replace(service, clients=clients, down_and_cut_off=overlaps or UNSET)
 
@@ -217,7 +217,7 @@ def _client_downtime(node: NodeId, absences: Sequence[Absence], service: Service
     blockages = Spans(
         (period.from_us, period.until_us) for period in service.periods if period.rules_out_service
     )
-    cut_off = spans_of(absences, "cut-off", "entry", "degraded") & ~blockages
+    cut_off = absence_spans(absences, "cut-off", "entry", "degraded") & ~blockages
     served = ~service.spans(*OUTAGE_STATES)
     entry_us, lost_by_state = 0, Counter[tuple[NodeId, str]]()
     for absence in (absence for absence in absences if absence.entry_nodes):
@@ -226,7 +226,7 @@ def _client_downtime(node: NodeId, absences: Sequence[Absence], service: Service
             lost_by_state.update(dict.fromkeys(absence.entry_nodes, lost_us))
     return ClientDowntime(
         id=node,
-        down_us=spans_of(absences, "down", "paused").within(0, service.length_us),
+        down_us=absence_spans(absences, "down", "paused").within(0, service.length_us),
         cut_off_us=cut_off.within(0, service.length_us),
         entry_us=entry_us or UNSET,
         # The pairs are sorted by lost time, so the dict keeps each node's most harmful state.

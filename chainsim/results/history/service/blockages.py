@@ -158,10 +158,10 @@ class Blockages:
             flapped = (
                 flap.links for flap, off in zip(self._links.flapping, down, strict=False) if off
             )
-            self._blockage_cache[down] = self._explain(self._links.dead().union(*flapped))
+            self._blockage_cache[down] = self._blockage_for_cut(self._links.dead().union(*flapped))
         return self._blockage_cache[down]
 
-    def _cut_off(self, cut: frozenset[Link]) -> dict[NodeId, Inability]:
+    def _cut_off_members(self, cut: frozenset[Link]) -> dict[NodeId, Inability]:
         """The running members that the ``cut`` links separate from the others. Empty if the links
         don't single out one side as cut off."""
         committee = self._committee
@@ -177,7 +177,7 @@ class Blockages:
         rule = committee.quorum, committee.fault_model
         return bool(taking_part(alive, cut, *rule, gossip=self._gossip))
 
-    def _explain(self, cut: frozenset[Link]) -> tuple[State, Reason] | None:
+    def _blockage_for_cut(self, cut: frozenset[Link]) -> tuple[State, Reason] | None:
         """The service state and its reason while the links ``cut`` are down; None if unblocked."""
         cut = unbridged(cut, self._relays)
         if not (members := voters(self._committee, self.out, cut, gossip=self._gossip)):
@@ -185,7 +185,7 @@ class Blockages:
                 return "no-leader", self.lack_of_leaders()
             are_enough = self._committee.n - len(self.out) >= self._committee.quorum
             kind: Kind = "links-cut" if are_enough else "validators-out"
-            out = {**self.out, **self._cut_off(cut)}
+            out = {**self.out, **self._cut_off_members(cut)}
             states = tuple(why.words for why in out.values())
             return "no-quorum", Reason(kind, tuple(out), states=states)
         for phase, name in enumerate(self._protocol.needed if self._links.dropped else ()):

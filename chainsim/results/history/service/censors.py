@@ -22,7 +22,7 @@ from consensus.types import NodeId
 from nodes.block import Block
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.plan.censoring import opposes, picks_own_victim, stops_all
+from scenarios.plan.censoring import censors_step, picks_own_victim, stops_all
 
 
 class KeptOut(NamedTuple):
@@ -62,12 +62,12 @@ class Censors:
         """Tells whether a fault censors all business. That is an outage, and singles nobody out."""
 
     def on_request(self, client: NodeId) -> None:
-        for index, fault in self._active():
+        for index, fault in self._active_censor_faults():
             if picks_own_victim(fault):
                 self._victims.setdefault(index, client)
 
     def on_block(self, block: Block) -> None:
-        for index, fault in self._active():
+        for index, fault in self._active_censor_faults():
             targets = (fault.selects(receipt.client, receipt.type) for receipt in block.receipts)
             if fault.traits.CONFLICTS and any(targets):
                 self._spent.add(index)
@@ -87,11 +87,11 @@ class Censors:
         if row is None or row.step is None or row.batch or not self._context.plan:
             return {}
         step, censors = self._context.plan[row.step], dict[NodeId, int]()
-        for index, fault in self._active():
+        for index, fault in self._active_censor_faults():
             if picks_own_victim(fault) and self._victims.get(index) != client:
                 continue
             members = voting.hit[index]
-            if opposes(fault, members, step, voting.committee.quorum):
+            if censors_step(fault, members, step, voting.committee.quorum):
                 censors.update((node, index) for node in members if not voting.failure(node))
         return censors
 
@@ -122,7 +122,7 @@ class Censors:
 
     def explain_wait(self, client: NodeId) -> bool:
         """Whether censors single out each open request of a waiting client."""
-        if not (self._requests.via or any(self._active())):
+        if not (self._requests.via or any(self._active_censor_faults())):
             return False
         return all(self.singles_out(client, number) for number in self._requests.sent[client])
 
@@ -135,7 +135,7 @@ class Censors:
     def kept_out(self) -> Iterator[KeptOut]:
         """Yields the open requests that censors are in a position to keep out: the censors are more
         than f, or include the leader or one of the client's entry nodes."""
-        if not any(self._active()):
+        if not any(self._active_censor_faults()):
             return
         history = self._log.history
         for client, requests in self._requests.sent.items():
@@ -148,7 +148,7 @@ class Censors:
                     step = self._context.plan[row.step]
                     yield KeptOut(step.party, step.type, sent_us, censors)
 
-    def _active(self) -> Iterator[tuple[int, ByzantineFault]]:
+    def _active_censor_faults(self) -> Iterator[tuple[int, ByzantineFault]]:
         for index in self._voting.hit:
             fault = self._fault(index)
             is_spent = index in self._spent

@@ -23,7 +23,7 @@ from chainsim.results.values.service.reasons import Reason
 from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.trace.records import Reached
 from chainsim.trace.voting import Voting
-from consensus.causes import cause_of
+from consensus.causes import parse_cause
 from consensus.types import NodeId
 
 DEGRADING: Final = ("mangle", "link", "slow", "slow-fsync", "byzantine")
@@ -62,7 +62,7 @@ class Doubling:
             return
         allowed = self._cluster.validators[node].timeouts
         last = self._running.get(node, _Wait(0, 0, self._cluster.bounds.timeout_us))
-        cause = cause_of(record.cause)
+        cause = parse_cause(record.cause)
         if cause and cause.is_timeout:
             length_us = min(allowed.longest_at(at_us - 1), at_us - last.from_us)
             last = _Wait(at_us - length_us, at_us, length_us, has_expired=True)
@@ -79,12 +79,12 @@ class Doubling:
         """Yields the parts of ``periods`` that doubled time-outs explain, with that reason set."""
         blocked_until = {period.until_us for period in periods if period.rules_out_service}
         served_from = {period.from_us for period in periods if period.state not in OUTAGE_STATES}
-        for could_serve, group in groupby(periods, _could_serve):
+        for could_serve, group in groupby(periods, _is_unblocked_outage):
             stall = list(group)
             if could_serve and stall[-1].until_us - stall[0].from_us > self._ordinary_us:
-                yield from self._explained(stall, blocked_until, served_from)
+                yield from self._doubled_timeout_periods(stall, blocked_until, served_from)
 
-    def _explained(
+    def _doubled_timeout_periods(
         self, stall: list[Period], blocked_until: Collection[int], served_from: Collection[int]
     ) -> Iterator[Period]:
         """Yields the parts of ``stall`` that doubled time-outs explain.
@@ -166,7 +166,7 @@ class Doubling:
         return replace(reason, timeout_us=timeout_us, cap=cap)
 
 
-def _could_serve(period: Period) -> bool:
+def _is_unblocked_outage(period: Period) -> bool:
     """Whether a period is an outage although nothing ruled out service."""
     is_blocked = period.rules_out_service or period.reason.kind == "day-not-opened"
     return period.state in OUTAGE_STATES and not is_blocked

@@ -12,7 +12,7 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.history.run_history import History
 from chainsim.results.values.service.reasons import Reason
 from consensus.declaring.leader_timeout import leader_timeout
-from scenarios.faults import traits_of
+from scenarios.faults import fault_class
 from scenarios.faults.clock import ClockFault
 
 
@@ -32,7 +32,7 @@ def is_planned(cluster: ClusterState, history: History, waits_since_us: int | No
     faults = (
         fault for fault in cluster.faults.values() if fault.active and lead.node in fault.nodes
     )
-    if any(issubclass(traits_of(fault.kind), ClockFault) for fault in faults):
+    if any(issubclass(fault_class(fault.kind), ClockFault) for fault in faults):
         return False  # its time-out may have expired early
     timeout = leader_timeout(cluster.context.protocol, cluster.context.parameters)
     since_us = max(before.at_us, history.decided_us.get(lead.node, 0))
@@ -41,7 +41,7 @@ def is_planned(cluster: ClusterState, history: History, waits_since_us: int | No
     return lead.at_us - since_us < timeout.length_us
 
 
-def explained(
+def with_election_details(
     reason: Reason, cluster: ClusterState, history: History, since_us: int, until_us: int
 ) -> Reason:
     """Adds to the ``reason`` for a leader change the number of failed elections, and whether the

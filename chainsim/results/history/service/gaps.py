@@ -29,7 +29,7 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.history.request_log import Agreement, RequestLog
 from chainsim.results.history.service.absences import Absences
 from chainsim.results.history.service.blockages import Blockages
-from chainsim.results.history.service.elections import explained, is_planned
+from chainsim.results.history.service.elections import is_planned, with_election_details
 from chainsim.results.history.service.saturation import Saturation
 from chainsim.results.values.service.periods import (
     HALTED_STATES,
@@ -122,7 +122,7 @@ class Gaps:
         since_us = at_us if is_changing else next_witness_us
         if since_us == NEVER_US:
             self._end(at_us)
-        self._begin(since_us)
+        self._begin_gap(since_us)
 
     def on_result(self, at_us: int) -> None:
         self._end(at_us)
@@ -135,7 +135,7 @@ class Gaps:
         in its first round, stop blaming a leader for the current gap."""
         # A block that was prepared long ago reveals a gap, even if no witness was waiting.
         if self._since_us > at_us and (agreement.prepared_us or at_us) < at_us - self._needed_us:
-            self._begin(max(agreement.prepared_us or 0, self.served_us[-1]))
+            self._begin_gap(max(agreement.prepared_us or 0, self.served_us[-1]))
         self._parent_us = parent_us = agreement.proposed_us
         if parent_us is not None and parent_us - self._interval_us <= self._since_us <= at_us:
             if self._context.protocol.rounds and block and not block.certificate.view:
@@ -158,7 +158,7 @@ class Gaps:
         self._end_term(at_us)
         called_us = self._history.terms.get(self._history.leads[-2].view + 1, at_us)
         if at_us - called_us > self._saturation.late_us:
-            self._begin(max(called_us, self.served_us[-1], self._regrouped_us))
+            self._begin_gap(max(called_us, self.served_us[-1], self._regrouped_us))
         before = self._history.leader_before(at_us)
         self._blame_leader(before)
         self._note_blocked(at_us)
@@ -181,7 +181,7 @@ class Gaps:
             was_stalled = self._ended and self._ended[-1].until_us > served_us
             waited_us = timeouts.longest_at(at_us - 1) if was_stalled else self._timeout_us
             since_us = max(asked_us, served_us, at_us - waited_us - self._timeout_us)
-            self._begin(max(since_us, self._rejoined_us))
+            self._begin_gap(max(since_us, self._rejoined_us))
         if record.node in self._context.honest and self._blame_leader():
             self._note_blocked(at_us)
 
@@ -216,7 +216,7 @@ class Gaps:
 
     # The current gap
 
-    def _begin(self, since_us: int) -> None:
+    def _begin_gap(self, since_us: int) -> None:
         if since_us < self._since_us:
             self._since_us, self._due_us = since_us, self._next_block_us(since_us)
 
@@ -329,7 +329,7 @@ class Gaps:
             return []
         if replaced or (length_us > late_us and self._history.failed_elections(since_us, until_us)):
             reason = replaced or Reason("elections")
-            reason = explained(reason, cluster, self._history, since_us, until_us)
+            reason = with_election_details(reason, cluster, self._history, since_us, until_us)
             state: State = "no-leader" if reason.kind == "leaders-out" else "changing-leader"
             return [Period(state, due_us, until_us, reason=reason)]
         # Compute the longest normal wait. Count only queues from early in the wait, because a

@@ -63,7 +63,7 @@ class Saturation:
     def result(self, at_us: int, waited_us: int, latency_us: int, *, is_own: bool = False) -> None:
         """Records a late result, ``waited_us`` after its request was due and ``latency_us`` after
         it was sent. ``is_own`` says that a fault hit this client in particular during the wait."""
-        _add(self._late, at_us - waited_us + self.late_us, at_us)
+        _append_span(self._late, at_us - waited_us + self.late_us, at_us)
         self._results.append((at_us, latency_us, waited_us > 2 * latency_us, is_own))
 
     def late(self, now_us: int, open_us: int) -> Iterable[Period]:
@@ -71,7 +71,7 @@ class Saturation:
         that still has no result."""
         spans = [*self._late]
         if open_us > self.late_us:
-            _add(spans, now_us - open_us + self.late_us, now_us)
+            _append_span(spans, now_us - open_us + self.late_us, now_us)
         return (Period("saturated", *span) for span in spans)
 
     def reason(self, period: Period) -> Reason | None:
@@ -113,7 +113,7 @@ class Saturation:
         return Reason("queue-full", (worst.node,), subject=QUEUES[worst.queue])
 
 
-def _add(spans: list[tuple[int, int]], from_us: int, until_us: int) -> None:
+def _append_span(spans: list[tuple[int, int]], from_us: int, until_us: int) -> None:
     """Append an interval that ends after all ``spans``, merging it with those that it overlaps."""
     while spans and spans[-1][1] >= from_us:
         from_us = min(from_us, spans.pop()[0])

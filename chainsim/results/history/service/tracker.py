@@ -50,7 +50,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId
-from nodes.byzantine import is_users
+from nodes.byzantine import is_user_attack
 from nodes.ledger.transactions import DayOpen, decode_body
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.faults import Fault
@@ -147,21 +147,21 @@ class ServiceTracker:
         blockages, gaps = self._blockages.periods(until_us), self._gaps.outages(now_us)
         stalls = append_uncovered([], self._extend_stalls(uncovered(gaps, blockages), until_us))
         outages = overlay(overlay(stalls, gaps), blockages)
-        saturated = list(self._saturated(now_us, outages))
-        unopened = append_uncovered([], self._unopened(until_us))
+        saturated = list(self._saturated_periods(now_us, outages))
+        unopened = append_uncovered([], self._unopened_day_stalls(until_us))
         # Paint the layers over a run that is serving throughout; later layers win.
         periods = [Period("serving", 0, until_us)]
         for layer in (self.inferred, self._blockages.unknown(until_us), saturated, unopened):
             periods = overlay(periods, layer)
         periods = append_uncovered([], overlay(periods, outages))
         periods = append_uncovered([], overlay(periods, list(self._doubling.parts(periods))))
-        periods = self._without_start_up(periods)
+        periods = self._relabel_first_election(periods)
         service = Service(tuple(periods), hours=self.hours or UNSET, voters=self._voters.read())
         if self._lengthened_from_us and self._lengthened_from_us < until_us:
             service = replace(service, lengthened_from_us=self._lengthened_from_us)
         absences = self.absences.read(service)
         service = replace(service, periods=self._with_faults(periods, absences))
-        service = replace(service, presumed_us=self._presumed_us(service) or UNSET)
+        service = replace(service, presumed_us=self._presumed_service_us(service) or UNSET)
         return self.absences.with_client_downtime(service, absences)
 
     def with_resumption(self, service: Service) -> Service:
@@ -171,7 +171,7 @@ class ServiceTracker:
             return replace(service, resumed_us=end_us)
         return service
 
-    def _without_start_up(self, periods: list[Period]) -> list[Period]:
+    def _relabel_first_election(self, periods: list[Period]) -> list[Period]:
         """Relabel the wait for the first leader's election as serving. A real network would elect
         its leader before it opens for business."""
         start_up = [
@@ -186,7 +186,7 @@ class ServiceTracker:
         outages = self.read(now_us).of_network.outages()
         return outages[-1].from_us if outages and not outages[-1].is_over else now_us
 
-    def _unopened(self, until_us: int) -> Iterator[Period]:
+    def _unopened_day_stalls(self, until_us: int) -> Iterator[Period]:
         """Yield a stall for the part of each day's opening hours before the ledger opened that
         day."""
         for day, (opens_us, closes_us) in self._days.items():
@@ -241,9 +241,9 @@ class ServiceTracker:
     def _is_user_written(self, index: int) -> bool:
         """Whether a fault is a Byzantine behaviour that a user of chainsim wrote."""
         fault = self._fault(index)
-        return isinstance(fault, ByzantineFault) and is_users(fault.behaviour)
+        return isinstance(fault, ByzantineFault) and is_user_attack(fault.behaviour)
 
-    def _presumed_us(self, service: Service) -> int:
+    def _presumed_service_us(self, service: Service) -> int:
         """Return the time that counts as serving although a user-written Byzantine behaviour was
         active. chainsim doesn't know what such code does, so that service is only presumed."""
         attacks = Spans.merged(
@@ -277,14 +277,14 @@ class ServiceTracker:
             if period.reason.kind in ("links-cut", "leaders-out"):
                 faults.update(cut_by)  # a partition may name only the other side
             reason = replace(period.reason, faults=tuple(sorted(faults)), cut_by=cut_by)
-            ended_by = self._ended_by(period, absences)
+            ended_by = self._ending_trigger(period, absences)
             return replace(period, reason=replace(reason, ended_by=ended_by))
 
         return tuple(
             period if period.state == "serving" else with_causes(period) for period in periods
         )
 
-    def _ended_by(
+    def _ending_trigger(
         self, period: Period, absences: Mapping[NodeId, Sequence[Absence]]
     ) -> Trigger | None:
         """Return the repair, restart or site switch that ended ``period``, if one did.
@@ -304,7 +304,7 @@ class ServiceTracker:
                     trigger = ended[-1].ended_by if ended else None
         return trigger if trigger and trigger.kind != "fault" else None
 
-    def _saturated(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
+    def _saturated_periods(self, now_us: int, outages: list[Period]) -> Iterable[Period]:
         """Yield the periods outside ``outages`` in which requests were late because of overload."""
         sent = self._cluster.requests.sent.items()
         oldest = (self._log.sent(node, next(iter(open_))) for node, open_ in sent)

@@ -26,16 +26,16 @@ from chainsim.results.judging.expectations import (
     verbs,
 )
 from chainsim.results.judging.expectations.bounds import metric_wanted
-from chainsim.results.judging.expectations.facts import Facts, excused, unjudged
-from chainsim.results.judging.expectations.ledger import receipts_wanted
+from chainsim.results.judging.expectations.facts import Facts, as_warning, unjudged
+from chainsim.results.judging.expectations.ledger import expected_receipts_text
 from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.results.values.checks import OF_WORKLOAD
 from chainsim.results.values.summary import CheckLine, ExpectationLine, Subject
-from chainsim.support.exit_codes import ExitCode, decisive
+from chainsim.support.exit_codes import ExitCode, decisive_exit_code
 from scenarios.schema import Scenario
-from scenarios.tables.expect_spec import Expect, stated
+from scenarios.tables.expect_spec import Expect, stated_expectations
 
-__all__ = ["Facts", "evaluate", "exit_code", "metric_wanted", "receipts_wanted", "tolerated"]
+__all__ = ["Facts", "evaluate", "exit_code", "expected_receipts_text", "metric_wanted", "tolerated"]
 
 
 def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
@@ -49,25 +49,25 @@ def evaluate(scenario: Scenario, facts: Facts) -> tuple[ExpectationLine, ...]:
     # a refused transaction is expected if either table names it.
     steps = _judged(replace(scenario, expect=expect.with_advisory()), facts, OF_WORKLOAD)
     if expect.set_aside is not None:  # After a change by hand, a failed step only warns.
-        steps = [excused(row) for row in steps]
-    return (*rows, *steps, *_advisory(scenario, facts))
+        steps = [as_warning(row) for row in steps]
+    return (*rows, *steps, *_advisory_lines(scenario, facts))
 
 
-def _advisory(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+def _advisory_lines(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Yields the lines for the advisory expectations, none of which can fail the run."""
     expect = scenario.expect
     if expect.advisory is None:
         if expect.set_aside:  # Up to release 0.14.0, a saved scenario kept only the keys' names.
             yield advisory.set_aside_line(expect.set_aside, "not judged after a change by hand")
         return
-    values = stated(expect.advisory)
+    values = stated_expectations(expect.advisory)
     as_if_binding = replace(scenario, expect=Expect(beside=expect.beside, **values))
     as_if_binding, rows = advisory.without_invalid(as_if_binding, facts)
     # ``evaluate`` judges "refusals" with the workload, and a separate check judges "sometimes".
     rows += _judged(as_if_binding, facts, values.keys() - {"refusals", "sometimes"})
     # Expectations about business, such as balances, keep their lines; one line sums up the rest.
-    yield from map(excused, filter(advisory.is_of_business, rows))
-    yield from advisory.set_aside(list(values), rows, facts)
+    yield from map(as_warning, filter(advisory.is_business_expectation, rows))
+    yield from advisory.network_advisory_lines(list(values), rows, facts)
 
 
 def _judged(scenario: Scenario, facts: Facts, subjects: Container[str]) -> list[ExpectationLine]:
@@ -103,22 +103,22 @@ def exit_code(scenario: Scenario, facts: Facts, rows: Sequence[ExpectationLine])
         codes.append(ExitCode.LIVENESS)
     if not all(row.ok for row in rows):
         codes.append(ExitCode.EXPECTATION)
-    return decisive(codes)
+    return decisive_exit_code(codes)
 
 
-def _halting(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+def _judge_halt_alone(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     for group in scenario.expect.halt_alone_never:
         yield placement.alone(scenario, "halt", group, facts.committees)
 
 
-def _forking(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+def _judge_fork_alone(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     for group in scenario.expect.fork_alone_never or ():
         yield placement.alone(scenario, "fork", group, facts.committees)
 
 
-def _downtime(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+def _judge_yearly_downtime(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if facts.downtime is not None and (bound := scenario.expect.max_downtime_per_year) is not None:
-        yield placement.downtime_within(facts.downtime, bound)
+        yield placement.judge_downtime_bound(facts.downtime, bound)
 
 
 _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine]]]] = {
@@ -130,9 +130,9 @@ _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine
     "obligations": ledger.obligations,
     "culprits": properties.culprits,
     "sometimes": properties.sometimes,
-    "halt_alone_never": _halting,
-    "fork_alone_never": _forking,
-    "max_downtime_per_year": _downtime,
+    "halt_alone_never": _judge_halt_alone,
+    "fork_alone_never": _judge_fork_alone,
+    "max_downtime_per_year": _judge_yearly_downtime,
     "receipts": ledger.receipts,
     "balance": balances.balances,
     "metric": bounds.metrics,

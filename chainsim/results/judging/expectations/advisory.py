@@ -32,7 +32,7 @@ _NETWORK_FIGURES: Final = (
 _NETWORK_LIMITS: Final = {f"metric {name}" for name in _NETWORK_FIGURES}
 
 
-def is_of_business(row: ExpectationLine) -> bool:
+def is_business_expectation(row: ExpectationLine) -> bool:
     """Whether an expectation is about business. A limit on a metric counts as business, unless the
     metric is one of ``_NETWORK_FIGURES``."""
     return row.subject in _OF_BUSINESS and row.name not in _NETWORK_LIMITS
@@ -60,12 +60,12 @@ def without_invalid(scenario: Scenario, facts: Facts) -> tuple[Scenario, list[Ex
     return replace(scenario, expect=expect), unmet
 
 
-def set_aside(
+def network_advisory_lines(
     keys: Sequence[str], rows: Sequence[ExpectationLine], facts: Facts
 ) -> list[ExpectationLine]:
     """Returns one line that sums up all advisory expectations about the network, or [] if there are
     none. ``keys`` are the keys set in ``expect.advisory``, and ``rows`` their judged results."""
-    others = [row for row in rows if not is_of_business(row)]
+    others = [row for row in rows if not is_business_expectation(row)]
     names = [key for key in keys if key not in _OF_BUSINESS]
     names += (row.title for row in others if row.subject == "metric")
     missed = [check.missed_advisory for check in facts.checks if check.missed_advisory]

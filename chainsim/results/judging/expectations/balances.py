@@ -13,12 +13,12 @@ from itertools import product
 
 from msgspec.structs import replace
 
-from chainsim.results.judging.expectations.facts import Facts, excused, line
+from chainsim.results.judging.expectations.facts import Facts, as_warning, line
 from chainsim.results.values.summary import ExpectationLine, Shown
 from chainsim.support.text.amounts import scenario_units
 from scenarios.plan.censoring import ROUTINE
 from scenarios.schema import Scenario
-from scenarios.support.short_lists import listed
+from scenarios.support.short_lists import join_capped
 from scenarios.values.money import parse_amount, show_amount
 from scenarios.verbs.names import Names, UnknownName
 
@@ -34,15 +34,15 @@ def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         expected, account = parse_amount(row.amount), row.account
         if names and facts.requests:
             account = names.balance_account(account, expected.asset, facts.requests.end_us)
-        accounts = [account] if account == row.account else _with_former(account, facts)
+        accounts = [account] if account == row.account else _with_former_accounts(account, facts)
         parts = {id_: facts.balance(id_, expected.asset, row.partition) for id_ in accounts}
         total = sum(parts.values())
         is_met, why = total == expected.minor, ""
         if total != parts[account]:
-            why = f" in {listed(id_ for id_ in accounts if parts[id_])}"
+            why = f" in {join_capped(id_ for id_ in accounts if parts[id_])}"
         is_unopened = not any(id_ in facts.accounts for id_ in accounts)
         if is_unopened and names and (elsewhere := _owners_holdings(account, names, facts)):
-            is_met, why = False, f" (it was never opened; its owner uses {listed(elsewhere)})"
+            is_met, why = False, f" (it was never opened; its owner uses {join_capped(elsewhere)})"
         got = show_amount(replace(expected, minor=total), units.decimals) + why
         where = "" if row.partition == "free" else f" ({row.partition})"
         text = show_amount(expected, units.decimals)
@@ -59,10 +59,10 @@ def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         # Up to release 0.14.0, an investor's old accounts didn't count. So that scenarios written
         # then still pass, a match with the new account alone turns a failure into a warning.
         new_account_matches = account in facts.accounts and parts[account] == expected.minor
-        yield excused(verdict) if new_account_matches else verdict
+        yield as_warning(verdict) if new_account_matches else verdict
 
 
-def _with_former(account: str, facts: Facts) -> list[str]:
+def _with_former_accounts(account: str, facts: Facts) -> list[str]:
     """Returns ``account`` and, if an investor moves to it, the other accounts of all that
     investor's moves."""
     lanes = dict.fromkeys(step.lane for step, _ in facts.submissions if step.lane)

@@ -16,7 +16,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.results.figures.highlights.fault_lines import fault_lines
-from chainsim.results.judging.expectations.coverage import harm_left_out, of_asset, of_figure
+from chainsim.results.judging.expectations.coverage import asset_scope, harm_left_out, of_figure
 from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import money_figure
@@ -26,7 +26,7 @@ from chainsim.results.values.window import bound_note
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
-from scenarios.tables.metric_text import comparable, shown
+from scenarios.tables.metric_text import parse_limit_value, show_figure_value
 from scenarios.tables.metrics import ESCAPED, METRICS, Unit
 from scenarios.values.money import parse_amount
 from scenarios.values.units import show_duration
@@ -72,7 +72,7 @@ def max_view_changes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLi
 def finality_p99(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Bounds the 99th percentile of the time to finality, counting requests that still wait."""
     if (bound := scenario.expect.finality_p99) is not None:
-        ok, got, words = _compared(
+        ok, got, words = _compare_with_bound(
             facts.figures.get("finality_p99"), "<=", bound, missing="nothing became final"
         )
         covered = of_figure("finality_p99", scenario, facts)
@@ -87,7 +87,7 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     for metric in scenario.expect.metric:
         figure, bound = _figure_and_bound(metric, scenario, facts.figures, facts.money)
         if figure and figure.asset:
-            covered = of_asset(figure.asset, facts)
+            covered = asset_scope(figure.asset, facts)
         else:
             covered = of_figure(metric.name, scenario, facts)
         verdict = replace(limit_line(metric, scenario, facts.figures, facts.money), covered=covered)
@@ -119,7 +119,7 @@ def limit_line(
 ) -> ExpectationLine:
     """Compare one ``[[expect.metric]]`` with the figures so far, even during a run."""
     figure, bound = _figure_and_bound(metric, scenario, figures, money)
-    ok, got, words = _compared(figure, metric.op, bound)
+    ok, got, words = _compare_with_bound(figure, metric.op, bound)
     wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
     return line(f"metric {metric.name}", ok, wanted, got, "", readable)
 
@@ -147,7 +147,7 @@ def _figure_and_bound(
     if METRICS[metric.name].unit == "money":
         amount = parse_amount(metric.value, decimals_of(scenario))
         return money_figure(metric.name, money, amount.asset), amount.minor
-    bound = comparable(metric.name, metric.value)
+    bound = parse_limit_value(metric.name, metric.value)
     assert bound is not None, "the loader has validated the bound"
     return figures.get(metric.name), bound
 
@@ -164,7 +164,7 @@ def _exact_percent(ppm: int) -> str:
     return f"{Decimal(ppm) / 10_000} %"
 
 
-def _compared(
+def _compare_with_bound(
     figure: Measured | None, sign: str, bound: int, missing: str = "nothing measured"
 ) -> tuple[bool, str, str]:
     """Return (whether the bound is certainly met, the value for programs, the value for people).
@@ -174,9 +174,9 @@ def _compared(
     """
     if figure is None:
         return False, missing, missing
-    got = _measured(figure, figure.value, bound)
+    got = _format_metric_value(figure, figure.value, bound)
     if figure.at_most is not None and figure.meets(sign, bound):
-        got += f" to {_measured(figure, figure.at_most, bound)}"
+        got += f" to {_format_metric_value(figure, figure.at_most, bound)}"
     elif figure.at_least:
         got = f"at least {got}"
     return figure.meets(sign, bound), got, _readable(figure, sign, bound)
@@ -202,11 +202,11 @@ def _readable(figure: Measured, sign: str, bound: int) -> str:
     )
 
 
-def _measured(figure: Measured, value: int, bound: int) -> str:
+def _format_metric_value(figure: Measured, value: int, bound: int) -> str:
     """Format a metric's value, unrounded if rounding would make it look equal to ``bound``."""
     rounded = figure.format
     if figure.metric.unit in ("count", "share"):
         return str(value)
     if value != bound and rounded(value) == rounded(bound):
-        return shown(figure.name, value)
+        return show_figure_value(figure.name, value)
     return rounded(value)

@@ -19,9 +19,9 @@ from chainsim.results.judging.expectations.facts import Facts
 from chainsim.results.tables.requests.held_back import overtaking_move
 from chainsim.results.values.money.figures import valued_assets
 from chainsim.results.values.money.obligations import BREACHES, FAILURES
-from chainsim.results.values.window import stated_window
-from chainsim.results.wording.settlements import rounded
-from chainsim.support.text.prose import first_few, listed
+from chainsim.results.values.window import describe_window
+from chainsim.results.wording.settlements import format_rounded_amount
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.derived_facts import light_observers
 from scenarios.schema import Scenario
@@ -35,16 +35,18 @@ _NEVER_DUE: Final = ("void", "unplanned")
 
 def of_figure(name: str, scenario: Scenario, facts: Facts) -> str:
     """Describes what the figure ``name`` covered in this run."""
-    return _COVERAGE.get(name, _whole_run)(scenario, facts)
+    return _COVERAGE.get(name, _whole_run_scope)(scenario, facts)
 
 
-def of_asset(asset: str, facts: Facts) -> str:
+def asset_scope(asset: str, facts: Facts) -> str:
     """Describes what a money figure in ``asset`` covered. It leaves out the assets that have no
     exchange rate to that one."""
     harm = facts.money.harm(asset)
-    covered = f"{rounded(facts.money, harm.value_due if harm else 0, asset)} that was due"
+    covered = (
+        f"{format_rounded_amount(facts.money, harm.value_due if harm else 0, asset)} that was due"
+    )
     if others := [other for other in valued_assets(facts.money) if other != asset]:
-        covered += f", but not the settlements in {listed(first_few(others))}"
+        covered += f", but not the settlements in {join_with_and(first_few(others))}"
     return covered
 
 
@@ -54,7 +56,9 @@ def harm_left_out(name: str, asset: str, facts: Facts) -> str:
 
     def shown(amounts: dict[str, int]) -> str:
         others = (other for other in amounts if other != asset and amounts[other])
-        return listed(first_few(rounded(facts.money, amounts[other], other) for other in others))
+        return join_with_and(
+            first_few(format_rounded_amount(facts.money, amounts[other], other) for other in others)
+        )
 
     harms, parts = facts.money.total_harm, []
     if failed := shown({harm.asset: harm.value_unsettled for harm in harms}):
@@ -87,17 +91,17 @@ def other_breaches(facts: Facts) -> str:
     return f"not covered: {rows} {others}, for which there is the metric {ALL_SETTLEMENTS}"
 
 
-def _whole_run(_scenario: Scenario, facts: Facts) -> str:
+def _whole_run_scope(_scenario: Scenario, facts: Facts) -> str:
     return f"a run of {long_duration(facts.count('virtual_time'))}"
 
 
-def _transactions(_scenario: Scenario, facts: Facts) -> str:
+def _transactions_scope(_scenario: Scenario, facts: Facts) -> str:
     offered, final = facts.count("transactions_offered"), facts.count("transactions_final")
     lacking = f", {offered - final:,} of them without a result" if offered > final else ""
     return plural(offered, "transaction") + lacking
 
 
-def _finality(_scenario: Scenario, facts: Facts) -> str:
+def _finality_scope(_scenario: Scenario, facts: Facts) -> str:
     timed = facts.count("transactions_final") + facts.count("transactions_open")
     timed -= facts.count("transactions_never_sent")
     left_out = facts.count("transactions_offered") - timed
@@ -105,19 +109,19 @@ def _finality(_scenario: Scenario, facts: Facts) -> str:
     return f"{plural(timed, 'transaction')}{lacking}; users' own downtime doesn't count"
 
 
-def _service(scenario: Scenario, facts: Facts, *, is_in_hours: bool = True) -> str:
+def _service_scope(scenario: Scenario, facts: Facts, *, is_in_hours: bool = True) -> str:
     """Describes the time that a figure of service covers; with ``is_in_hours``, opening hours."""
     if facts.requests is None:
-        return _whole_run(scenario, facts)
+        return _whole_run_scope(scenario, facts)
     service = facts.requests.service
     if service.lengthened_from_us and is_in_hours:
-        return stated_window(service)
+        return describe_window(service)
     if service.hours and is_in_hours:
         return f"{long_duration(service.counted_us(0, service.length_us))} of opening hours"
     return f"{long_duration(service.length_us)}, idle time included"
 
 
-def _settlements(_scenario: Scenario, facts: Facts) -> str:
+def _settlements_scope(_scenario: Scenario, facts: Facts) -> str:
     counts = facts.value_date
     parts = {
         "late": counts.late,
@@ -128,13 +132,13 @@ def _settlements(_scenario: Scenario, facts: Facts) -> str:
     return ", ".join((plural(counts.total + counts.waiting, "settlement"), *missed))
 
 
-def _payments(_scenario: Scenario, facts: Facts) -> str:
+def _payments_scope(_scenario: Scenario, facts: Facts) -> str:
     if missed := facts.value_date.missed_close:
         return f"{plural(missed.requested, 'payment')}, but no coupon or trade"
     return "this figure needs calendar.hours"
 
 
-def _of_kind(kind: str, _scenario: Scenario, facts: Facts) -> str:
+def _settlement_kind_scope(kind: str, _scenario: Scenario, facts: Facts) -> str:
     rows = (row for row in facts.settlements if row.kind == kind and row.outcome != "void")
     return plural(sum(len(row.amounts) for row in rows), kind)
 
@@ -144,26 +148,26 @@ def _check(name: str, _scenario: Scenario, facts: Facts) -> str:
     return f"the check {name}" + ("" if is_judged else " had nothing to judge")
 
 
-def _views(_scenario: Scenario, facts: Facts) -> str:
+def _views_scope(_scenario: Scenario, facts: Facts) -> str:
     attempts = facts.count("view_changes_attempted") - facts.count("view_changes")
     lacking = f", but not {plural(attempts, 'failed attempt')}" if attempts > 0 else ""
     return f"views that were entered{lacking}"
 
 
-def _blocks(_scenario: Scenario, facts: Facts) -> str:
+def _blocks_scope(_scenario: Scenario, facts: Facts) -> str:
     final = plural(facts.count("transactions_final"), "final transaction")
     return f"all blocks, empty ones included, with {final}"
 
 
-def _main_workload(_scenario: Scenario, _facts: Facts) -> str:
+def _main_workload_scope(_scenario: Scenario, _facts: Facts) -> str:
     return "only the workload with the most transactions"
 
 
-def _observers(scenario: Scenario, _facts: Facts) -> str:
+def _observers_scope(scenario: Scenario, _facts: Facts) -> str:
     return plural(len(light_observers(scenario)), "light observer")
 
 
-def _steady_load(scenario: Scenario, _facts: Facts) -> str:
+def _steady_load_scope(scenario: Scenario, _facts: Facts) -> str:
     loads = (n for n, workload in enumerate(scenario.workload) if isinstance(workload, Steady))
     index = next(loads, None)
     return "no steady load" if index is None else f"the load of workload[{index}]"
@@ -174,31 +178,31 @@ def _baseline(scenario: Scenario, _facts: Facts) -> str:
 
 
 _FIGURES: Final[dict[Callable[[Scenario, Facts], str], tuple[str, ...]]] = {
-    _transactions: (
+    _transactions_scope: (
         *("transactions_offered", "transactions_submitted", "transactions_final"),
         *("transactions_failed", "transactions_open", "transactions_in_outages"),
         *("transactions_never_sent", "transactions_held", "longest_wait"),
         *("submit_to_final_p50", "submit_to_final_p99", "offered_rate", "sent_rate", "final_rate"),
     ),
-    _main_workload: ("main_offered_rate", "main_final_rate"),
-    _steady_load: LOAD_FIGURES,
-    _finality: ("finality_p50", "finality_p99", "finality_max", "finality_mean"),
-    _service: ("uptime_ppm", "time_down", "time_slow", "time_no_quorum", "availability_ppm"),
-    partial(_service, is_in_hours=False): ("longest_recovery",),
-    _settlements: (ALL_SETTLEMENTS,),
-    _payments: ("payments_missed_close",),
+    _main_workload_scope: ("main_offered_rate", "main_final_rate"),
+    _steady_load_scope: LOAD_FIGURES,
+    _finality_scope: ("finality_p50", "finality_p99", "finality_max", "finality_mean"),
+    _service_scope: ("uptime_ppm", "time_down", "time_slow", "time_no_quorum", "availability_ppm"),
+    partial(_service_scope, is_in_hours=False): ("longest_recovery",),
+    _settlements_scope: (ALL_SETTLEMENTS,),
+    _payments_scope: ("payments_missed_close",),
     of_obligations: (
         *("obligations_unpaid", "obligations_failed", "obligations_late"),
         *("obligations_delayed", "obligation_delay_max"),
     ),
-    partial(_of_kind, "coupon"): ("late_coupon_days",),
-    partial(_of_kind, "trade"): ("dvp_settled",),
+    partial(_settlement_kind_scope, "coupon"): ("late_coupon_days",),
+    partial(_settlement_kind_scope, "trade"): ("dvp_settled",),
     partial(_check, "agreement"): ("reverted_blocks",),
     partial(_check, "delivery-versus-payment"): ("half_settled_dvps", "stranded_reservations"),
     partial(_check, "authority"): ("unlicensed_acts",),
-    _views: ("view_changes",),
-    _blocks: ("height",),
-    _observers: ("receipts_proven", "balances_proven", "proven_height"),
+    _views_scope: ("view_changes",),
+    _blocks_scope: ("height",),
+    _observers_scope: ("receipts_proven", "balances_proven", "proven_height"),
     _baseline: ("beside_throughput_ppm", "beside_finality_p50_ppm", "beside_finality_p99_ppm"),
 }
 """The figures that each description applies to; all others cover the whole run."""

@@ -75,7 +75,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     money: Settlements = Settlements()
     """The figures of money in every asset; ``figures`` has those in the home currency."""
     ahead: frozenset[str] = frozenset()
-    """The transaction types and fault kinds that are still to come; see ``planned_ahead``."""
+    """The transaction types and fault kinds that are still to come; see ``upcoming_kinds``."""
     is_mid_run: bool = False
     """Whether a test judges the run before the end of its duration."""
 
@@ -145,7 +145,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return any(not check.ok for check in self.checks if check.kind == "liveness")
 
 
-def planned_ahead(scenario: Scenario, plan: Sequence[Submission], now_us: int) -> frozenset[str]:
+def upcoming_kinds(scenario: Scenario, plan: Sequence[Submission], now_us: int) -> frozenset[str]:
     """The types of the steps, and the kinds of the faults, that are still to come at ``now_us``.
     The result is empty unless a test judges or saves its run before the end."""
     last_us = last_planned_us(scenario)
@@ -170,7 +170,7 @@ def line(
     return plain if is_plain else msgspec.structs.replace(plain, readable=readable)
 
 
-def excused(expectation: ExpectationLine) -> ExpectationLine:
+def as_warning(expectation: ExpectationLine) -> ExpectationLine:
     """Returns a copy in which an unmet expectation is only a warning, and doesn't fail the run."""
     if expectation.ok:
         return expectation

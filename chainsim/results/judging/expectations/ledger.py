@@ -80,10 +80,10 @@ def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         verdict = line(
             f"receipts {wanted.tx} {wanted.code}{of_sender}",
             ok,
-            receipts_wanted(wanted, separator=""),
+            expected_receipts_text(wanted, separator=""),
             f"{count}{why}",
             plural(by_code.total(), f"{wanted.tx} receipt") + of_sender,
-            Shown(receipts_wanted(wanted), f"{count:,}{why}"),
+            Shown(expected_receipts_text(wanted), f"{count:,}{why}"),
         )
         # ``ahead`` has the transaction types that are still planned. Any other name in it is that
         # of a fault, which may send transactions of any type.
@@ -108,7 +108,7 @@ def _is_within(wanted: ExpectReceipts, count: int) -> bool:
     return (wanted.min or 0) <= count and (wanted.max is None or count <= wanted.max)
 
 
-def receipts_wanted(wanted: ExpectReceipts, separator: str = ",") -> str:
+def expected_receipts_text(wanted: ExpectReceipts, separator: str = ",") -> str:
     """The expected number of receipts, as text with a ``separator`` of thousands."""
     if wanted.count is not None:
         return f"{wanted.count:{separator}}"

@@ -81,7 +81,7 @@ def _lead_warning(scenario: Scenario, group: Group, committees: Sequence[Committ
     )
 
 
-def downtime_within(downtime: Downtime, bound_us: int) -> ExpectationLine:
+def judge_downtime_bound(downtime: Downtime, bound_us: int) -> ExpectationLine:
     """Checks that the expected downtime per year is certainly within a bound.
 
     It also fails if the total is incomplete, if an estimate's confidence interval exceeds the

@@ -12,13 +12,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from chainsim.checks.sometimes import NOT_APPLICABLE, hidden_events
+from chainsim.checks.sometimes import NOT_APPLICABLE, unobservable_events
 from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, line, unjudged
 from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.results.values.fork import all_culprits
 from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.support.text.quantities import plural
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from scenarios.schema import Scenario
 from scenarios.values.units import show_duration
 
@@ -45,7 +45,7 @@ def liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     got = "stalls" if facts.stalled else "recovers" if judged else "not judged"
     covered = _checks(facts, ("liveness",))
     if judged and not facts.stalled:
-        covered += f" on {_sent(facts)}"
+        covered += f" on {_sent_count_text(facts)}"
     if expect.within is not None and expect.liveness == "recovers":
         wanted += f" within {show_duration(expect.within)}"
         covered += "; waits count from the last start or end of a fault" if scenario.faults else ""
@@ -64,7 +64,7 @@ def _checks(facts: Facts, kinds: Collection[str]) -> str:
     return f"{sum(check.judged for check in checks)} of {plural(len(checks), 'check')} judged"
 
 
-def _sent(facts: Facts) -> str:
+def _sent_count_text(facts: Facts) -> str:
     sent = facts.count("transactions_submitted")
     unsent = facts.count("transactions_offered") - sent
     return plural(sent, "transaction") + (f", but not {unsent:,} unsent" if unsent > 0 else "")
@@ -79,7 +79,7 @@ def culprits(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if got != wanted:
             got = sorted(all_culprits(facts.culprits, facts.fork))
         covered = "only misbehaviour that signed messages prove"
-        if declared(scenario).opaque:
+        if protocol_declaration(scenario).opaque:
             covered = "the protocol shows no votes that could prove misbehaviour"
         verdict = line("culprits", got == wanted, _names(wanted), _names(got), covered)
         yield facts.unless_early(verdict) if set(got) < set(wanted) else verdict
@@ -109,7 +109,7 @@ def _names(names: Sequence[str]) -> str:
 def sometimes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Judges ``expect.sometimes`` in one line. Events that the scenario's protocol can't report get
     a second line, without a verdict."""
-    hidden = hidden_events(scenario.expect.sometimes, declared(scenario))
+    hidden = unobservable_events(scenario.expect.sometimes, protocol_declaration(scenario))
     if names := [name for name in scenario.expect.sometimes if name not in hidden]:
         coverage = [check for check in facts.checks if check.kind == "coverage"]
         got = ", ".join(f"no {name}" for check in coverage for name in check.unseen)

@@ -17,29 +17,29 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
-from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, excused, line, unjudged
+from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, as_warning, line, unjudged
 from chainsim.results.tables.requests.overtakes import LateCredit
 from chainsim.results.tables.requests.verbs import Verbs, plans_of
 from chainsim.results.values.checks import RootCause, StepResult
 from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.results.wording.branches import scope
-from chainsim.results.wording.changes import lack_after, move_name
+from chainsim.results.wording.changes import lack_of_funds_clause, move_name
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.moments import clock_of
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import limit_in, refusal
 from chainsim.support.text.remarks import Remark
 from chainsim.support.text.verbs import (
-    remarks,
     shortfall,
     stop_reason,
     unfinished_change,
+    verb_remarks,
     with_unit,
 )
 from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import E_DEADLINE, OK
-from scenarios.derived_facts import is_cut
+from scenarios.derived_facts import ends_before_plan
 from scenarios.schema import Scenario
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import ANY_CODE, Leftover, PlannedVerb
@@ -60,14 +60,14 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         judged = verb.first if verb.first and not verb.is_conflict else verb
         outcome = verbs.outcome(judged, receipts)
         outcome = replace(outcome, leftovers=tuple(_remaining_leftovers(outcome.leftovers, facts)))
-        wanted = _wanted_code(verb, outcome)
+        wanted = _expected_code(verb, outcome)
         row = verbs.steps[judged][outcome.position]
-        code, why = _result(outcome, judged, row, details, units)
+        code, why = _code_and_reason(outcome, judged, row, details, units)
         # The root cause of a failure may be an earlier move, or a party's absence.
         root = facts.roots.of(row)
         if root.move and not outcome.ok:
-            why = lack_after(root.move, clock_of(scenario).at(root.move.at_us))
-        notes = [*remarks(outcome, judged, units), *_warnings(late_credits[verb], units)]
+            why = lack_of_funds_clause(root.move, clock_of(scenario).at(root.move.at_us))
+        notes = [*verb_remarks(outcome, judged, units), *_warnings(late_credits[verb], units)]
         covered = "; ".join(note.text for note in notes)
         if not outcome.ok:
             why, covered = "; ".join(filter(None, (why, covered))), ""
@@ -77,9 +77,9 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         text, place = with_unit(verb.spec, units), verb.spec.origin or plans_of(rows)[0].path
         result = line(f"{text} ({place})", wanted in (outcome.code, IGNORED), wanted, got, covered)
         result = replace(result, remarks=tuple(notes) or UNSET)
-        result = _unless_too_early(result, verb, outcome, row, rows[0].due_us, scenario, facts)
+        result = _unjudged_if_too_early(result, verb, outcome, row, rows[0].due_us, scenario, facts)
         if not result.ok:
-            ending = StepResult(text, place, code, _predicate(outcome, wanted), why)
+            ending = StepResult(text, place, code, _outcome_phrase(outcome, wanted), why)
             clause = f"{scope(facts.fork)}, {_clause(ending)}" if facts.fork else _clause(ending)
             cause = result.root_cause if outcome.ok else root
             result = replace(result, clause=clause, step=ending, root_cause=cause)
@@ -91,7 +91,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         yield result
 
 
-def _wanted_code(verb: PlannedVerb, outcome: VerbOutcome) -> str:
+def _expected_code(verb: PlannedVerb, outcome: VerbOutcome) -> str:
     wanted = verb.spec.expect_code or OK
     if wanted == ANY_CODE:
         return OK if outcome.ok else IGNORED
@@ -111,7 +111,7 @@ def _got_text(
     return got
 
 
-def _unless_too_early(
+def _unjudged_if_too_early(
     result: ExpectationLine,
     verb: PlannedVerb,
     outcome: VerbOutcome,
@@ -126,13 +126,13 @@ def _unless_too_early(
     is_open = not outcome.code and outcome.receipt is None
     # A change of the validator set has its last receipt before it takes effect.
     is_unfinished = is_open or (not outcome.code and verb.is_governance)
-    # A scenario that was saved from a run in progress ends before its plan does (`is_cut`). A
-    # missing result is then excused if the step lies after the end, or if a user has changed
-    # the run by hand (`set_aside`).
+    # A scenario that was saved from a run in progress ends before its plan does
+    # (`ends_before_plan`). A missing result is then excused if the step lies after the end, or if a
+    # user has changed the run by hand (`set_aside`).
     may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
     # A user may also quit, or rewind the run, before a verb typed into it has a result.
-    is_abandoned = facts.interrupted and _wanted_code(verb, outcome) == IGNORED
-    if is_open and (is_abandoned or (is_cut(scenario) and may_be_open)):
+    is_abandoned = facts.interrupted and _expected_code(verb, outcome) == IGNORED
+    if is_open and (is_abandoned or (ends_before_plan(scenario) and may_be_open)):
         return unjudged(result, "the run ends before its result")
     if is_unfinished and not result.ok and facts.is_under_way(row):
         return unjudged(result, NOT_DUE if row.offered_us is None else "under way")
@@ -178,14 +178,14 @@ def _with_other_ending(
     predicate = f"also failed for {row.plan.lane.customer}"
     ending = StepResult(text, place, code or "no result", predicate, why)
     got = f"{result.got}; it {predicate} ({ending.code})"
-    return excused(replace(result, ok=False, got=got, clause=_clause(ending), step=ending))
+    return as_warning(replace(result, ok=False, got=got, clause=_clause(ending), step=ending))
 
 
 def _clause(ending: StepResult) -> str:
     return f'the step "{ending.text}" {ending.fate()} ({ending.code}; {ending.source})'
 
 
-def _predicate(outcome: VerbOutcome, wanted: str) -> str:
+def _outcome_phrase(outcome: VerbOutcome, wanted: str) -> str:
     """Words an unexpected outcome as the rest of a sentence: "(the step) did not finish"."""
     words = "succeeded" if outcome.ok else "failed" if outcome.code else "did not finish"
     if wanted != OK:
@@ -193,7 +193,7 @@ def _predicate(outcome: VerbOutcome, wanted: str) -> str:
     return words
 
 
-def _result(
+def _code_and_reason(
     outcome: VerbOutcome, verb: PlannedVerb, row: RequestRow, details: Refusals, units: Units
 ) -> tuple[str, str]:
     """Returns the outcome's code as it is shown, and the reason if the verb failed."""

@@ -41,8 +41,8 @@ def backlog_of(
             changes[row.final_us] -= 1
     start_us, stop_us = period
     quarter_us = (stop_us - start_us) // 4
-    early = _lowest(changes, start_us + quarter_us, start_us + 2 * quarter_us)
-    late = _lowest(changes, stop_us - quarter_us, stop_us)
+    early = _step_function_min(changes, start_us + quarter_us, start_us + 2 * quarter_us)
+    late = _step_function_min(changes, stop_us - quarter_us, stop_us)
     noise = NOISE_REQUESTS + early // NOISE_DIVISOR
     if is_random:
         noise += NOISE_DEVIATIONS * isqrt(late)
@@ -52,7 +52,7 @@ def backlog_of(
     )
 
 
-def _lowest(changes: Counter[int], since_us: int, until_us: int) -> int:
+def _step_function_min(changes: Counter[int], since_us: int, until_us: int) -> int:
     """The minimum of a step function within a period, given its steps by time."""
     level = lowest = sum(step for at_us, step in changes.items() if at_us <= since_us)
     for at_us in sorted(at_us for at_us in changes if since_us < at_us < until_us):

@@ -16,12 +16,12 @@ from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.table import Requests
-from chainsim.results.values.service.periods import HALTED_STATES, spans_of
+from chainsim.results.values.service.periods import HALTED_STATES, absence_spans
 from chainsim.results.values.spans import NEVER_US, Spans
 from consensus.types import NodeId
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.plan.censoring import opposes, picks_own_victim
+from scenarios.plan.censoring import censors_step, picks_own_victim
 from scenarios.workload import Submission
 
 
@@ -50,7 +50,7 @@ class Censorship:
         # The times at which each client could not send anyway. The state "degraded" is left out,
         # because censorship by an entry node causes that state itself.
         self._away: Final = {
-            client: spans_of(absences, "down", "paused", "cut-off", "entry")
+            client: absence_spans(absences, "down", "paused", "cut-off", "entry")
             for client, absences in requests.absences.items()
         }
         self._sent_through: Final = cache(requests.history.sent_through)
@@ -91,7 +91,7 @@ def _censors(requests: Requests, faults: Sequence[Fault]) -> Iterator[_Censor]:
             if not fault.clients:
                 continue
         committee = history.epochs.all()[0]
-        drops = partial(opposes, fault, period.nodes, quorum=committee.quorum)
+        drops = partial(censors_step, fault, period.nodes, quorum=committee.quorum)
         possible = ~requests.service.spans(*HALTED_STATES)
         if fault.traits.CONFLICTS:  # a double-spender censors only until it has equivocated
             splits_us = (deeds.first_us or 0 for deeds in period.deeds or () if deeds.attacked)

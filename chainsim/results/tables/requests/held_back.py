@@ -47,13 +47,13 @@ def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) ->
     - a step that waited for a censored one;
     - a step that waited for an order, but whose refusal the scenario expects.
     """
-    waits = list(waits_for_orders(scenario, requests, table)) if scenario.faults else []
+    waits = list(steps_held_for_orders(scenario, requests, table)) if scenario.faults else []
     unexpected = [(step, order, row) for step, order, row in waits if not is_expected(step, row)]
     if unexpected:
         waits = unexpected
-    elif scenario.faults and (ahead := overtaker(requests, table)):
+    elif scenario.faults and (ahead := first_overtaking_step(requests, table)):
         return ahead
-    elif (censored := _behind_censored(scenario, requests)) or not waits:
+    elif (censored := _step_behind_censored(scenario, requests)) or not waits:
         return censored
     step, order, _ = min(waits, key=lambda wait: wait[0].due_us)
     assert step.plan is not None
@@ -73,7 +73,7 @@ def held_back(scenario: Scenario, requests: Requests, table: SettlementTable) ->
     )
 
 
-def overtaker(requests: Requests, table: SettlementTable) -> HeldBack | None:
+def first_overtaking_step(requests: Requests, table: SettlementTable) -> HeldBack | None:
     """The first step that got ahead of a delayed order without being counted as escaped value."""
     overtakings = [*_overtaking_payments(requests, table), *_overtaking_moves(requests)]
     # A verb may send several transactions for one order.
@@ -139,7 +139,7 @@ def _overtaking_payments(
             continue
         if order.executed_us and not _was_delayed(order, requests, table):
             continue
-        lifted_us = _planned_end_us(order, body, requests)
+        lifted_us = _planned_lift_us(order, body, requests)
         for row in table.rows:
             is_ahead = row.settled_us and row.settled_us < (order.executed_us or NEVER_US)
             if not is_ahead or not order.due_us < (row.plan.at_us or 0) <= lifted_us:
@@ -159,7 +159,7 @@ def _overtaking_payments(
                 break
 
 
-def _planned_end_us(order: RequestRow, body: tx.Body, requests: Requests) -> int:
+def _planned_lift_us(order: RequestRow, body: tx.Body, requests: Requests) -> int:
     """The planned time of the first step that lifts an order, or ``NEVER_US``. Such a step has the
     opposite type, such as UNFREEZE, and the same values in the fields that both types have."""
     for step in requests.planned:
@@ -181,7 +181,7 @@ def is_expected(step: RequestRow, row: Movement) -> bool:
     return step.plan is not None and step.plan.expect_code not in ("", OK)
 
 
-def waits_for_orders(
+def steps_held_for_orders(
     scenario: Scenario, requests: Requests, table: SettlementTable
 ) -> Iterator[tuple[RequestRow, RequestRow, Movement]]:
     """Yield each step that was held for another party's delayed order, and was then blocked by it,
@@ -230,7 +230,7 @@ def _was_delayed(order: RequestRow, requests: Requests, table: SettlementTable) 
     )
 
 
-def _behind_censored(scenario: Scenario, requests: Requests) -> HeldBack | None:
+def _step_behind_censored(scenario: Scenario, requests: Requests) -> HeldBack | None:
     """The first step that waited for another party's censored step, if any. Only cases in which one
     of the two steps is in a script count, since there the user can set ``wait = false``."""
 

@@ -120,7 +120,7 @@ def trend_of(
         seconds = ceil(Fraction(since_us - start_us + wanted_us, SECOND_US))
         return Trend(None, judged_us, growth, needs_us=seconds * SECOND_US)
 
-    thirds = _parts(waits, since_us, stop_us, 3)
+    thirds = _latencies_per_part(waits, since_us, stop_us, 3)
     if span_us < max(SHORTEST_US, SHORTEST_BLOCKS * block_interval_us) or not all(thirds):
         return undecided(0)
     first_us, second_us, last_us = map(median_low, thirds)
@@ -153,7 +153,7 @@ def trend_of(
     if span_us < LATENCIES * last_us:
         # Suggest a load that is two latencies longer than needed, in case latency still rises.
         return undecided(min((LATENCIES + 2) * last_us, LONG_US), Fraction(0))
-    cleared_us = _cleared_us(waits, since_us, stop_us) if since_us > start_us else None
+    cleared_us = _backlog_cleared_us(waits, since_us, stop_us) if since_us > start_us else None
     return Trend(True, judged_us, Fraction(0), cleared_us=cleared_us)
 
 
@@ -161,7 +161,7 @@ def _lacks_result(waits: Sequence[RequestWait]) -> bool:
     return any(wait.latency_us == NEVER_US for wait in waits)
 
 
-def _parts(
+def _latencies_per_part(
     waits: Sequence[RequestWait], since_us: int, until_us: int, count: int
 ) -> list[list[int]]:
     """The latencies in each of ``count`` equal parts of a period."""
@@ -172,14 +172,14 @@ def _parts(
     return parts
 
 
-def _cleared_us(waits: Sequence[RequestWait], since_us: int, stop_us: int) -> int | None:
+def _backlog_cleared_us(waits: Sequence[RequestWait], since_us: int, stop_us: int) -> int | None:
     """Returns the time at which a fault's backlog had cleared. That is when the last unusually slow
     request got its result; the usual latency is taken from the load's last third.
 
     Returns None if no request was that slow. It also does if latency is still falling within the
     last third, since the usual value is then unknown.
     """
-    *_, earlier, later = _parts(waits, since_us, stop_us, 6)
+    *_, earlier, later = _latencies_per_part(waits, since_us, stop_us, 6)
     if not (earlier and later):
         return None
     if median_low(earlier) - median_low(later) > NEGLIGIBLE * (stop_us - since_us):

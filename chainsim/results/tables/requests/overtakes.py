@@ -84,7 +84,7 @@ class Overtakes:
 
     def _note_credits(self, row: RequestRow) -> None:
         """Record the amounts that a step delivered to accounts that a move had already emptied."""
-        for (account, asset), amount in _changes(row).items():
+        for (account, asset), amount in _holding_changes(row).items():
             transfer = next(self._transfers_before(row, (account, asset)), None)
             if amount <= 0 or transfer is None:
                 continue
@@ -98,7 +98,7 @@ class Overtakes:
         behind in an old account."""
         holding, missing = (shortfall.account, shortfall.asset), shortfall.amount
         for transfer in self._transfers_before(row, holding):
-            if -_changes(transfer)[holding] >= missing:
+            if -_holding_changes(transfer)[holding] >= missing:
                 self.of_steps[row.step] = self._overtake(transfer, row, shortfall.account)
                 return
         for credit in self.credits:
@@ -162,7 +162,7 @@ class Overtakes:
         )
 
 
-def _changes(row: RequestRow) -> Counter[Holding]:
+def _holding_changes(row: RequestRow) -> Counter[Holding]:
     """The net change that a step made to each holding, whether free, reserved or frozen."""
     changes = Counter[Holding]()
     if row.receipt:

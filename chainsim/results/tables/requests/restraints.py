@@ -43,12 +43,12 @@ def stopped_party(order: RequestRow, body: tx.Body, row: Movement, table: Settle
             # redeemed securities, take place even under a freeze.
             legs = [Leg(*row.sides(account), row.asset, row.value(account) or 0)]
         for leg in legs:
-            if _stops(order, body, row, leg, table):
+            if _order_forbids_leg(order, body, row, leg, table):
                 return table.owner(leg.source or leg.target)
     return ""
 
 
-def _stops(
+def _order_forbids_leg(
     order: RequestRow, body: tx.Body, row: Movement, leg: Leg, table: SettlementTable
 ) -> bool:
     """Whether ``order``, whose transaction is ``body``, forbids one leg of a row."""

@@ -25,9 +25,9 @@ from chainsim.results.values.checks import RootCause
 from nodes.ledger.transactions import PartyRegister
 from nodes.ledger.values.codes import E_DEADLINE, E_UNVERIFIED
 from scenarios.plan.order import body_of
-from scenarios.plan.refusal_causes import UNFUNDED, names_of
+from scenarios.plan.refusal_causes import UNFUNDED, ids_named_by
 from scenarios.values.client_ids import party_of
-from scenarios.verbs.outcome import is_harmless
+from scenarios.verbs.outcome import is_harmless_refusal
 from scenarios.verbs.spec import NEEDLESS
 from scenarios.workload import Submission
 
@@ -56,7 +56,7 @@ class Roots:
                     self._unregistered.pop(body.id, None)
                 self._unopened.pop(new_account, None)
                 continue
-            root = self._of_steps[row.step] = self._find(row, row.plan)
+            root = self._of_steps[row.step] = self._find_root_cause(row, row.plan)
             if row.plan.verb:
                 self._of_verbs[row.plan.run_id] = root
             if isinstance(body, PartyRegister):
@@ -88,9 +88,9 @@ class Roots:
         """Whether the step succeeded, or ended in a way that is no failure."""
         if row.step in self._requests.stops:  # Its verb gave up here, so a late success is ignored.
             return False
-        return row.succeeded or row.reason == NEEDLESS or is_harmless(row.type, row.code)
+        return row.succeeded or row.reason == NEEDLESS or is_harmless_refusal(row.type, row.code)
 
-    def _find(self, row: RequestRow, plan: Submission) -> RootCause:
+    def _find_root_cause(self, row: RequestRow, plan: Submission) -> RootCause:
         """Return the root cause of a step that has not passed. The first case that applies decides:
 
         - An earlier step of its verb failed: the root of that step.
@@ -107,7 +107,7 @@ class Roots:
         if moved := self._move_root(row):
             return moved
         if row.code == E_UNVERIFIED:
-            for name in names_of(plan, None):
+            for name in ids_named_by(plan, None):
                 if name in self._unopened:
                     return self._unopened[name]
         is_unsent = row.offered_us is None
@@ -119,7 +119,7 @@ class Roots:
         if not is_overdue and (row.code or not row.open):
             return _root_at(row, "failed")
         until_us = requests.stopped_us.get(row.step, requests.end_us)
-        if is_unsent and (awaited := self._awaited(row)):
+        if is_unsent and (awaited := self._awaited_step_root(row)):
             return awaited
         # A step may wait for an absent party before it is sent, or after a refusal for lack of
         # funds. The trace names only the first such party, so check that it is still away at the
@@ -131,7 +131,7 @@ class Roots:
                 return _root_at(row, "absent", party_of(client))
         return _root_at(row, "failed" if is_overdue else "unfinished")
 
-    def _awaited(self, row: RequestRow) -> RootCause | None:
+    def _awaited_step_root(self, row: RequestRow) -> RootCause | None:
         """Return the root of the step that ``row`` waits for, if that step is still open."""
         if row.waited_for not in self._of_steps or row.waited_for is None:
             return None

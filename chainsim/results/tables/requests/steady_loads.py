@@ -101,11 +101,11 @@ def served_load(scenario: Scenario, requests: Requests, index: int, end_us: int)
     if workload.SKIPS:
         wanted = workload.rate * total_us(planned) // HOUR_US
         unplanned = max(0, wanted - len(arrivals_of(requests.planned, index)))
-    served = _served(requests, index, workload, periods)
+    served = _summarise_load(requests, index, workload, periods)
     return replace(served, unplanned=unplanned, is_tested=bool(scenario.load_test))
 
 
-def after_fork(load: ServedLoad) -> ServedLoad:
+def load_after_fork(load: ServedLoad) -> ServedLoad:
     """The outcome of a load on a ledger that forked. Results on conflicting branches don't count as
     service, so any verdict other than "fell behind" is withdrawn."""
     if load.keeps_up is False:
@@ -182,7 +182,7 @@ def _waits(requests: Requests, rows: Iterable[RequestRow]) -> Iterator[RequestWa
             yield RequestWait(row.due_us, NEVER_US)
 
 
-def _served(
+def _summarise_load(
     requests: Requests, index: int, workload: Steady, periods: Sequence[LoadPeriod]
 ) -> ServedLoad:
     """Sum up the periods of a load. The period with the worst trend gives the verdict."""

@@ -18,7 +18,7 @@ from chainsim.results.tables.requests.table import Requests
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.values.client_ids import party_of
-from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_changes, with_seat
+from scenarios.verbs.outcome import Stop, VerbOutcome, judge, with_partial_changes, with_seat
 from scenarios.verbs.spec import NEEDLESS, Leftover, PlannedVerb
 from scenarios.workload import Submission
 
@@ -63,7 +63,7 @@ class Verbs:
         outcome, last = replace(outcome, leftovers=tuple(leftovers)), rows[-1].step
         outcome = with_seat(outcome, verb.spec, None if last is None else self._seats.get(last))
         operations = [plan.operation for plan in plans_of(rows)]
-        return with_changes(outcome, verb.spec, own_receipts, operations)
+        return with_partial_changes(outcome, verb.spec, own_receipts, operations)
 
     def other_ending(
         self, verb: PlannedVerb, receipts: dict[tuple[str, int], Receipt], code: str

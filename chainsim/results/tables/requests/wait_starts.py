@@ -63,13 +63,13 @@ def set_starts(
     progress_by_workload = defaultdict[int | None, list[_Progress]](lambda: [_Progress(0, Spans())])
     for verb, workload in verbs.items():
         results = progress_by_workload[workload]
-        verb_start = _followed(results, *requests_by_verb[verb][0])
+        verb_start = _earliest_start(results, *requests_by_verb[verb][0])
         for row, planned_us in requests_by_verb[verb]:
             if verb.spec.at is None:
                 row.prompt = tuple(verb_start.prompt.between(row.due_us, NEVER_US))
             if row.offered_us is None:
                 continue
-            began = _followed(results, row, planned_us)
+            began = _earliest_start(results, row, planned_us)
             # A vote on the validator set waits for the new node to catch up, or for the previous
             # change. That delays no user, so it is excused unless there was an outage.
             if row.type == "VALIDATOR_UPDATE" and not outages.within(began.at_us, row.offered_us):
@@ -86,7 +86,7 @@ def set_starts(
                 insort(results, ended.promptly_until(seated_us[row.step]), key=_TIME)
 
 
-def _followed(results: Sequence[_Progress], row: RequestRow, planned_us: int) -> _Progress:
+def _earliest_start(results: Sequence[_Progress], row: RequestRow, planned_us: int) -> _Progress:
     """The point at which a request could begin: the last result before it was handed to its client,
     but not before ``planned_us``. All time before ``planned_us`` is excused."""
     last = results[bisect_right(results, _offered_us(row), key=_TIME) - 1]

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import DebtChange
-from chainsim.checks.results import body_in
+from chainsim.checks.results import transaction_body_of
 from chainsim.results.values.money.credit import CreditDay
 from chainsim.results.values.spans import NEVER_US
 from chainsim.support.text.moments import Clock
@@ -74,11 +74,11 @@ class CreditMeter:
         # credit. So all of the bank's accounts count. The unary plus drops debts of zero.
         for borrower in +books.debts:
             self._accounts[borrower].update(books.accounts_of[borrower[0]])
-            self._note(borrower, self._positions[self._period_at(0)])
+            self._update_position(borrower, self._positions[self._period_at(0)])
 
     def on_receipt(self, record: Executed, receipt: Receipt, request: Request | None) -> None:
         books = self._books
-        draw = body_in(request) if request and receipt.type == "CREDIT_DRAW" else None
+        draw = transaction_body_of(request) if request and receipt.type == "CREDIT_DRAW" else None
         if isinstance(draw, CreditDraw):
             self._awaited.discard((self._period_at(record.at_us), draw.cash_account, draw.series))
         if not (self._accounts or books.debt_changes):
@@ -93,9 +93,9 @@ class CreditMeter:
                 touched.add((account.owner, posting.asset))
         positions = self._positions[self._period_at(record.at_us)]
         for borrower in touched & self._accounts.keys():
-            self._note(borrower, positions)
+            self._update_position(borrower, positions)
 
-    def _note(self, borrower: _Borrower, positions: dict[_Borrower, _Position]) -> None:
+    def _update_position(self, borrower: _Borrower, positions: dict[_Borrower, _Position]) -> None:
         balances = self._books.balances
         debt = self._books.debts[borrower]
         cash = sum(balances.get((id_, borrower[1], "free"), 0) for id_ in self._accounts[borrower])
@@ -116,7 +116,7 @@ class CreditMeter:
     def days(self, now_us: int, *, is_over: bool) -> tuple[CreditDay, ...]:
         """Return a row for each day and borrower so far. If the run ``is_over``, a debt on its last
         day counts as overnight."""
-        undrawn = set(self._undrawn())
+        undrawn = set(self._missed_draws())
         borrowers = self._accounts.keys() | {borrower for _, borrower in undrawn}
         if not borrowers:
             return ()
@@ -149,7 +149,7 @@ class CreditMeter:
                     rows.append(row)
         return tuple(rows)
 
-    def _undrawn(self) -> Iterator[tuple[date | None, _Borrower]]:
+    def _missed_draws(self) -> Iterator[tuple[date | None, _Borrower]]:
         """Yield the day and the borrower of each planned draw that didn't happen on its day."""
         books = self._books
         for period, account, series in self._awaited:
@@ -167,7 +167,7 @@ class CreditMeter:
         )
 
 
-def spliced(
+def splice_credit_days(
     own: Sequence[CreditDay], undisturbed: Sequence[CreditDay], clock: Clock, stop_us: int
 ) -> Sequence[CreditDay]:
     """Complete the days of a run with faults (``own``) from those of the run without faults.

@@ -68,13 +68,13 @@ class Deadlines(NamedTuple):
             outcome == "on-time"
             and plan.start_us is not None
             and end_us - plan.start_us > self.tolerance_us
-            and not self._only_took_its_turn(row, end_us)
+            and not self._is_late_only_by_turn(row, end_us)
         )
         return replace(
             row, due=due, plan=plan, outcome=outcome, lateness=lateness, is_delayed=is_delayed
         )
 
-    def _only_took_its_turn(self, row: Movement, settled_us: int) -> bool:
+    def _is_late_only_by_turn(self, row: Movement, settled_us: int) -> bool:
         """Whether a row is late only because its verb has no ``at`` and waited for those before it.
         That is assumed if it settled before the first fault."""
         step = row.plan.origin.plan if row.plan.origin else None
@@ -139,7 +139,7 @@ class Deadlines(NamedTuple):
         requested_us = due.requested_us if clock.timed or not row.is_owed else None
         if requested_us is not None and (row.ended_us is None or clock.has_cut_off(requested_us)):
             limits_us.append(clock.cut_off(requested_us))
-        at_us = _earliest(due.at_us, day_end_us := _earliest(*limits_us))
+        at_us = _earliest_limit_us(due.at_us, day_end_us := _earliest_limit_us(*limits_us))
         overtime = self._overtime(row, at_us) if at_us and at_us == day_end_us else None
         # Name the limit that came first, and let an extension of the day replace a regular close.
         deadline: Deadline | None = None
@@ -184,5 +184,5 @@ def _is_given_up(row: Movement) -> bool:
     return request is not None and request.final_us is not None and not request.succeeded
 
 
-def _earliest(*limits_us: int | None) -> int | None:
+def _earliest_limit_us(*limits_us: int | None) -> int | None:
     return min([us for us in limits_us if us is not None and us < _NEVER_US], default=None)

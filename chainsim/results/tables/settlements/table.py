@@ -28,12 +28,12 @@ from chainsim.results.tables.settlements.liquidity import LiquidityMeter, Peaks
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.rows.attempts import (
     Attempts,
-    payouts_without_day,
-    planned_sales,
+    planned_sale_times_us,
+    unopened_day_payouts,
 )
 from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
 from chainsim.results.tables.settlements.rows.planned import Trades, linked, missing_rows
-from chainsim.results.tables.settlements.rows.random_trades import without_limited_trades
+from chainsim.results.tables.settlements.rows.random_trades import void_limited_trades
 from chainsim.results.tables.settlements.rows.register import Register
 from chainsim.results.tables.settlements.rows.requested import Requested
 from chainsim.results.tables.settlements.rows.sales import Sales
@@ -57,12 +57,12 @@ from chainsim.results.values.money.totals import (
 )
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.window import ends_with_duration
-from chainsim.support.text.amounts import tokens_of, unit_of
+from chainsim.support.text.amounts import token_decimals, unit_of
 from chainsim.support.text.moments import clock_of
 from consensus.support.lazy import lazy
 from consensus.types import Digest
 from nodes.ledger.values.records import Account, BalanceKey, Party, Rules
-from scenarios.derived_facts import is_cut
+from scenarios.derived_facts import ends_before_plan
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
@@ -243,7 +243,7 @@ class SettlementLog:
         unplanned = (request for request in requests.rows if request.plan is None)
         origins = {request.digest: request for request in (*unplanned, *steps) if request.digest}
         # Collect the rows: first those that the ledger has, then those that only the plan has.
-        accepted = self._accepted(requests.end_us, deadlines, ended)
+        accepted = self._accepted_rows(requests.end_us, deadlines, ended)
         known = {row.opened_by for row in accepted if row.opened_by}
         others = [step for step in steps if step.digest not in known]
         payouts = (step for step in steps if step.type in ("COUPON_PAY", "REDEEM") and step.code)
@@ -251,7 +251,7 @@ class SettlementLog:
         rows = [
             *(linked(row, origins.pop(row.opened_by, None)) for row in accepted),
             *missing_rows(others, books, intentions),
-            *payouts_without_day(refused, books, self._scenario, clock, requests.end_us),
+            *unopened_day_payouts(refused, books, self._scenario, clock, requests.end_us),
             *sales.unallotted(clock),
             *sales.bids(others),
             *sales.orders(accepted),
@@ -265,7 +265,7 @@ class SettlementLog:
         # Correct the reasons why cancelled and blocked trades ended. Below, each row is also linked
         # to the planned transactions that should have settled it, and then judged.
         rows = list(CleanedDeals(requests).explained(rows))
-        rows = list(without_limited_trades(rows, steps, self._scenario))
+        rows = list(void_limited_trades(rows, steps, self._scenario))
         trades, attempts = Trades(rows, steps, intentions), Attempts(steps, requests.rows)
         blocking = self.register.blocking
         return SettlementTable(
@@ -277,7 +277,7 @@ class SettlementLog:
             tolerance_us=self.tolerance_us,
             until_us=max(deadlines.until_us, deadlines.foresees_us),
             end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
-            sales_us=planned_sales(steps),
+            sales_us=planned_sale_times_us(steps),
             accounts=books.accounts,
             planned_accounts=blocking.planned_accounts,
             restrictions_us=dict(blocking.restrictions_us),
@@ -287,7 +287,7 @@ class SettlementLog:
             suspended_deals_settle=books.genesis.policies.suspended_settlement == "settle",
             currencies=books.genesis.currencies,
             units={id_: unit_of(security.terms) for id_, security in books.securities.items()},
-            decimals=dict(tokens_of(books.genesis)),
+            decimals=dict(token_decimals(books.genesis)),
             liquidity=dict(self.liquidity.peaks),
             credit=self._credit_days(requests.end_us, is_idle),
             lent=dict(self.credit.lent),
@@ -334,7 +334,7 @@ class SettlementLog:
             until_us,
             self.tolerance_us,
             scenario.duration,
-            is_cut=is_cut(scenario),
+            is_cut=ends_before_plan(scenario),
             first_fault_us=min((fault.from_us for fault in requests.history.faults), default=None),
             foresees_us=day_end_us,
         )
@@ -344,7 +344,7 @@ class SettlementLog:
         day = self._books.today or self._books.genesis.first_business_day
         return self.calendar if self.calendar and day >= self.calendar.since else None
 
-    def _accepted(
+    def _accepted_rows(
         self, now_us: int, deadlines: Deadlines, ended: Sequence[Movement] | None = None
     ) -> list[Movement]:
         """The rows for every movement that the ledger has accepted or that is owed under it."""
@@ -370,7 +370,7 @@ class SettlementLog:
         settles then may still meet its value date.
         """
         deadlines = self._deadlines(requests, is_idle)
-        known = {row.opened_by: row for row in self._accepted(requests.end_us, deadlines)}
+        known = {row.opened_by: row for row in self._accepted_rows(requests.end_us, deadlines)}
         for row in table.rows:
             if row.ending or not (step := row.plan.origin) or row.outcome == "unsold":
                 yield row

@@ -40,7 +40,7 @@ def valued_assets(money: Settlements) -> list[str]:
     return list(dict.fromkeys(total.asset for total in totals))
 
 
-def _of_impact(name: str, money: Settlements, asset: str) -> _Value:
+def _impact_field(name: str, money: Settlements, asset: str) -> _Value:
     """Return the field ``name`` of the asset's ``Impact``; None if the run didn't record it."""
     if not money.impacts or getattr(money.impacts[0], name) is UNSET:
         return None
@@ -48,7 +48,7 @@ def _of_impact(name: str, money: Settlements, asset: str) -> _Value:
     return impact.figure(name), impact.is_lower_bound(name)
 
 
-def _held_up(money: Settlements, asset: str) -> _Value:
+def _held_up_value(money: Settlements, asset: str) -> _Value:
     hold_up = money.hold_up(asset)
     return None if hold_up is None else (hold_up.value_held_up, False)
 
@@ -62,7 +62,7 @@ def _harm(money: Settlements, asset: str, only_urgent: bool) -> TotalHarm | None
     return harm
 
 
-def _unsettled(money: Settlements, asset: str, only_urgent: bool = False) -> _Value:
+def _unsettled_value(money: Settlements, asset: str, only_urgent: bool = False) -> _Value:
     harm = _harm(money, asset, only_urgent)
     return None if harm is None else (harm.value_unsettled, harm.at_least)
 
@@ -74,22 +74,22 @@ def _mean_delay(money: Settlements, asset: str, only_urgent: bool = False) -> _V
     return harm.mean_delay_us, harm.delay_at_least
 
 
-def _overnight(money: Settlements, asset: str) -> _Value:
+def _overnight_credit(money: Settlements, asset: str) -> _Value:
     harm = money.harm(asset)
     return None if harm is None else (harm.overnight_credit, bool(harm.credit_at_least))
 
 
 MONEY_FORMULAS: Final[dict[str, Callable[[Settlements, str], _Value]]] = {
-    "value_held_up": _held_up,
+    "value_held_up": _held_up_value,
     "mean_delay": _mean_delay,
-    "value_unsettled": _unsettled,
-    "value_failed_or_late": partial(_of_impact, "value_failed_or_late"),
-    "value_failed": partial(_of_impact, "value_failed"),
-    "value_late": partial(_of_impact, "value_late"),
-    "value_on_others": partial(_of_impact, "value_on_others"),
-    "value_escaped": partial(_of_impact, "value_escaped"),
-    "extra_liquidity": partial(_of_impact, "extra_liquidity"),
-    "urgent_unsettled": partial(_unsettled, only_urgent=True),
+    "value_unsettled": _unsettled_value,
+    "value_failed_or_late": partial(_impact_field, "value_failed_or_late"),
+    "value_failed": partial(_impact_field, "value_failed"),
+    "value_late": partial(_impact_field, "value_late"),
+    "value_on_others": partial(_impact_field, "value_on_others"),
+    "value_escaped": partial(_impact_field, "value_escaped"),
+    "extra_liquidity": partial(_impact_field, "extra_liquidity"),
+    "urgent_unsettled": partial(_unsettled_value, only_urgent=True),
     "urgent_delay": partial(_mean_delay, only_urgent=True),
-    "overnight_credit": _overnight,
+    "overnight_credit": _overnight_credit,
 }

@@ -334,7 +334,7 @@ class ValueDate(msgspec.Struct, frozen=True, kw_only=True):
         return self.on_time + self.late + self.refused + self.unsettled
 
 
-def net_of(amount: int | None, tax: int) -> int | None:
+def net_of_tax(amount: int | None, tax: int) -> int | None:
     """A gross amount less its tax; None if the amount is unknown."""
     return None if amount is None else amount - tax
 

@@ -48,7 +48,7 @@ class Escape(msgspec.Struct, frozen=True):
     """If the order restricts who may hold a series: the parties that got the series anyway."""
 
 
-def joint_order(orders: Iterable[AuthorityOrder]) -> AuthorityOrder:
+def merge_orders(orders: Iterable[AuthorityOrder]) -> AuthorityOrder:
     """Merge orders of the same type and authority into one value, to keep a summary short."""
     first, *others = set(orders)
     return first.family if others else first

@@ -427,7 +427,7 @@ class Settlements(msgspec.Struct, frozen=True, kw_only=True):
         )
 
 
-def of_obligations(owed: Obligations) -> Settlements:
+def totals_from_obligations(owed: Obligations) -> Settlements:
     """The totals of a run up to release 0.5.0, from the obligations that its summary recorded."""
     sums: dict[str, dict[str, Sum]] = {}
     unlisted = dict(owed.counts)

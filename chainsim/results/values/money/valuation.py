@@ -10,11 +10,11 @@ from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from typing import Final
 
-from chainsim.support.text.amounts import tokens_of
+from chainsim.support.text.amounts import token_decimals
 from nodes.ledger.genesis import Genesis
-from scenarios.market.exchange_rates import stated_rates
+from scenarios.market.exchange_rates import stated_usd_rates
 from scenarios.schema import Scenario
-from scenarios.values.money import places_of
+from scenarios.values.money import decimal_places_of
 
 
 class Valuation:
@@ -24,8 +24,8 @@ class Valuation:
         """If ``currency`` is given, it replaces the home currency, and no amount is converted."""
         self.home: Final = currency or genesis.currency
         self.currencies: Final = genesis.currencies
-        self._decimals: Final = tokens_of(genesis)
-        self.per_usd_e4: Final = {} if currency else stated_rates(scenario.workload, genesis)
+        self._decimals: Final = token_decimals(genesis)
+        self.per_usd_e4: Final = {} if currency else stated_usd_rates(scenario.workload, genesis)
         """The units of each convertible currency that a US dollar buys, times 10,000."""
 
     def unit_of(self, asset: str) -> str:
@@ -50,5 +50,5 @@ class Valuation:
 
     def _per_usd(self, currency: str) -> int:
         """The minor units of a currency that a US dollar buys, times 10,000."""
-        scale: int = 10 ** places_of(currency, self._decimals)
+        scale: int = 10 ** decimal_places_of(currency, self._decimals)
         return self.per_usd_e4[currency] * scale

@@ -24,7 +24,7 @@ from chainsim.results.values.service.reasons import NO_REASON, Reason, recorded_
 from chainsim.results.values.service.triggers import Trigger
 from chainsim.results.values.service.voters import Voters
 from chainsim.results.values.spans import Spans
-from chainsim.support.text.names import shown_node
+from chainsim.support.text.names import node_display_name
 from chainsim.support.text.quantities import long_duration, seconds
 from chainsim.trace.entry_access import ObstacleKind, Troubles
 from scenarios.calendar.opening_hours import OpeningHours
@@ -238,7 +238,7 @@ class Absence(msgspec.Struct, frozen=True, omit_defaults=True):
     """False in a summary if the absence lasted to the end of the last period."""
 
 
-def spans_of(absences: Iterable[Absence], *kinds: ObstacleKind) -> Spans:
+def absence_spans(absences: Iterable[Absence], *kinds: ObstacleKind) -> Spans:
     """The times of the absences of these kinds, or else of all."""
     return Spans.merged(
         (absence.from_us, absence.until_us)
@@ -275,7 +275,7 @@ class ClientDowntime(msgspec.Struct, frozen=True):
         if self.entry_nodes:
             states = ", ".join(f"{node} {state}" for node, state in self.entry_nodes.items())
             text += f" ({self.entry_share}entry: {states})"
-        return f"{shown_node(self.id)} {text}"
+        return f"{node_display_name(self.id)} {text}"
 
 
 class Service(msgspec.Struct, frozen=True):
@@ -374,7 +374,7 @@ class Service(msgspec.Struct, frozen=True):
 
     def lost_alone(self, absences: Iterable[Absence]) -> Spans:
         """The times of a party's ``absences`` in which the network served the others."""
-        return spans_of(absences) & ~self.spans(*OUTAGE_STATES)
+        return absence_spans(absences) & ~self.spans(*OUTAGE_STATES)
 
     def outages(self) -> list[Outage]:
         runs = groupby(self.periods, key=lambda period: period.state in OUTAGE_STATES)

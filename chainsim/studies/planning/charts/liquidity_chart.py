@@ -13,9 +13,9 @@ from typing import Any, Final
 
 from matplotlib.figure import Figure
 
-from chainsim.report.drawing.figure_files import literal
+from chainsim.report.drawing.figure_files import escape_for_matplotlib
 from chainsim.results.values.measured import Measured
-from chainsim.studies.planning.medians import by_point, median_figure
+from chainsim.studies.planning.medians import group_by_point, median_figure
 from chainsim.studies.planning.setting_labels import headings, labels
 from chainsim.studies.planning.variation import RunRow
 from scenarios.syntax.overrides import parse_setting, parse_value
@@ -50,9 +50,9 @@ def plot_liquidity(figure: Figure, rows: Sequence[RunRow]) -> None:
     panels = figure.subplots(len(shown), 1, sharex=True)
     for axes, (name, asset) in zip(panels, shown, strict=True):
         unit, size = _unit(rows, name, asset)
-        _panel(axes, curves, name, asset, size)
+        _plot_panel(axes, curves, name, asset, size)
         title = "value settled late" if name == LATE else METRICS[name].label
-        axes.set_ylabel(literal(f"{title}\n({unit})"))
+        axes.set_ylabel(escape_for_matplotlib(f"{title}\n({unit})"))
     panels[-1].set_xlabel(label)
 
 
@@ -66,7 +66,7 @@ def _curves(rows: Sequence[RunRow]) -> tuple[str, Curves]:
         for index, path in enumerate(paths)
         if path.endswith(ending)
     )
-    points = by_point(rows)
+    points = group_by_point(rows)
     curves: Curves = defaultdict(dict)
     for (point, runs), values in zip(points.items(), labels(list(points)), strict=True):
         others = [f"{name} {value}" for name, value in zip(headings(point), values, strict=True)]
@@ -87,18 +87,18 @@ def _unit(rows: Sequence[RunRow], name: str, asset: str) -> tuple[str, int]:
     return scale.label, scale.minor
 
 
-def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
+def _plot_panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
     """Plots one figure's curves in units of ``size``, and marks values that are lower bounds."""
     bounded = []
     for label, curve in curves.items():
         xs = sorted(curve)
         heights = []
         for x in xs:
-            measured = _over_seeds(name, curve[x], asset)
+            measured = _combine_seeds(name, curve[x], asset)
             heights.append(measured.value / size if measured else float("nan"))
             if measured and measured.at_least:
                 bounded.append((x, heights[-1]))
-        axes.plot(xs, heights, marker="o", label=literal(label), clip_on=False)
+        axes.plot(xs, heights, marker="o", label=escape_for_matplotlib(label), clip_on=False)
     if bounded:
         note = "at least: not everything settled"
         axes.plot(*zip(*bounded, strict=True), "k^", fillstyle="none", markersize=13, label=note)
@@ -108,14 +108,14 @@ def _panel(axes: Any, curves: Curves, name: str, asset: str, size: int) -> None:
         axes.legend()
 
 
-def _over_seeds(name: str, runs: Sequence[RunRow], asset: str) -> Measured | None:
+def _combine_seeds(name: str, runs: Sequence[RunRow], asset: str) -> Measured | None:
     """Combines the seeds: delays by their median, amounts by their maximum, to show rare losses."""
     if name == "mean_delay":
         return median_figure(name, runs, asset)
-    return _figure(max(runs, key=lambda row: _amount(row, name, asset)), name, asset)
+    return _measured_figure(max(runs, key=lambda row: _amount(row, name, asset)), name, asset)
 
 
-def _figure(row: RunRow, name: str, asset: str) -> Measured | None:
+def _measured_figure(row: RunRow, name: str, asset: str) -> Measured | None:
     if name != LATE:
         return row.figure(name, asset)
     harm = row.money.settlements.harm(asset)
@@ -125,5 +125,5 @@ def _figure(row: RunRow, name: str, asset: str) -> Measured | None:
 
 
 def _amount(row: RunRow, name: str, asset: str) -> int:
-    measured = _figure(row, name, asset)
+    measured = _measured_figure(row, name, asset)
     return measured.value if measured else 0

@@ -12,15 +12,15 @@ from typing import Any, Final
 
 from matplotlib.figure import Figure
 
-from chainsim.report.drawing.figure_files import literal, own_settings, write
+from chainsim.report.drawing.figure_files import escape_for_matplotlib, own_settings, write
 from chainsim.studies.planning.charts.latency_chart import plot_latency, rate_label
 from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
 from chainsim.studies.planning.medians import (
-    by_point,
+    group_by_point,
+    has_served_rate,
     in_business_currency,
     median_figure,
-    median_served,
-    shows_served,
+    median_served_rate,
 )
 from chainsim.studies.planning.setting_labels import labels
 from chainsim.studies.planning.variation import RunRow
@@ -52,14 +52,14 @@ def draw(rows: Sequence[RunRow], target: Path, *, by_rate: bool = False) -> None
 
 
 def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
-    points = by_point(rows)
-    tick_labels = [literal(", ".join(values)) for values in labels(list(points))]
+    points = group_by_point(rows)
+    tick_labels = [escape_for_matplotlib(", ".join(values)) for values in labels(list(points))]
     groups = list(points.values())
     panels = figure.subplots(len(PANELS), 1, sharex=True)
     for axes, panel in zip(panels, PANELS, strict=True):
         label, unit = PANELS[panel]
-        if panel == "load" and shows_served(rows):
-            _served_lines(axes, tick_labels, groups)
+        if panel == "load" and has_served_rate(rows):
+            _plot_served_lines(axes, tick_labels, groups)
             label = rate_label(rows)
         else:
             for name, metric in METRICS.items():
@@ -70,14 +70,14 @@ def _plot_load(figure: Figure, rows: Sequence[RunRow]) -> None:
         axes.grid(alpha=0.3)
         axes.legend()
     panels[-1].set_xlabel(
-        literal(", ".join(parse_setting(setting).path for setting in rows[0].point))
+        escape_for_matplotlib(", ".join(parse_setting(setting).path for setting in rows[0].point))
     )
 
 
-def _served_lines(axes: Any, ticks: list[str], groups: list[list[RunRow]]) -> None:
+def _plot_served_lines(axes: Any, ticks: list[str], groups: list[list[RunRow]]) -> None:
     """Plots the rate that clients offered, and the rate that the network served."""
     offered = [runs[0].load.offered_per_hour if runs[0].load else None for runs in groups]
-    for label, rates in (("offered", offered), ("served", map(median_served, groups))):
+    for label, rates in (("offered", offered), ("served", map(median_served_rate, groups))):
         heights = [float("nan") if per_hour is None else per_hour / 3600 for per_hour in rates]
         axes.plot(ticks, heights, marker="o", label=label)
 

@@ -25,13 +25,13 @@ from chainsim.results.figures.harm.queued import mean_queued
 from chainsim.results.values.money.obligations import FAILURES
 from chainsim.results.values.money.setbacks import Setback
 from chainsim.studies.planning.variation import Point, RunRow
-from chainsim.studies.stress.findings.labels import cases
+from chainsim.studies.stress.findings.labels import labels_by_point
 from chainsim.studies.stress.findings.remedies import (
     HALT_US,
-    baselines,
+    baseline_rows,
     compare_settings,
     favours_redundancy,
-    without_outage,
+    mean_baseline_harm,
 )
 from chainsim.studies.stress.findings.values import (
     Findings,
@@ -48,9 +48,9 @@ from chainsim.studies.stress.outages.key_times import auction_times
 from chainsim.studies.stress.outages.targets import used_entry_nodes
 from chainsim.studies.stress.outages.variants import market_settings
 from chainsim.studies.stress.ranking import HELD_UP, MAX_ASSETS, Ranking
-from chainsim.studies.stress.selection import by_sample, by_setting, quoted, whole_minutes
+from chainsim.studies.stress.selection import by_sample, group_by_setting, quoted, round_to_minutes
 from chainsim.support.text.moments import Clock, clock_of
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from scenarios.derived_facts import seats
 from scenarios.faults.base import Fault
 from scenarios.faults.process import Crash
@@ -70,10 +70,10 @@ class Analysis:
         self.scenario: Final = scenarios[ranking.rows[0].point]
         self.ranking: Final = ranking.with_names({seat.id for seat in seats(self.scenario)})
         self._entry_nodes: Final = {(node,) for node in used_entry_nodes(self.scenario)}
-        self._cases: Final = cases(self.ranking)
+        self._cases: Final = labels_by_point(self.ranking)
         """The labels of each combination's target, start and other settings."""
         self._clocks: Final[dict[Point, Clock]] = {}
-        self._settings: Final = by_setting(ranking)
+        self._settings: Final = group_by_setting(ranking)
         self.rows: Final = self._settings[0]
         """The runs that the findings describe: those of the first setting."""
         has_seeds = len({row.seed for row in self.rows}) > 1
@@ -86,7 +86,7 @@ class Analysis:
         confirmed = [row for row in self.rows if not row.is_screened and ranking.is_complete]
         longest_us = max(row.halt_us for row in confirmed or self.rows)
         halts_us: dict[str, int] = {}
-        for row in sorted(self.rows, key=lambda row: -whole_minutes(row.halt_us)):
+        for row in sorted(self.rows, key=lambda row: -round_to_minutes(row.halt_us)):
             if row.halt_us >= HALT_US:
                 target = self.target(row)
                 halts_us[target] = max(min(row.halt_us, longest_us), halts_us.get(target, 0))
@@ -95,14 +95,14 @@ class Analysis:
             ranked_by=ranking.figure,
             is_complete=ranking.is_complete,
             scope=self._scope,
-            without_outage=without_outage(ranking, self.rows) if has_money else (),
+            without_outage=mean_baseline_harm(ranking, self.rows) if has_money else (),
             halted_by=tuple(halts_us),
             halts_us=tuple(halts_us.values()),
             longest_halt_us=longest_us,
             sections=tuple(map(self._section, ranking.assets[:MAX_ASSETS])),
             remedies=tuple(self._remedies()),
             queued_without_outage=mean_queued(
-                [row.money.baseline_queued for row in baselines(ranking, self.rows)]
+                [row.money.baseline_queued for row in baseline_rows(ranking, self.rows)]
             ),
         )
 
@@ -117,7 +117,7 @@ class Analysis:
         return self._clocks[market]
 
     def start_us(self, row: RunRow) -> int:
-        fault = self._fault(row)
+        fault = self._varied_fault(row)
         return (fault.at or 0) if fault else 0
 
     def outage(self, row: RunRow, asset: str) -> Outage:
@@ -129,7 +129,7 @@ class Analysis:
             if self._scope.days > 1:
                 when = f"{start:%a} {start.day} {start:%b} {when}"
         if self._scope.samples > 1:
-            when = f"{when} ({self._sample(row)})"
+            when = f"{when} ({self._sample_label(row)})"
         story = row.money.story
         doubled = story.recovery.doubled if story else None
         return Outage(
@@ -157,7 +157,7 @@ class Analysis:
             doubled_us=doubled.length_us if doubled else 0,
         )
 
-    def _fault(self, row: RunRow) -> Fault | None:
+    def _varied_fault(self, row: RunRow) -> Fault | None:
         """The first fault that the test varies, or else the scenario's first."""
         faults = self.scenarios[row.point].faults
         tables = {parse_setting(setting).field.partition(".")[0] for setting in row.point}
@@ -166,7 +166,7 @@ class Analysis:
 
     def _start(self, row: RunRow) -> datetime | None:
         """The date and time at which a run's outage begins; None if an event triggers it."""
-        fault = self._fault(row)
+        fault = self._varied_fault(row)
         if fault is None or fault.when is not None:
             return None
         return self.clock(row.point).moment(fault.at or 0)
@@ -176,12 +176,12 @@ class Analysis:
         case = self._cases[row.point]
         if name := case.name if self._names_remedy else case.target:
             return name
-        fault = self._fault(row)
+        fault = self._varied_fault(row)
         selectors = fault.selectors() if fault else ()
         names = (self.ranking.settings.value("node", selector) for selector in selectors)
-        return listed(first_few(names)) or "the network"
+        return join_with_and(first_few(names)) or "the network"
 
-    def _sample(self, row: RunRow) -> str:
+    def _sample_label(self, row: RunRow) -> str:
         seed = f"seed {row.seed}" if self._has_seeds else ""
         return ", ".join(filter(None, (self._cases[row.point].day, seed)))
 
@@ -197,7 +197,7 @@ class Analysis:
         pairs = sum(outage.is_pair for outage in targets.values())
         has_software = any(outage.is_software for outage in targets.values())
         has_standbys = any(any(stated_standbys(scenario)) for scenario in self.scenarios.values())
-        faults = [self._fault(row) for row in rows]
+        faults = [self._varied_fault(row) for row in rows]
         lengths_us = {fault.for_ if isinstance(fault, Crash) else None for fault in faults}
         is_uniform = len(lengths_us) == 1 and all(targets) and not self._names_remedy
         hours = self.scenario.calendar.hours
@@ -241,10 +241,10 @@ class Analysis:
                 # If runs are ranked by hold-up, the top one may be too brief to matter. `hold_up`
                 # is the largest one that lasts.
                 worst = sample.hold_up if self.ranking.figure == HELD_UP else sample.worst
-                critical[self._sample(rows[0])] = self.target(worst) if worst else None
+                critical[self._sample_label(rows[0])] = self.target(worst) if worst else None
         return Section(
             asset=asset or next(iter(self.rows[0].money.assets), ""),
-            worst=self._optional(quoted_runs.worst, asset),
+            worst=self._outage_or_none(quoted_runs.worst, asset),
             hold_up=self._hold_up(quoted_runs.hold_up, quoted_runs.institution, asset)
             if quoted_runs.hold_up
             else None,
@@ -268,14 +268,14 @@ class Analysis:
             largest.setdefault(self.target(row), row)
         return tuple(self.outage(row, asset) for row in largest.values())
 
-    def _optional(self, row: RunRow | None, asset: str) -> Outage | None:
+    def _outage_or_none(self, row: RunRow | None, asset: str) -> Outage | None:
         return self.outage(row, asset) if row else None
 
     def _hold_up(self, row: RunRow, institution: RunRow | None, asset: str) -> LargestHoldUp:
         """Describe the largest hold-up, ``row``. ``institution`` is the run with the largest one
         that a single institution causes, and is mentioned too if ``row`` is of another kind."""
         scenario = self.scenarios[row.point]
-        fault = self._fault(row)
+        fault = self._varied_fault(row)
         hit = set(fault.selectors()) if fault and fault.OUTAGE else set()
         validators = seats(scenario)
         # The validators that the outage takes down, by their id or by a group such as their city.
@@ -284,11 +284,11 @@ class Analysis:
         if self.ranking.outage(row).is_institution:
             institution = None
         return LargestHoldUp(
-            equals=self._equally_bad(row, lambda other: other.money.lasting_hold_up(asset)),
+            equals=self._equally_bad_targets(row, lambda other: other.money.lasting_hold_up(asset)),
             outage=self.outage(row, asset),
             quorum=Quorum(committee.n, committee.quorum, len(lost), lost >= set(committee.leaders)),
             setbacks=_setbacks(row, asset),
-            institution=self._optional(institution, asset),
+            institution=self._outage_or_none(institution, asset),
         )
 
     def _failure(self, row: RunRow, asset: str) -> LargestFailure:
@@ -298,12 +298,12 @@ class Analysis:
             setbacks=tuple(part for part in _setbacks(row, asset) if part.result in FAILURES),
             failing_outages=len(failing),
             are_all_at_auctions=all(map(self._is_at_auction, failing)),
-            equals=self._equally_bad(
+            equals=self._equally_bad_targets(
                 row, lambda other: other.money.amount(asset, "value_failed") or 0
             ),
         )
 
-    def _equally_bad(self, row: RunRow, harm: Callable[[RunRow], int]) -> tuple[str, ...]:
+    def _equally_bad_targets(self, row: RunRow, harm: Callable[[RunRow], int]) -> tuple[str, ...]:
         """The other targets that have an outage with at least 99 % of the ``harm`` of ``row``."""
         largest = harm(row)
         targets = [self.target(other) for other in self.rows if 100 * harm(other) >= 99 * largest]
@@ -315,7 +315,7 @@ class Analysis:
 
     def _overlaps(self, row: RunRow, from_us: int, until_us: int) -> bool:
         """Whether a run's outage overlaps the given period."""
-        fault = self._fault(row)
+        fault = self._varied_fault(row)
         if fault is None or not fault.for_:
             return False
         return from_us - fault.for_ <= self.start_us(row) <= until_us
@@ -324,7 +324,7 @@ class Analysis:
         """Describe a run in which settlement goes on after the market's closing time."""
         overrun = row.money.overrun(asset)
         assert overrun is not None
-        late_us = whole_minutes(overrun.late_us) * MINUTE_US
+        late_us = round_to_minutes(overrun.late_us) * MINUTE_US
         finish = self.clock(row.point).moment(overrun.close_us + late_us)
         if finish is None:  # a compressed day has no clock times
             return None
@@ -344,8 +344,8 @@ class Analysis:
             is_favoured = favours_redundancy(setting.judgement, *markets)
             yield Remedy(
                 setting=replace(setting, favours_redundancy=is_favoured),
-                hold_up=self._optional(quoted_runs.hold_up, asset),
-                failure=self._optional(quoted_runs.failure, asset),
+                hold_up=self._outage_or_none(quoted_runs.hold_up, asset),
+                failure=self._outage_or_none(quoted_runs.failure, asset),
                 is_beyond_budget=any(map(self.ranking.is_beyond_budget, rows)),
             )
 

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from chainsim.report.wording.names import city_name
-from chainsim.report.wording.variants.setting_values import distinct_words
+from chainsim.report.wording.variants.setting_values import distinct_value_phrases
 from chainsim.report.wording.variants.settings import Settings, noun
 from chainsim.studies.planning import setting_labels
 from chainsim.studies.planning.variation import Point, RunRow
@@ -46,8 +46,8 @@ def _labels_of(ranking: Ranking, settings: Sequence[str]) -> list[str]:
     texts = [parse_setting(setting).value for setting in settings]
     if path == "faults":
         return [label for (label,) in setting_labels.labels([(setting,) for setting in settings])]
-    if not is_outage(path):
-        return distinct_words(ranking.settings, path, list(map(parse_value, texts)))
+    if not is_outage_setting(path):
+        return distinct_value_phrases(ranking.settings, path, list(map(parse_value, texts)))
     plain = [_outage_label(ranking, path, text) for text in texts]
     return plain if len(set(plain)) == len(texts) else texts
 
@@ -57,13 +57,13 @@ def _outage_label(ranking: Ranking, path: str, text: str) -> str:
     value = parse_value(text)
     if TARGET_PATH.fullmatch(path):
         selectors = value if isinstance(value, list) else [value]
-        return " + ".join(_target(ranking, str(selector)) for selector in selectors)
+        return " + ".join(_target_label(ranking, str(selector)) for selector in selectors)
     if not parse_start(value):
         return text
     return ranking.settings.value(path, value if isinstance(value, str) else text)
 
 
-def _target(ranking: Ranking, selector: str) -> str:
+def _target_label(ranking: Ranking, selector: str) -> str:
     if selector == ALL_VALIDATORS:
         # ``chainsim stress`` (which sets ``outages``) takes down the standby sites too, as a bug in
         # the software would. A user's own fault may not.
@@ -82,7 +82,7 @@ def other_settings(ranking: Ranking) -> dict[int, str]:
         is_replaced = any(path.startswith(f"{array}[") for array in paths)
         return (Settings() if is_replaced else ranking.settings).name(path)
 
-    return {place: name(path) for place, path in enumerate(paths) if not is_outage(path)}
+    return {place: name(path) for place, path in enumerate(paths) if not is_outage_setting(path)}
 
 
 def start_index(point: Point) -> int | None:
@@ -93,7 +93,7 @@ def start_index(point: Point) -> int | None:
     )
 
 
-def is_outage(setting: str) -> bool:
+def is_outage_setting(setting: str) -> bool:
     """Whether a setting is the target or the start of a fault."""
     path = parse_setting(setting).path
     return bool(TARGET_PATH.fullmatch(path) or START_PATH.fullmatch(path))
@@ -116,7 +116,7 @@ class CaseLabels(NamedTuple):
     """The values of the settings that choose the tested day: ``monday.csv``."""
 
 
-def cases(ranking: Ranking) -> dict[Point, CaseLabels]:
+def labels_by_point(ranking: Ranking) -> dict[Point, CaseLabels]:
     """The labels of each combination, in the order of the user's values."""
     first, others = ranking.rows[0].point, other_settings(ranking)
     index = start_index(first)
@@ -156,18 +156,18 @@ class Axes:
         self.targets: Final[dict[str, dict[str, RunRow]]] = {}
         """Target -> start -> the run with the worst seed. The most harmful come first."""
         index, times = start_index(ranking.rows[0].point), dict[str, tuple[str, int]]()
-        labelled = cases(ranking)
+        labelled = labels_by_point(ranking)
         for row in ranking.worst_seeds(asset):
             case = labelled[row.point]
             self.targets.setdefault(case.name, {}).setdefault(case.start, row)
-            times[case.start] = _time(
+            times[case.start] = _start_sort_key(
                 "" if index is None else parse_setting(row.point[index]).value
             )
         self.starts: Final = sorted(times, key=times.__getitem__)
         """All starts, in order of time."""
 
 
-def _time(text: str) -> tuple[str, int]:
+def _start_sort_key(text: str) -> tuple[str, int]:
     """A key that sorts starts by time; durations come before dates."""
     if moment := parse_start(value := parse_value(text)):
         return moment.isoformat(), 0

@@ -16,7 +16,7 @@ from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.outcome import Tone
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import RunRow
-from chainsim.studies.stress.findings.labels import cases
+from chainsim.studies.stress.findings.labels import labels_by_point
 from chainsim.studies.stress.findings.tables import MORE, NAMES_WIDTH
 from chainsim.studies.stress.outages.untried import Gap
 from chainsim.studies.stress.ranking import BY_MONEY, HELD_UP, MAX_ASSETS, Ranking
@@ -53,11 +53,11 @@ def notes(ranking: Ranking) -> Iterator[Note]:
         if broken := [row for row in rows if row.verdict == verdict]:
             runs = plural(len(broken), "run")
             yield Note("bad", f"{verdict}: {harm} is violated in {runs}, as in", broken[0])
-    yield from (Note("warning", gap) for gap in _gaps(ranking))
-    yield from _escapes(ranking)
-    yield from _overnight(ranking)
+    yield from (Note("warning", gap) for gap in _incompleteness_notes(ranking))
+    yield from _escape_notes(ranking)
+    yield from _overnight_credit_notes(ranking)
     if ranking.is_screened:
-        yield from _screening(ranking)
+        yield from _screening_notes(ranking)
     if unmet := [row for row in rows if row.verdict == "unmet"]:
         runs = plural(len(unmet), "run")
         example = f" ({unmet[0].failures[0]})" if unmet[0].failures else ""
@@ -74,14 +74,14 @@ def notes(ranking: Ranking) -> Iterator[Note]:
     if any(impact.is_unsettled for impact in impacts):
         yield Note("good", "Where a payment never settled, extra liquidity is a lower bound (>=).")
     if rates := {code: rate for impact in impacts for code, rate in impact.per_usd_e4.items()}:
-        yield Note("good", f"In all amounts, {wording.conversion(rates)}.")
+        yield Note("good", f"In all amounts, {wording.exchange_rate_phrase(rates)}.")
     if len(ranking.assets) > 1:
         yield Note(
             "good", "Each asset has its own order, because the scenario states no rate for it."
         )
 
 
-def _escapes(ranking: Ranking) -> Iterator[Note]:
+def _escape_notes(ranking: Ranking) -> Iterator[Note]:
     """Warn of money that escaped an order. The outage may delay nothing, and so rank last."""
     for asset in dict.fromkeys(asset for row in ranking.rows for asset in row.money.assets):
         values = [(row.money.amount(asset, ESCAPED) or 0, row) for row in ranking.rows]
@@ -94,7 +94,7 @@ def _escapes(ranking: Ranking) -> Iterator[Note]:
             yield Note("warning", text, worst)
 
 
-def _overnight(ranking: Ranking) -> Iterator[Note]:
+def _overnight_credit_notes(ranking: Ranking) -> Iterator[Note]:
     """Warn of credit that wasn't repaid on its day.
 
     An outage would otherwise look harmless if credit turns its failures into debts.
@@ -118,7 +118,7 @@ def _usual_debt(row: RunRow, asset: str) -> int:
     return sum(harm.overnight_credit for harm in row.money.baseline_harm if harm.asset == asset)
 
 
-def _gaps(ranking: Ranking) -> Iterator[str]:
+def _incompleteness_notes(ranking: Ranking) -> Iterator[str]:
     """Yield a sentence for each reason why the ranking may be incomplete or too low."""
     rows = ranking.rows
     if unknown := sum(ranking.value(row, ranking.assets[0]) is None for row in rows):
@@ -151,7 +151,7 @@ def _gaps(ranking: Ranking) -> Iterator[str]:
         yield f"Only --csv and --json rank the harm in {fit_names(others, NAMES_WIDTH, MORE)}."
 
 
-def unchecked_runs(ranking: Ranking) -> str:
+def unchecked_runs_note(ranking: Ranking) -> str:
     """A sentence on the runs that the user's own checks did not see; empty if there are none."""
     screened = sum(row.is_screened for row in ranking.rows)
     if not (screened and ranking.background.has_own_checks):
@@ -160,7 +160,7 @@ def unchecked_runs(ranking: Ranking) -> str:
     return f"Only full runs apply expect.checks, so it did not judge {runs}."
 
 
-def _screening(ranking: Ranking) -> Iterator[Note]:
+def _screening_notes(ranking: Ranking) -> Iterator[Note]:
     """Yield notes on how many runs are estimates, and how far full runs corrected them."""
     rows = ranking.orders[ranking.assets[0]]
     if screened := sum(row.is_screened for row in rows):
@@ -169,7 +169,7 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
             f"Only screened: {screened:,} of {plural(len(rows), 'run')}. These simulate the "
             "market but not consensus, so their amounts are estimates.",
         )
-    if gap := unchecked_runs(ranking):
+    if gap := unchecked_runs_note(ranking):
         yield Note("warning", gap)
     if any((row.estimate or row.money).screening_path == "fallback" for row in rows):
         yield Note(
@@ -182,11 +182,11 @@ def _screening(ranking: Ranking) -> Iterator[Note]:
         yield Note("warning", "The worst case is an estimate: no full run has confirmed it.")
     names = {
         point: " at ".join(filter(None, (case.name, case.start)))
-        for point, case in cases(ranking).items()
+        for point, case in labels_by_point(ranking).items()
     }
     # For each confirmed run: its label, and the errors of its estimate (empty if it was exact).
     confirmed = [
-        (names[row.point], "; ".join(_errors(row.estimate, row.money)))
+        (names[row.point], "; ".join(_describe_estimate_errors(row.estimate, row.money)))
         for row in rows
         if row.estimate is not None
     ]
@@ -210,7 +210,7 @@ def _is_misranked(ranking: Ranking, row: RunRow) -> bool:
     """Whether a full run corrected the figure by which the rows are ranked."""
     estimate = row.estimate or row.money
     for asset in ranking.assets:
-        error = abs(_error(ranking.figure, asset, estimate, row.money))
+        error = abs(_overestimate(ranking.figure, asset, estimate, row.money))
         # Allow 1 % of the held-up value: a payment at an outage's edge may fall on either side.
         tolerance = (ranking.value(row, asset) or 0) // 100 if ranking.figure == HELD_UP else 0
         if error > tolerance:
@@ -218,7 +218,7 @@ def _is_misranked(ranking: Ranking, row: RunRow) -> bool:
     return False
 
 
-def _error(name: str, asset: str, estimate: Money, full: Money) -> int:
+def _overestimate(name: str, asset: str, estimate: Money, full: Money) -> int:
     """By how much the estimate of a figure was too high."""
     exact = full.amount(asset, name) or 0
     error = (estimate.amount(asset, name) or 0) - exact
@@ -228,14 +228,14 @@ def _error(name: str, asset: str, estimate: Money, full: Money) -> int:
     return error
 
 
-def _errors(estimate: Money, full: Money) -> Iterator[str]:
+def _describe_estimate_errors(estimate: Money, full: Money) -> Iterator[str]:
     """Describe each error of an estimate as a difference; two rounded amounts might look equal."""
     for asset, money in {
         asset: totals for totals in (estimate, full) for asset in totals.assets
     }.items():
         for name in MONEY_FIGURES:
             # Skip ``BY_MONEY``, the sum of failed and late value, as each part is listed itself.
-            if name != BY_MONEY and (error := _error(name, asset, estimate, full)):
+            if name != BY_MONEY and (error := _overestimate(name, asset, estimate, full)):
                 metric = METRICS[name]
                 size = (
                     money.spoken(abs(error), asset)

@@ -14,8 +14,8 @@ from chainsim.results.judging.remedy import Harm
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.remedies import Setting
 from chainsim.studies.stress.findings.values import Findings
-from chainsim.studies.stress.findings.verdicts import rank_of_gain, verdict_on
-from chainsim.support.text.prose import first_few, listed, sentences
+from chainsim.studies.stress.findings.verdicts import gain_sort_key, verdict_on
+from chainsim.support.text.prose import first_few, join_with_and, sentences
 from chainsim.support.text.quantities import long_duration, plural
 
 
@@ -34,7 +34,7 @@ def tested(findings: Findings) -> str:
         targets.append(plural(scope.entry_nodes, "entry node"))
     if scope.pairs:
         targets.append(plural(scope.pairs, "pair"))
-    who = listed(targets)
+    who = join_with_and(targets)
     if scope.cities + scope.institutions > 1:
         who = f"each of {who}"
     if scope.has_software:
@@ -60,20 +60,22 @@ def tested(findings: Findings) -> str:
     return sentences([f"{who} was taken down for {length}{when}: {outages}", standbys, search])
 
 
-def without_outage(findings: Findings, money: Money) -> str:
+def describe_baseline(findings: Findings, money: Money) -> str:
     """Say what fails or is late even without an outage, and what banks then owe overnight."""
-    text = _settled_without_outage(findings, money)
+    text = _describe_baseline_outcome(findings, money)
     debts = [
         money.spoken(harm.overnight_credit, harm.asset)
         for harm in findings.without_outage
         if harm.overnight_credit
     ]
     if debts:
-        text += f" Banks owe the central bank {listed(debts)} overnight even without an outage."
+        text += (
+            f" Banks owe the central bank {join_with_and(debts)} overnight even without an outage."
+        )
     return text.lstrip()
 
 
-def waiting_for_cash(findings: Findings, money: Money) -> str:
+def describe_cash_queue(findings: Findings, money: Money) -> str:
     """Say how much waits in the queue on a normal day, which shows how scarce cash is."""
     waits = [
         f"{money.spoken(part.value, part.asset)} waits for cash before it settles, for "
@@ -81,7 +83,7 @@ def waiting_for_cash(findings: Findings, money: Money) -> str:
         for part in findings.queued_without_outage
     ]
     if waits:
-        return f"On a day without an outage, {listed(first_few(waits))}."
+        return f"On a day without an outage, {join_with_and(first_few(waits))}."
     if money.has_queue and not any(harm.value_unsettled for harm in findings.without_outage):
         return "Nothing waits for cash on such a day."
     return ""
@@ -97,23 +99,26 @@ def losses_anyway(baseline: Harm, money: Money, *, is_mean: bool) -> str:
                 losses.append(f"{money.spoken(value, harm.asset)} of {due} {fate}")
     if not losses:
         return ""
-    return f"Even without an outage, {listed(first_few(losses))}{' on average' if is_mean else ''}."
+    return (
+        "Even without an outage, "
+        f"{join_with_and(first_few(losses))}{' on average' if is_mean else ''}."
+    )
 
 
-def _settled_without_outage(findings: Findings, money: Money) -> str:
+def _describe_baseline_outcome(findings: Findings, money: Money) -> str:
     baseline, is_mean = findings.without_outage, findings.scope.samples > 1
     if losses := losses_anyway(baseline, money, is_mean=is_mean):
         return f"{losses} The hold-up and the failure below count only what an outage adds."
     due = [money.spoken(harm.value_due, harm.asset) for harm in baseline if harm.value_due]
     if not due:
         return ""
-    total = listed(first_few(due)) + (" on average" if is_mean else "")
+    total = join_with_and(first_few(due)) + (" on average" if is_mean else "")
     if any(harm.at_least for harm in findings.without_outage):
         return f"Without an outage, none of {total} is late, but some still waits at the end."
     return f"Without an outage, everything settles, and nothing is late: {total}."
 
 
-def verdicts(findings: Findings, money: Money) -> Iterator[tuple[str, str]]:
+def remedy_verdicts(findings: Findings, money: Money) -> Iterator[tuple[str, str]]:
     """Yield the verdict on each remedy, and its reasons."""
     for remedy in findings.remedies[1:]:
         yield verdict_on(remedy.setting, findings.remedies[0].setting, money)
@@ -129,7 +134,7 @@ def best_remedy(settings: Sequence[Setting], money: Money) -> str:
         return "It is unknown whether any of the changes helped."
     # Rank the settings that helped; the lowest rank is the largest gain.
     ranks = {
-        setting.overrides: rank_of_gain(setting.judgement)
+        setting.overrides: gain_sort_key(setting.judgement)
         for setting in others
         if setting.judgement and setting.judgement.verdict == "helps"
     }
@@ -140,5 +145,5 @@ def best_remedy(settings: Sequence[Setting], money: Money) -> str:
     best = next(setting for setting in others if ranks.get(setting.overrides) == top)
     title, _ = verdict_on(best, first, money)
     if weaker := [setting.value for setting in others if ranks.get(setting.overrides, top) != top]:
-        title += f" The gain is smaller with {listed(first_few(weaker))}."
+        title += f" The gain is smaller with {join_with_and(first_few(weaker))}."
     return title

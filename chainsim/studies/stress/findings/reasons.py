@@ -26,7 +26,7 @@ from chainsim.results.wording.changes import brief_cause, entry_failure
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.remedies import HALT_US
 from chainsim.studies.stress.findings.values import LargestHoldUp, Outage
-from chainsim.support.text.prose import first_few, listed
+from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from nodes.ledger.values.codes import E_DEADLINE, E_FREE_BAL, E_FUNDS
 
@@ -36,7 +36,7 @@ MAX_NAMES: Final = 2
 
 def few(names: Sequence[str], noun: str) -> str:
     """One or two names, or else their number: ``5 participants``."""
-    return listed(list(names)) if len(names) <= MAX_NAMES else plural(len(names), noun)
+    return join_with_and(list(names)) if len(names) <= MAX_NAMES else plural(len(names), noun)
 
 
 def _counted(parties: Parties) -> Parties:
@@ -52,13 +52,13 @@ def has_many_parties(setback: Setback) -> bool:
     return max(setback.payers.count, setback.payees.count, len(absent)) > MAX_NAMES
 
 
-def of_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tuple[str, str]:
+def describe_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tuple[str, str]:
     """Describe a failure in two clauses: who did not receive what, and why (perhaps empty)."""
-    link_to_outage = _absence_behind(setback, is_brief=is_brief) or _outage_behind(setback)
+    link_to_outage = _explain_by_absence(setback, is_brief=is_brief) or _explain_by_outage(setback)
     if is_brief:
         setback = replace(setback, payers=_counted(setback.payers), payees=_counted(setback.payees))
     amount = money.spoken(setback.value, setback.asset)
-    business = listed(
+    business = join_with_and(
         first_few(
             counted(part.count, NOUNS[part.kind]) + (f" of {part.series}" if part.series else "")
             for part in setback.business
@@ -70,7 +70,7 @@ def of_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tup
     if setback.result == "unsold":
         what = f"a face value of {amount} stayed unsold in {business}"
     elif payees:
-        what = f"{listed(payees)} did not receive {amount} from {business}"
+        what = f"{join_with_and(payees)} did not receive {amount} from {business}"
     else:
         what = f"{business} for {amount} did not settle"
     why = ledger_reason(money.settlements, setback)
@@ -79,20 +79,20 @@ def of_failure(setback: Setback, money: Money, *, is_brief: bool = False) -> tup
     return what, "; ".join(filter(None, (why, link_to_outage)))
 
 
-def _absence_behind(setback: Setback, *, is_brief: bool) -> str:
+def _explain_by_absence(setback: Setback, *, is_brief: bool) -> str:
     """Explain a failure by absent parties, where that isn't obvious: their entry node was down, or
     the payers lacked cash that these parties would have sent. Otherwise return ""."""
     cause = setback.cause
     if cause is None or cause.kind != "absent":
         return ""
-    who = few(cause.parties, "participant") if is_brief else listed(list(cause.parties))
+    who = few(cause.parties, "participant") if is_brief else join_with_and(list(cause.parties))
     entry = f" while the {entry_failure(dict(cause.entry_nodes))}" if cause.entry_nodes else ""
     if _lacked_cash(setback) and set(cause.parties).isdisjoint(setback.payers.largest):
         return f"this is a knock-on effect of what {who} could not send{entry}"
     return f"{who} could not send{entry}" if entry else ""
 
 
-def _outage_behind(setback: Setback) -> str:
+def _explain_by_outage(setback: Setback) -> str:
     """Say that a lack of cash or a late instruction is due to the outage; "" for other failures.
     The ledger's own reason, such as "insufficient funds", would seem to blame the payer."""
     cause = setback.cause
@@ -126,13 +126,13 @@ def stop(outage: Outage) -> str:
     return f"the ledger stops for {length}{end}"
 
 
-def of_hold_up(finding: LargestHoldUp) -> str:
+def explain_hold_up(finding: LargestHoldUp) -> str:
     """Explain a hold-up: the ledger lost its quorum or its leaders, or parties could not send."""
     outage, quorum = finding.outage, finding.quorum
     who_cannot_send = ""
     if absent := absent_parties(finding.setbacks):
         who = few(absent, "participant")
-        who_cannot_send = f"{who} can't send instructions{_failed_entry_nodes(finding.setbacks)}"
+        who_cannot_send = f"{who} can't send instructions{_entry_failure_clause(finding.setbacks)}"
     if outage.move_ends_halt and who_cannot_send:
         # The halt is shorter than the outage, so it alone would not explain the wait.
         return f"{stop(outage)}, and {who_cannot_send}"
@@ -163,7 +163,7 @@ def absent_parties(setbacks: Sequence[Setback]) -> list[str]:
     return list(dict.fromkeys(parties))
 
 
-def _failed_entry_nodes(setbacks: Sequence[Setback]) -> str:
+def _entry_failure_clause(setbacks: Sequence[Setback]) -> str:
     """Continue "A and B can't send instructions" with the entry nodes that are to blame, if any."""
     states: dict[str, str] = {}
     behind_entry = []
@@ -177,11 +177,11 @@ def _failed_entry_nodes(setbacks: Sequence[Setback]) -> str:
     failure = entry_failure(states, is_present=True)
     if len(parties) == len(absent_parties(setbacks)):
         return f", because {'their' if len(parties) > 1 else 'its'} {failure}"
-    who = f"{len(parties):,} of them" if len(parties) > MAX_NAMES else listed(parties)
+    who = f"{len(parties):,} of them" if len(parties) > MAX_NAMES else join_with_and(parties)
     return f"; for {who}, the {failure}"
 
 
-def main_business(setbacks: Sequence[Setback]) -> str:
+def main_business_clause(setbacks: Sequence[Setback]) -> str:
     """A clause on the kind of business and the security, such as coupons of one bond, that make up
     more than half of the affected value; "" if there is none."""
     values = Counter[tuple[Kind, str]]()

@@ -26,12 +26,12 @@ from chainsim.results.judging import remedy
 from chainsim.results.judging.remedy import Harm, Judgement
 from chainsim.results.values.money.totals import TotalHarm
 from chainsim.studies.planning.variation import Point, RunRow
-from chainsim.studies.stress.findings.labels import CaseLabels, cases
+from chainsim.studies.stress.findings.labels import CaseLabels, labels_by_point
 from chainsim.studies.stress.findings.labels import labels as value_labels
 from chainsim.studies.stress.outages.planned import PlannedOutage
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.selection import by_sample
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from scenarios.derived_facts import seats
 from scenarios.places.sites import stated_standbys
 from scenarios.schema import Scenario
@@ -110,14 +110,14 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
         return []
 
     # After an interruption, the outage that decides the verdict may be missing.
-    outages = list(_same_outages(list(runs.values()))) if ranking.is_complete else []
-    labels = cases(ranking)
+    outages = list(_comparable_outages(list(runs.values()))) if ranking.is_complete else []
+    labels = labels_by_point(ranking)
     settings: list[Setting] = []
     for index, (overrides, setting_runs) in enumerate(runs.items()):
         rows = list(setting_runs.values())
         halting = (labels[row.point].target for row in rows if row.halt_us >= HALT_US)
         mean = remedy.average([harms[index].total for _, harms in outages])
-        added = _added(mean, remedy.average([harms[index].baseline for _, harms in outages]))
+        added = _added_harm(mean, remedy.average([harms[index].baseline for _, harms in outages]))
         change = _change_text(ranking, ranking.rows[0], rows[0])
         # If only this setting has overnight credit, the description says that the first had none.
         if settings and remedy.has_credit(mean) and not remedy.has_credit(settings[0].mean):
@@ -131,7 +131,7 @@ def compare_settings(ranking: Ranking) -> list[Setting]:
             outages=len(outages),
             is_interrupted=not ranking.is_complete,
             mean=mean,
-            without_outage=without_outage(ranking, rows),
+            without_outage=mean_baseline_harm(ranking, rows),
             halted_by=tuple(dict.fromkeys(target or "the target" for target in halting)),
             judgement=remedy.judge(settings[0].mean, mean) if settings else None,
             longest_halt_us=max(row.halt_us for row in rows),
@@ -175,7 +175,7 @@ def _change_text(ranking: Ranking, first: RunRow, other: RunRow, remark: str = "
             old = Value(_parsed_value(first.point[index]), values[first.point][index] + remark)
             new = Value(_parsed_value(setting), values[other.point][index])
             phrases.append(ranking.settings.change(parse_setting(setting).path, old, new))
-    return listed(phrases)
+    return join_with_and(phrases)
 
 
 def _parsed_value(setting: str) -> object:
@@ -198,18 +198,18 @@ def _largest_rise(
     return max(rises, key=lambda rise: rise.value, default=None)
 
 
-def baselines(ranking: Ranking, rows: Sequence[RunRow]) -> list[RunRow]:
+def baseline_rows(ranking: Ranking, rows: Sequence[RunRow]) -> list[RunRow]:
     """Return one run for each day and seed, preferring a full run to an estimate. Every run also
     carries the result of its day without an outage, so any of them gives that baseline."""
     return [min(sample, key=lambda row: row.is_screened) for sample in by_sample(ranking, rows)]
 
 
-def without_outage(ranking: Ranking, rows: Sequence[RunRow]) -> Harm:
+def mean_baseline_harm(ranking: Ranking, rows: Sequence[RunRow]) -> Harm:
     """The harm of one setting without any outage, as the mean over its days and seeds."""
-    return remedy.average([row.money.baseline_harm for row in baselines(ranking, rows)])
+    return remedy.average([row.money.baseline_harm for row in baseline_rows(ranking, rows)])
 
 
-def _same_outages(settings: Sequence[_Runs]) -> Iterator[_Compared]:
+def _comparable_outages(settings: Sequence[_Runs]) -> Iterator[_Compared]:
     """Yield the outages whose harm is known under all settings."""
     targets = [{outage.target for outage, _ in runs} for runs in settings]
     # For each setting, any one run of each (day, seed), which supplies the harm without an outage.
@@ -241,15 +241,15 @@ def _harms(row: RunRow, *, is_estimate: bool) -> _Harms:
     return _Harms(() if row.verdict == "UNSAFE" else money.total_harm, money.baseline_harm)
 
 
-def _added(total: Harm, baseline: Harm) -> Harm:
+def _added_harm(total: Harm, baseline: Harm) -> Harm:
     """The harm that outages add; empty if it is unknown."""
     if not baseline:
         return ()
     anyway = {harm.asset: harm for harm in baseline}
-    return tuple(_subtract(harm, anyway.get(harm.asset)) for harm in total)
+    return tuple(_subtract_harm(harm, anyway.get(harm.asset)) for harm in total)
 
 
-def _subtract(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:
+def _subtract_harm(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:
     """Subtract the harm that occurs ``anyway``, without an outage, from ``harm``."""
     if anyway is None:
         return harm
@@ -262,6 +262,6 @@ def _subtract(harm: TotalHarm, anyway: TotalHarm | None) -> TotalHarm:
         mean_delay_us=delay_us,
         # Both delays may be lower bounds, but their difference is not a lower bound.
         delay_at_least=False,
-        urgent=_subtract(harm.urgent, anyway.urgent or None) if harm.urgent else harm.urgent,
-        unblocked=harm.unblocked and _subtract(harm.unblocked, anyway.unblocked or anyway),
+        urgent=_subtract_harm(harm.urgent, anyway.urgent or None) if harm.urgent else harm.urgent,
+        unblocked=harm.unblocked and _subtract_harm(harm.unblocked, anyway.unblocked or anyway),
     )

@@ -19,8 +19,8 @@ from chainsim.studies.stress.findings.remedies import HALT_US
 from chainsim.studies.stress.findings.values import LargestHoldUp, Outage
 from chainsim.studies.stress.findings.wording import Wording
 from chainsim.studies.stress.ranking import HELD_UP
-from chainsim.studies.stress.selection import whole_minutes
-from chainsim.support.text.prose import listed, sentences
+from chainsim.studies.stress.selection import round_to_minutes
+from chainsim.support.text.prose import join_with_and, sentences
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.values.units import MINUTE_US
 
@@ -55,7 +55,7 @@ class Statement(NamedTuple):
         return sentences([self.summary, self.remark])
 
 
-def statements(wording: Wording) -> Iterator[Statement]:
+def headline_statements(wording: Wording) -> Iterator[Statement]:
     """Yield the findings in the order of the report. If the user ranked the outages by a figure
     other than hold-up or failed value, the worst outage by that figure comes first."""
     findings, worst = wording.findings, wording.section.worst
@@ -63,12 +63,12 @@ def statements(wording: Wording) -> Iterator[Statement]:
         heading = f"Worst by {wording.figure_name}"
         yield Statement(heading, wording.figure(worst), _named(worst), reasons.stop(worst))
     if findings.without_outage:  # the figures of a normal day, which exist if any money moves
-        yield _hold_up(wording)
-        yield from _single_institution(wording)
-        yield from _other_halts(wording)
-        yield _failure(wording)
+        yield _hold_up_statement(wording)
+        yield from _institution_statements(wording)
+        yield from _halt_statements(wording)
+        yield _failure_statement(wording)
         if findings.scope.has_real_days:
-            yield from _lateness(wording)
+            yield from _lateness_statements(wording)
 
 
 def _named(outage: Outage, remark: str = "") -> str:
@@ -94,7 +94,7 @@ def _nothing(wording: Wording, heading: str, predicate: str) -> Statement:
     return Statement(heading, "none", summary=f"{wording.no_outage} {predicate}")
 
 
-def _hold_up(wording: Wording) -> Statement:
+def _hold_up_statement(wording: Wording) -> Statement:
     heading = "Largest hold-up"
     finding = wording.section.hold_up
     if finding is None or (held := finding.outage.hold_up) is None:
@@ -107,7 +107,7 @@ def _hold_up(wording: Wording) -> Statement:
         heading,
         wording.amount(held.value_held_up),
         _named(finding.outage, remark),
-        reasons.of_hold_up(finding),
+        reasons.explain_hold_up(finding),
         _wait_clause(wording, finding.outage, held),
         details=tuple(filter(None, _details_of_hold_up(wording, finding))),
     )
@@ -119,10 +119,10 @@ def _details_of_hold_up(wording: Wording, finding: LargestHoldUp) -> Iterator[st
         yield f"outside the peak, {wording.amount(longer.value)} waits up to {length}"
     absent = reasons.absent_parties(finding.setbacks)
     if len(absent) > reasons.MAX_NAMES:
-        yield f"{listed(absent)} could not send instructions"
+        yield f"{join_with_and(absent)} could not send instructions"
     if len(finding.equals) > reasons.MAX_NAMES:
         yield f"an outage of {' or '.join(finding.equals)} holds up as much"
-    yield reasons.main_business(finding.setbacks)
+    yield reasons.main_business_clause(finding.setbacks)
     yield _halts_clause(wording)
     if (single := finding.institution) and single.hold_up and not finding.outage.is_pair:
         amount = wording.amount(single.hold_up.value_held_up)
@@ -145,7 +145,7 @@ def _wait_clause(wording: Wording, outage: Outage, held: HoldUp) -> str:
     return f"the money {wait}, and then all of it settles"
 
 
-def _single_institution(wording: Wording) -> Iterator[Statement]:
+def _institution_statements(wording: Wording) -> Iterator[Statement]:
     """If the largest hold-up needs two institutions to fail, also yield the largest by just one."""
     finding = wording.section.hold_up
     if finding and finding.outage.is_pair and (single := finding.institution) and single.hold_up:
@@ -169,20 +169,20 @@ def _has_other_halts(wording: Wording) -> bool:
     doesn't have the longest halt, or other targets cause halts too."""
     finding = wording.section.hold_up
     named_target = finding.outage.target if finding and finding.outage.halt_us >= HALT_US else None
-    longest_minutes = whole_minutes(wording.findings.longest_halt_us)
-    if finding and named_target and longest_minutes > whole_minutes(finding.outage.halt_us):
+    longest_minutes = round_to_minutes(wording.findings.longest_halt_us)
+    if finding and named_target and longest_minutes > round_to_minutes(finding.outage.halt_us):
         return True
     return any(name != named_target for name in wording.findings.halted_by)
 
 
-def _other_halts(wording: Wording) -> Iterator[Statement]:
+def _halt_statements(wording: Wording) -> Iterator[Statement]:
     """Yield the statement on the longest halt, if one is needed, even if it held up no money."""
     if not _has_other_halts(wording):
         return
     findings = wording.findings
     halts_us = dict(zip(findings.halted_by, findings.halts_us, strict=True))
-    minutes = whole_minutes(findings.longest_halt_us)
-    longest = [name for name, us in halts_us.items() if whole_minutes(us) == minutes]
+    minutes = round_to_minutes(findings.longest_halt_us)
+    longest = [name for name, us in halts_us.items() if round_to_minutes(us) == minutes]
     groups = [(longest, "all settlement")]
     # Some targets may cause shorter halts, for example because they have a standby site.
     if shorter := [name for name in halts_us if name not in longest]:
@@ -206,7 +206,7 @@ def _other_halts(wording: Wording) -> Iterator[Statement]:
     )
 
 
-def _failure(wording: Wording) -> Statement:
+def _failure_statement(wording: Wording) -> Statement:
     heading = "Largest failure"
     finding = wording.section.failure
     if finding is None:
@@ -214,7 +214,7 @@ def _failure(wording: Wording) -> Statement:
     outage, setbacks = finding.outage, finding.setbacks
     summary = remark = ""
     if setbacks:
-        summary, remark = reasons.of_failure(setbacks[0], wording.money, is_brief=True)
+        summary, remark = reasons.describe_failure(setbacks[0], wording.money, is_brief=True)
     if len(setbacks) > 1:
         summary = f"of this amount, {summary}"
 
@@ -224,7 +224,7 @@ def _failure(wording: Wording) -> Statement:
     main = [part for part in setbacks[:MAX_REASONS] if 10 * part.value >= setbacks[0].value]
     if setbacks[1:] or (main and reasons.has_many_parties(main[0])):
         for setback in main:
-            details += reasons.of_failure(setback, wording.money)
+            details += reasons.describe_failure(setback, wording.money)
     if rest := sum(setback.count for setback in setbacks[len(main) :]):
         details.append(f"the rest is in {plural(rest, 'further settlement')}")
     if len(finding.equals) > reasons.MAX_NAMES:
@@ -240,7 +240,7 @@ def _failure(wording: Wording) -> Statement:
     return Statement(heading, amount, named, summary, remark, tuple(details), is_loss=True)
 
 
-def _lateness(wording: Wording) -> Iterator[Statement]:
+def _lateness_statements(wording: Wording) -> Iterator[Statement]:
     """Yield the outage after which settlement finishes latest. If another outage pushes more value
     past the close, yield that one first."""
     heading, scope = "Latest finish", wording.findings.scope

@@ -16,10 +16,10 @@ from typing import Final, NamedTuple
 from chainsim.report.wording.variants.settings import noun
 from chainsim.studies.planning.money import HARM
 from chainsim.studies.planning.variation import RunRow
-from chainsim.studies.stress.findings.labels import Axes, cases, labels, other_settings
+from chainsim.studies.stress.findings.labels import Axes, labels, labels_by_point, other_settings
 from chainsim.studies.stress.findings.preamble import losses_anyway
-from chainsim.studies.stress.findings.remedies import compare_settings, without_outage
-from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
+from chainsim.studies.stress.findings.remedies import compare_settings, mean_baseline_harm
+from chainsim.studies.stress.findings.verdicts import baseline_loss_sentences, verdict_on
 from chainsim.studies.stress.ranking import BY_MONEY, DELAY, HELD_UP, Ranking
 from chainsim.studies.stress.selection import by_sample
 from chainsim.support.text.names import fit_names
@@ -79,8 +79,8 @@ class StressTables:
         figures = self._figures(rows, self._names())
         minor = [name for name in OPTIONAL if name != ranking.figure]
         optional = [column for column in reversed(self._figures(rows, minor)) if column in figures]
-        figures += self._methods(rows)
-        return Grid(self._title(), rows, self._settings(rows), figures, optional=optional)
+        figures += self._method_columns(rows)
+        return Grid(self._title(), rows, self._setting_columns(rows), figures, optional=optional)
 
     def _names(self) -> list[str]:
         """The figures in the table of the worst runs, beginning with the one that ranks them."""
@@ -120,7 +120,7 @@ class StressTables:
                 target for target in axes.targets if target not in harmful
             ],
         }
-        return self._worst_of_each(
+        return self._worst_per_group_table(
             "The worst start for each target",
             [list(runs.values()) for runs in groups],
             [("target", *harmful[:SHOWN]), ("start", *(next(iter(runs)) for runs in groups))],
@@ -134,7 +134,7 @@ class StressTables:
     def alternatives(self) -> Grid | None:
         """The table of the worst outage for each value of the settings other than target and
         start. None if no such setting varies, or if neither target nor start does."""
-        labelled = cases(self._ranking)
+        labelled = labels_by_point(self._ranking)
         groups: dict[str, list[RunRow]] = {case.alternative: [] for case in labelled.values()}
         for row in self._rows:
             groups[labelled[row.point].alternative].append(row)
@@ -152,8 +152,8 @@ class StressTables:
         if first.start:
             columns.append(("start", *(case.start if case else "-" for case in worst)))
         title = "The worst case with each setting"
-        notes = [*self._verdicts(), *self._mildest(groups)]
-        return self._worst_of_each(title, list(groups.values()), columns, notes)
+        notes = [*self._verdicts(), *self._mildest_setting_note(groups)]
+        return self._worst_per_group_table(title, list(groups.values()), columns, notes)
 
     def _verdicts(self) -> Iterator[str]:
         """Yield sentences that compare the total harm under each setting with that under the first.
@@ -164,19 +164,19 @@ class StressTables:
         money = self._rows[0].money
         for setting in settings[1:]:
             yield " ".join(verdict_on(setting, settings[0], money))
-        yield from losses_without_outage(settings, money)
+        yield from baseline_loss_sentences(settings, money)
 
     def anyway(self) -> list[str]:
         """Return sentences on the value that fails or is late even without an outage. The list is
         empty if the notes of the table ``alternatives`` already say that."""
         ranking, money = self._ranking, self._rows[0].money
         if settings := compare_settings(ranking):
-            return [] if self.alternatives() else list(losses_without_outage(settings, money))
+            return [] if self.alternatives() else list(baseline_loss_sentences(settings, money))
         is_mean = len(by_sample(ranking, ranking.rows)) > 1
-        losses = losses_anyway(without_outage(ranking, ranking.rows), money, is_mean=is_mean)
+        losses = losses_anyway(mean_baseline_harm(ranking, ranking.rows), money, is_mean=is_mean)
         return [losses] if losses else []
 
-    def _mildest(self, groups: dict[str, list[RunRow]]) -> Iterator[str]:
+    def _mildest_setting_note(self, groups: dict[str, list[RunRow]]) -> Iterator[str]:
         """Yield a sentence that names the setting with the mildest worst case. This is only for
         rankings by a figure other than money, and only if all runs have exact results."""
         ranking = self._ranking
@@ -192,7 +192,7 @@ class StressTables:
         else:
             yield f"By {ranking.metric.label}, the worst case is mildest with {' or '.join(best)}."
 
-    def _worst_of_each(
+    def _worst_per_group_table(
         self, title: str, groups: Sequence[list[RunRow]], names: list[Column], notes: list[str]
     ) -> Grid:
         """A table with the first, and so worst, run of each group."""
@@ -204,10 +204,10 @@ class StressTables:
         # Count harmful runs only if the harm is due to the outage. Losses that the market has
         # anyway, or that a fault common to all runs causes, would make every run look harmful.
         if ranking.is_money and ranking.metric.needs_baseline and not ranking.fixed_faults:
-            figures.append(("harmful runs", *map(self._harmful, groups)))
-        return Grid(title + self._unit, rows, names, [*figures, *self._methods(rows)], notes)
+            figures.append(("harmful runs", *map(self._harmful_count_cell, groups)))
+        return Grid(title + self._unit, rows, names, [*figures, *self._method_columns(rows)], notes)
 
-    def _harmful(self, runs: Sequence[RunRow]) -> str:
+    def _harmful_count_cell(self, runs: Sequence[RunRow]) -> str:
         """A cell such as "3 of 8", with ">=" if further runs may be harmful."""
         count = sum(bool(self._value(row)) for row in runs)
         prefix = ">=" if count < sum(map(self._may_harm, runs)) else ""
@@ -226,7 +226,7 @@ class StressTables:
         zero = f"{ranking.metric.label.capitalize()} is zero in {where}"
         return f"{zero}; the worst by the other figures{self._unit}"
 
-    def _settings(self, rows: Sequence[RunRow]) -> list[Column]:
+    def _setting_columns(self, rows: Sequence[RunRow]) -> list[Column]:
         paths = [parse_setting(setting).path for setting in rows[0].point]
         heads = list(map(noun, paths))
         if len(set(heads)) < len(heads):
@@ -239,7 +239,7 @@ class StressTables:
             if name == STILL_OPEN:
                 amounts = [row.money.impact(self._asset).still_open for row in rows]
                 if any(amounts):
-                    columns.append(("still open", *map(self._number, amounts)))
+                    columns.append(("still open", *map(self._format_amount, amounts)))
                 continue
             columns.append((METRICS[name].label, *(self._cell(row, name) for row in rows)))
             if name == HELD_UP:
@@ -254,15 +254,15 @@ class StressTables:
             return "-"
         if figure.metric.unit != "money":
             return figure.shown(">=")
-        number = self._number(figure.value)
+        number = self._format_amount(figure.value)
         if figure.at_least:  # a tiny amount is formatted with "<", which can't follow ">="
             return f">={number}" if number[0].isdecimal() else ">0"
         return number
 
-    def _number(self, minor: int) -> str:
+    def _format_amount(self, minor: int) -> str:
         return self._scale.number(minor) if minor else "0"
 
-    def _methods(self, rows: Sequence[RunRow]) -> Iterator[Column]:
+    def _method_columns(self, rows: Sequence[RunRow]) -> Iterator[Column]:
         """Yield a column that says whether each run was screened or full, if any was screened."""
         if self._ranking.is_screened:
             yield ("run", *("screened" if row.is_screened else "full" for row in rows))

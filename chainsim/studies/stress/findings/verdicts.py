@@ -18,7 +18,7 @@ from chainsim.results.judging import remedy
 from chainsim.results.judging.remedy import Harm, Judgement, Shift
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.remedies import HALT_US, Setting
-from chainsim.support.text.prose import first_few, listed, sentences
+from chainsim.support.text.prose import first_few, join_with_and, sentences
 from chainsim.support.text.quantities import long_duration, plural
 
 EFFECTS: Final[dict[remedy.Figure, str]] = {
@@ -69,23 +69,23 @@ def verdict_on(
         # Without its shifts, a judgement yields only the verdict (dropped) and general remarks.
         remarks = replace(judgement, improved=(), worsened=())
         reasons = [
-            f"on a day without an outage, {_shifts(normal_day, money)}",
+            f"on a day without an outage, {_shifts_clause(normal_day, money)}",
             _effect_in_outages(in_outages, money),
             *remedy_wording.clauses(remarks, money.spoken)[1:],
         ]
     elif has_effect:
         if setting.outages > 1:
-            reasons[0] = f"{_scope(first, setting)}, {reasons[0]}"
+            reasons[0] = f"{_scope_phrase(first, setting)}, {reasons[0]}"
         if normal_day.verdict == "no-difference":
             reasons.insert(0, "it changes nothing on a day without an outage")
-    main_gain = min(judgement.improved, key=_importance, default=None)
+    main_gain = min(judgement.improved, key=_shift_sort_key, default=None)
     if has_effect and main_gain and not is_brief and _depends_on_duration(main_gain):
         reasons.append(
             "what never settles counts as waiting until the run ends, so the percentage depends "
             "on the scenario's duration"
         )
     # Add the warnings, which even brief reasons have.
-    reasons += _halts(first, setting)
+    reasons += _halt_clauses(first, setting)
     # An average can hide that one outage has become worse, and it doesn't say which.
     if rise := setting.largest_rise:
         outage = " from ".join(filter(None, (rise.target, rise.start)))
@@ -95,10 +95,10 @@ def verdict_on(
     # This comes last, because a figure after it would seem to be about a failure of the software.
     if setting.favours_redundancy:
         reasons.append("standby sites and more validators don't help if the software fails")
-    return sentences([verdict, _lost_safety(first, setting)]), sentences(reasons)
+    return sentences([verdict, _lost_safety_warning(first, setting)]), sentences(reasons)
 
 
-def _scope(first: Setting, setting: Setting) -> str:
+def _scope_phrase(first: Setting, setting: Setting) -> str:
     """Return the opening words of a reason, which say what its figures are averaged over."""
     scope = "on average over the same outages"
     if any(harm.value_unsettled for harm in (*first.without_outage, *setting.without_outage)):
@@ -106,7 +106,7 @@ def _scope(first: Setting, setting: Setting) -> str:
     return scope
 
 
-def _shifts(judgement: Judgement, money: Money) -> str:
+def _shifts_clause(judgement: Judgement, money: Money) -> str:
     """Return one clause that lists the figures which improved or worsened."""
     # The verdict is a placeholder: its clause is dropped below.
     bare = Judgement(
@@ -115,7 +115,7 @@ def _shifts(judgement: Judgement, money: Money) -> str:
         worsened=judgement.worsened,
         assets=judgement.assets,
     )
-    return listed(remedy_wording.clauses(bare, money.spoken)[1:])
+    return join_with_and(remedy_wording.clauses(bare, money.spoken)[1:])
 
 
 def _effect_in_outages(judgement: Judgement, money: Money) -> str:
@@ -123,10 +123,10 @@ def _effect_in_outages(judgement: Judgement, money: Money) -> str:
         return "an outage adds the same harm under both settings"
     if judgement.verdict == "unknown":
         return "it is unknown whether an outage adds more harm or less"
-    return f"of the harm that an outage adds to that on average, {_shifts(judgement, money)}"
+    return f"of the harm that an outage adds to that on average, {_shifts_clause(judgement, money)}"
 
 
-def _lost_safety(before: Setting, after: Setting) -> str:
+def _lost_safety_warning(before: Setting, after: Setting) -> str:
     """Warn if a setting tolerates fewer Byzantine validators, a cost that no outage would show."""
     old, new = before.dishonest_validators, after.dishonest_validators
     if old is None or new is None or new >= old:
@@ -137,7 +137,7 @@ def _lost_safety(before: Setting, after: Setting) -> str:
     )
 
 
-def _importance(shift: Shift) -> tuple[bool, int]:
+def _shift_sort_key(shift: Shift) -> tuple[bool, int]:
     """A sort key for shifts: the order of ``EFFECTS``, with figures on urgent payments last."""
     return shift.is_urgent, list(EFFECTS).index(shift.figure)
 
@@ -152,15 +152,15 @@ def _depends_on_duration(shift: Shift) -> bool:
     return shift.figure == "mean_delay" and (shift.before_at_least or shift.after_at_least)
 
 
-def rank_of_gain(judgement: Judgement) -> tuple[bool, int, int, int]:
+def gain_sort_key(judgement: Judgement) -> tuple[bool, int, int, int]:
     """A key that sorts helpful changes by their main gain, the best first."""
-    gain = min(judgement.improved, key=_importance)
-    return *_importance(gain), judgement.assets.index(gain.asset), -_percent_less(gain)
+    gain = min(judgement.improved, key=_shift_sort_key)
+    return *_shift_sort_key(gain), judgement.assets.index(gain.asset), -_percent_less(gain)
 
 
-def _main_effect(shifts: Sequence[Shift], judgement: Judgement) -> str:
+def _describe_main_effect(shifts: Sequence[Shift], judgement: Judgement) -> str:
     """Describe the most important shift, as in "40 % less money fails on average"."""
-    shift = min(shifts, key=_importance)
+    shift = min(shifts, key=_shift_sort_key)
     if shift.after > shift.before:
         size = "longer" if shift.figure == "mean_delay" else "more"
     elif shift.after or shift.figure == "mean_delay":
@@ -179,22 +179,22 @@ def _headline_ending(judgement: Judgement, harm: Harm) -> str:
     """Return the main effect and its drawbacks, as in ": no money settles late, but as much fails".
     ``harm`` is the mean harm that remains under the setting."""
     if judgement.verdict == "worse":
-        return f": {_main_effect(judgement.worsened, judgement)}"
+        return f": {_describe_main_effect(judgement.worsened, judgement)}"
     if judgement.verdict not in ("helps", "trade-off"):
         return ""
-    gain = _main_effect(judgement.improved, judgement)
+    gain = _describe_main_effect(judgement.improved, judgement)
     drawbacks = []
     if losses := [shift for shift in judgement.worsened if shift.figure != "overnight_credit"]:
-        drawbacks.append(_main_effect(losses, judgement))
+        drawbacks.append(_describe_main_effect(losses, judgement))
     changed = {shift.figure for shift in (*judgement.improved, *losses) if not shift.is_urgent}
     if "value_unsettled" not in changed and any(part.value_unsettled for part in harm):
         drawbacks.append("as much fails")
     if judgement.overnight:
         drawbacks.append("banks owe the central bank overnight")
-    return f": {gain}, but {listed(drawbacks)}" if drawbacks else f": {gain}"
+    return f": {gain}, but {join_with_and(drawbacks)}" if drawbacks else f": {gain}"
 
 
-def _halts(before: Setting, after: Setting) -> Iterator[str]:
+def _halt_clauses(before: Setting, after: Setting) -> Iterator[str]:
     """Yield clauses such as "an outage of v1 no longer stops the ledger" (or "now", "still")."""
     changes = {
         "no longer": [name for name in before.halted_by if name not in after.halted_by],
@@ -221,10 +221,10 @@ def _value_due_warnings(before: Setting, after: Setting, money: Money) -> Iterat
         old = due.get(harm.asset, 0)
         if abs(harm.value_due - old) > remedy.TOLERANCE * old:
             amounts = [money.spoken(value, harm.asset) for value in (old, harm.value_due)]
-            yield f"the settings differ in the value that is due: {listed(amounts)}"
+            yield f"the settings differ in the value that is due: {join_with_and(amounts)}"
 
 
-def losses_without_outage(settings: Sequence[Setting], money: Money) -> Iterator[str]:
+def baseline_loss_sentences(settings: Sequence[Setting], money: Money) -> Iterator[str]:
     """Yield sentences on the value that is unsettled or late even without an outage."""
     if not all(setting.without_outage for setting in settings):
         return

@@ -24,7 +24,7 @@ from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.values import Findings, Outage, Remedy, Section
 from chainsim.studies.stress.ranking import HELD_UP
-from chainsim.support.text.prose import first_few, listed, sentences
+from chainsim.support.text.prose import first_few, join_with_and, sentences
 from chainsim.support.text.quantities import long_duration, percent
 from scenarios.tables.metrics import METRICS
 
@@ -86,7 +86,7 @@ class Wording:
             return sentences([f"{self.no_outage} causes any {self.figure_name}", *self._harms()])
         if not self.findings.scope.moves_outage:
             return f"The {self._extreme} {self.figure_name} is {self.figure(worst)}."
-        figure = f"{self.figure_name} is {self._extreme} in {self._outage_of(worst)}"
+        figure = f"{self.figure_name} is {self._extreme} in {self._outage_phrase(worst)}"
         return sentences([f"{figure}: {self.figure(worst)}"])
 
     def shortest_wait(self) -> str:
@@ -102,7 +102,7 @@ class Wording:
         amount = self.amount(outage.value_failed)
         return f"at least {amount}" if self.findings.scope.beyond_budget else amount
 
-    def _outage_of(self, outage: Outage) -> str:
+    def _outage_phrase(self, outage: Outage) -> str:
         length_us = self.findings.scope.length_us
         length = f" that lasts {long_duration(length_us)}" if length_us else ""
         return f"an outage of {outage.target}{length}"
@@ -111,7 +111,7 @@ class Wording:
         """Yield a clause on the largest hold-up, and one on the largest failure."""
         largest = self.section.hold_up.outage if self.section.hold_up else None
         if largest and (held := largest.hold_up):
-            words = f"{self._outage_of(largest)} holds up {self._share(held)}"
+            words = f"{self._outage_phrase(largest)} holds up {self._amount_with_share(held)}"
             if not held.never_settled:  # an average would ignore the value that waits for ever
                 words += f", for {long_duration(held.mean_wait_us)} on average"
             yield words
@@ -121,7 +121,7 @@ class Wording:
                 subject = "it" if failure.outage == largest else "at another time, it"
             yield f"{subject} makes {self.largest_failure(failure.outage)} fail to settle"
 
-    def _share(self, held: HoldUp) -> str:
+    def _amount_with_share(self, held: HoldUp) -> str:
         """The held-up amount, with its share of the day's value if that is from 1 to 100 %.
 
         The share is left out if the amount includes value from an earlier day.
@@ -143,9 +143,9 @@ class Wording:
         if (outage := remedy.hold_up) and (held := outage.hold_up):
             wait = f"average wait: {mean_wait(outage)}" if held.mean_wait_us else "never settles"
             case = f"{outage.target}, {outage.when}; {wait}"
-            hold_up = f"{marked(self.amount(held.value_held_up), outage)} ({case})"
+            hold_up = f"{mark_if_estimate(self.amount(held.value_held_up), outage)} ({case})"
         if outage := remedy.failure:
-            amount = marked(self.amount(outage.value_failed), outage)
+            amount = mark_if_estimate(self.amount(outage.value_failed), outage)
             if remedy.is_beyond_budget:
                 amount = f"at least {amount}"
             failure = f"{amount} ({outage.target}, {outage.when})"
@@ -160,7 +160,7 @@ class Wording:
         scale = self.money.scale([*held, *ranked], self.section.asset)
 
         def number(minor: int | None, outage: Outage) -> str:
-            return marked(scale.number(minor) if minor else "0", outage)
+            return mark_if_estimate(scale.number(minor) if minor else "0", outage)
 
         has_own_figure = self.findings.ranked_by != HELD_UP
         headings = [f"Amounts in {scale.label}" if held else "Target", "worst start"]
@@ -195,9 +195,9 @@ class Wording:
 
     def samples(self) -> str:
         """Say whether the tested days and seeds agree on the target that does most harm."""
-        return " ".join(filter(None, (self._agreement(), self._equal_seeds())))
+        return " ".join(filter(None, (self._sample_agreement_note(), self._equal_seeds_note())))
 
-    def _equal_seeds(self) -> str:
+    def _equal_seeds_note(self) -> str:
         if not self.findings.scope.has_equal_seeds:
             return ""
         return (
@@ -205,7 +205,7 @@ class Wording:
             "findings hold on other days, test the logs of those days."
         )
 
-    def _agreement(self) -> str:
+    def _sample_agreement_note(self) -> str:
         samples: dict[str | None, list[str]] = {}
         for sample, target in self.section.critical.items():
             samples.setdefault(target, []).append(sample)
@@ -217,10 +217,13 @@ class Wording:
         ]
         if len(parts) == 1:
             return f"The most critical target is the same in all samples: {parts[0]}."
-        return f"The most critical target differs between the samples: {listed(first_few(parts))}."
+        return (
+            "The most critical target differs between the samples: "
+            f"{join_with_and(first_few(parts))}."
+        )
 
 
-def wordings(analysis: Analysis) -> list[Wording]:
+def section_wordings(analysis: Analysis) -> list[Wording]:
     """The wording of each section."""
     # A run knows the unit of a series only if it settled some of it, so merge those of all runs.
     units = dict(ChainMap(*(row.money.units for row in analysis.ranking.rows)))
@@ -230,7 +233,7 @@ def wordings(analysis: Analysis) -> list[Wording]:
     return [Wording(findings, section, money, screened) for section in findings.sections]
 
 
-def marked(amount: str, outage: Outage) -> str:
+def mark_if_estimate(amount: str, outage: Outage) -> str:
     """Prefix an amount with ``ESTIMATE``, unless a full run has confirmed it."""
     is_plain = outage.is_confirmed or amount.startswith("<")  # "<1" is inexact already
     return amount if is_plain else ESTIMATE + amount

@@ -22,23 +22,23 @@ from msgspec.structs import replace
 
 from chainsim.results.values.window import has_real_days
 from chainsim.runs.baseline import WITH_BASELINE
-from chainsim.studies.planning.variation import MAX_GRID, Point, grid
+from chainsim.studies.planning.variation import MAX_GRID, Point, setting_combinations
 from chainsim.studies.stress.outages.key_times import (
     auction_times,
-    between_closes,
     clear_of_close,
     closes,
+    times_between_closes,
     with_covering_starts,
 )
 from chainsim.studies.stress.outages.planned import DAY_PATH, PlannedOutage, Target
-from chainsim.studies.stress.outages.ranges import EVERY, open_periods, starts_us
+from chainsim.studies.stress.outages.ranges import EVERY, expand_starts_us, open_periods
 from chainsim.studies.stress.outages.targets import (
     MAX_PAIRED_INSTITUTIONS,
+    asks_for_pairs,
     default_entry_nodes,
-    is_pairs,
     partly_tested_notes,
-    selectors_of,
     sole_leaders,
+    target_selectors,
 )
 from chainsim.studies.stress.outages.variants import WITHOUT_FAULTS, Varied, business_of
 from chainsim.support.exit_codes import Refused
@@ -47,7 +47,7 @@ from chainsim.support.text.quantities import long_duration
 from scenarios.market.genesis import has_assets
 from scenarios.places.cities import stated_cities
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import for_shell
+from scenarios.syntax.overrides import quote_override
 from scenarios.values.units import MINUTE_US, UnitError, show_duration
 
 Load = Callable[[Point], Scenario]
@@ -58,9 +58,9 @@ RECOVERY_US: Final = 30 * MINUTE_US
 run counts as failed, so a run that ends too early would invent failures."""
 _SHORT_CRASH: Final = 'faults=[{kind="crash",for="5s"}]'
 RUN_VARY_HINT: Final = (
-    f"Use run --vary instead, as in: --set {for_shell(_SHORT_CRASH)} "
-    f"--vary {for_shell('faults[0].node=every:validator')} "
-    f"--vary {for_shell('faults[0].at=every:10s')}"
+    f"Use run --vary instead, as in: --set {quote_override(_SHORT_CRASH)} "
+    f"--vary {quote_override('faults[0].node=every:validator')} "
+    f"--vary {quote_override('faults[0].at=every:10s')}"
 )
 SEVERAL_DAYS_HINT: Final = (
     "To compare the logs of several dates, vary calendar.start with them, as in --vary "
@@ -118,8 +118,8 @@ class OutageGrid:
         last_of_grid_us = max(map(max, starts.values()))
         last_us = {case: self._last_business_us(scenario) for case, scenario in scenarios.items()}
         self._by_case: Final = (
-            self._lengthened(load, scenarios, max(last_of_grid_us, *last_us.values()))
-            or self._lengthened(load, scenarios, last_of_grid_us)
+            self._lengthen_scenarios(load, scenarios, max(last_of_grid_us, *last_us.values()))
+            or self._lengthen_scenarios(load, scenarios, last_of_grid_us)
             or scenarios
         )
 
@@ -171,7 +171,7 @@ class OutageGrid:
         such event that they miss, a start is added whose outage hits the event.
         """
         try:
-            regular = starts_us(EVERY + show_duration(step_us), scenario)
+            regular = expand_starts_us(EVERY + show_duration(step_us), scenario)
         except UnitError:
             raise Refused(f"{scenario.name} ends before its market opens; raise duration") from None
         except Refused:
@@ -191,7 +191,7 @@ class OutageGrid:
         if len(scenarios) > 1:
             for scenario in scenarios:
                 starts_us = [clear_of_close(scenario, at_us, length_us) for at_us in starts_us]
-                times = between_closes(scenarios[0], scenario, length_us)
+                times = times_between_closes(scenarios[0], scenario, length_us)
                 starts_us = with_covering_starts(starts_us, length_us, times)
             # An outage that was added for two remedies may end exactly at a third remedy's close.
             for scenario in scenarios:
@@ -209,7 +209,7 @@ class OutageGrid:
             return 0
         return min(open_until_us, max((at_us for at_us, _ in business_of(scenario)), default=0))
 
-    def _lengthened(
+    def _lengthen_scenarios(
         self, load: Load, scenarios: Mapping[PlannedOutage, Scenario], last_start_us: int
     ) -> Mapping[PlannedOutage, Scenario] | None:
         """Return the scenarios, extended so that an outage at ``last_start_us`` fits into them.
@@ -271,14 +271,14 @@ class OutageGrid:
             # allowed to lead. A node with such a role in any case is tested in all cases.
             entry_nodes = default_entry_nodes(scenario, self._by_case.values())
             leaders = sole_leaders(scenario, self._by_case.values())
-            return list(dict.fromkeys((*selectors_of(scenario, kinds), *entry_nodes, *leaders)))
-        selectors = selectors_of(scenario, requested)
-        if any(is_pairs(scenario, word) for word in requested):
+            return list(dict.fromkeys((*target_selectors(scenario, kinds), *entry_nodes, *leaders)))
+        selectors = target_selectors(scenario, requested)
+        if any(asks_for_pairs(scenario, word) for word in requested):
             self.has_pairs = True
             # Pairs are formed from the institutions whose single outages do the most harm. So if
             # the user lists fewer than two institutions, test every party singly too.
             if sum(PlannedOutage(target=(selector,)).is_institution for selector in selectors) < 2:
-                selectors = selectors_of(scenario, [*requested, "party"])
+                selectors = target_selectors(scenario, [*requested, "party"])
         self.gaps.extend(partly_tested_notes(scenario, requested, selectors))
         return selectors
 
@@ -297,7 +297,9 @@ def _cases(varied: Varied) -> Iterator[PlannedOutage]:
         raise Refused(f"--vary: {paths} choose the day together; give each one value for each day")
     columns = [[f"{path}={value}" for value in values] for path, values in day_settings]
     # If no setting chooses the day, there is a single day, which needs no overrides: ``()``.
-    for remedy, day in product(grid(remedies), list(zip(*columns, strict=True)) or [()]):
+    for remedy, day in product(
+        setting_combinations(remedies), list(zip(*columns, strict=True)) or [()]
+    ):
         yield PlannedOutage(remedy=remedy, day=day)
 
 

@@ -33,7 +33,7 @@ def _moment(at_us: int) -> KeyTime:
     return KeyTime(at_us - 1, at_us)
 
 
-def bidding_of(auction: Auction) -> KeyTime:
+def bidding_period(auction: Auction) -> KeyTime:
     """The period from an auction's first bid to its close.
 
     A bid is lost only if its bidder is down from the time of the bid until bidding ends.
@@ -45,7 +45,7 @@ def auction_times(scenario: Scenario) -> Iterator[KeyTime]:
     """Yield the bidding and the settlement of each auction of the run."""
     for auction in scenario.workload:
         if isinstance(auction, Auction):
-            for time in (bidding_of(auction), _moment(auction.settles)):
+            for time in (bidding_period(auction), _moment(auction.settles)):
                 if time.until_us <= scenario.duration:
                     yield time
 
@@ -78,7 +78,7 @@ def clear_of_close(scenario: Scenario, start_us: int, length_us: int) -> int:
     return start_us
 
 
-def between_closes(one: Scenario, other: Scenario, length_us: int) -> Iterator[KeyTime]:
+def times_between_closes(one: Scenario, other: Scenario, length_us: int) -> Iterator[KeyTime]:
     """Yield key times for comparing two settings that close at different times. An outage that
     covers one ends between the two closes, which is the case in which the later close helps."""
     for pair in zip(_cut_offs_us(one), _cut_offs_us(other), strict=False):

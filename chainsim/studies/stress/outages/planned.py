@@ -16,10 +16,10 @@ from typing import Final
 import msgspec
 
 from chainsim.studies.planning.variation import MAX_GRID, Point
-from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH, as_value
+from chainsim.studies.stress.outages.ranges import START_PATH, TARGET_PATH, as_override_value
 from scenarios.market.node_groups import ALL_VALIDATORS, OWNER
 from scenarios.syntax.overrides import parse_setting, parse_value
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.values.units import parse_duration, parse_start
 
 DAY_PATH: Final = re.compile(r"seed|duration|calendar\.start|workload\[[0-9]+\]\.rows(\.file)?")
@@ -77,9 +77,9 @@ class PlannedOutage(msgspec.Struct, frozen=True, kw_only=True):
         """Return this outage as overrides for ``chainsim stress``, which varies a single fault."""
         (start,) = self.starts
         assert isinstance(start, datetime), "a stress test has real days"
-        target = f"faults[0].node={as_value(self.target[0])}"
+        target = f"faults[0].node={as_override_value(self.target[0])}"
         if len(self.target) > 1:
-            target = f"faults[0].nodes={inline(list(self.target))}"
+            target = f"faults[0].nodes={to_inline_toml(list(self.target))}"
         return target, f"faults[0].at={start.isoformat()}", *self.settings
 
 

@@ -24,8 +24,8 @@ from typing import Final
 from chainsim.studies.planning.variation import require_small_grid
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of, parse_time
-from scenarios.errors import typing_hint
-from scenarios.loading.cross_field_rules.placement import missing_cities, occupied_cities
+from scenarios.errors import typo_hint
+from scenarios.loading.cross_field_rules.placement import city_fault_obstacles, occupied_cities
 from scenarios.market.node_groups import OWNER
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.clients import active_parties
@@ -35,7 +35,7 @@ from scenarios.plan.owners import owners
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_value
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.values.client_ids import client_id
 from scenarios.values.units import UnitError, parse_duration, show_duration
 
@@ -45,7 +45,7 @@ START_PATH: Final = re.compile(r"faults\[[0-9]+\]\.at")
 _PERIOD: Final = re.compile(r"(.+?)\.\.(.+)/(.+)")
 
 
-def _parties(scenario: Scenario) -> list[str]:
+def _party_selectors(scenario: Scenario) -> list[str]:
     """The clients of the parties. The members of a crowd have no ids that a fault could name."""
     active = set(active_parties(scenario, plan_of(scenario)))
     joining_later = newcomers(scenario)
@@ -55,23 +55,23 @@ def _parties(scenario: Scenario) -> list[str]:
     ]
 
 
-def _validators(scenario: Scenario) -> list[str]:
+def _validator_selectors(scenario: Scenario) -> list[str]:
     """The initial validators, and those that the scenario admits during the run."""
     admitted = (verb.admit for verb in governance_verbs(scenario) if verb.admit)
     return list(dict.fromkeys((*(seat.id for seat in scenario.validators), *admitted)))
 
 
-def _cities(scenario: Scenario) -> list[str]:
+def _city_selectors(scenario: Scenario) -> list[str]:
     """The selector of each city. Raises ``UnitError`` if it is unknown who is there."""
-    if reasons := list(missing_cities(scenario)):
+    if reasons := list(city_fault_obstacles(scenario)):
         raise UnitError("; also, ".join(reasons))
     return [f"city:{city}" for city in occupied_cities(scenario)]
 
 
 TARGETS: Final[dict[str, Callable[[Scenario], list[str]]]] = {
-    "party": _parties,
-    "validator": _validators,
-    "city": _cities,
+    "party": _party_selectors,
+    "validator": _validator_selectors,
+    "city": _city_selectors,
     "owner": lambda scenario: [OWNER + owner for owner in owners(scenario)],
 }
 """For each word after ``every:``, the selectors that it stands for."""
@@ -90,42 +90,42 @@ def expanded(path: str, values: Sequence[str], scenario: Scenario) -> list[str]:
     for value in values:
         try:
             single_values += (
-                _spelled_out(path, value, scenario) if is_range(path, value) else [value]
+                _expand_value(path, value, scenario) if is_range(path, value) else [value]
             )
         except UnitError as error:
             raise Refused(f"--vary {path}={value}: {error}") from None
     return list(dict.fromkeys(single_values))
 
 
-def _spelled_out(path: str, value: str, scenario: Scenario) -> list[str]:
+def _expand_value(path: str, value: str, scenario: Scenario) -> list[str]:
     if START_PATH.fullmatch(path):
         clock = clock_of(scenario)
-        moments = ((at_us, clock.moment(at_us)) for at_us in starts_us(value, scenario))
+        moments = ((at_us, clock.moment(at_us)) for at_us in expand_starts_us(value, scenario))
         return [moment.isoformat() if moment else show_duration(at_us) for at_us, moment in moments]
     if not TARGET_PATH.fullmatch(path):
         raise UnitError("only a fault's node, nodes or at can have such a range")
     if (kind := value.removeprefix(EVERY)) not in TARGETS:
         listed = ", ".join(EVERY + word for word in TARGETS)
-        raise UnitError(f"expected one of {listed}{typing_hint(kind, TARGETS)}")
+        raise UnitError(f"expected one of {listed}{typo_hint(kind, TARGETS)}")
     selectors = TARGETS[kind](scenario)
     if path.endswith(".nodes"):
-        return [inline([selector]) for selector in selectors]
-    return list(map(as_value, selectors))
+        return [to_inline_toml([selector]) for selector in selectors]
+    return list(map(as_override_value, selectors))
 
 
-def as_value(selector: str) -> str:
+def as_override_value(selector: str) -> str:
     """A selector as the value of an override, in quotes if it could be read as a number."""
-    return selector if parse_value(selector) == selector else inline(selector)
+    return selector if parse_value(selector) == selector else to_inline_toml(selector)
 
 
-def starts_us(value: str, scenario: Scenario) -> list[int]:
+def expand_starts_us(value: str, scenario: Scenario) -> list[int]:
     """Expand ``every:STEP`` or ``FROM..TO/STEP`` to start times within opening hours."""
     period = _PERIOD.fullmatch(value)
     step_us = parse_duration(period[3] if period else value.removeprefix(EVERY))
     if not step_us:
         raise UnitError("expected a step above zero")
     if period is None:
-        first_us, last_us = 0, _last_useful_us(scenario)
+        first_us, last_us = 0, _last_useful_start_us(scenario)
     else:
         first_us, last_us = (parse_time(text.strip(), scenario) for text in period.group(1, 2))
         if last_us < first_us:
@@ -144,7 +144,7 @@ def starts_us(value: str, scenario: Scenario) -> list[int]:
     return [at_us for period_starts in ranges for at_us in period_starts]
 
 
-def _last_useful_us(scenario: Scenario) -> int:
+def _last_useful_start_us(scenario: Scenario) -> int:
     """The latest start for ``every:STEP``: the run's end if its days last 24 hours, and otherwise
     the time of its last planned transaction."""
     last_us = scenario.duration - 1

@@ -38,14 +38,14 @@ SOFTWARE: Final = "software"
 """The word for a bug that takes down all validators together, even at their standby sites."""
 
 
-def selectors_of(market: Scenario, words: Sequence[str]) -> list[str]:
+def target_selectors(market: Scenario, words: Sequence[str]) -> list[str]:
     """The distinct targets that the words stand for, apart from pairs. Raises ``Refused``."""
     selectors = []
     for word in words:
         if word.removeprefix(EVERY) in TARGETS:
-            selectors += _of_kind(market, word)
-        elif not is_pairs(market, word):
-            selectors.append(_named(market, word))
+            selectors += _selectors_of_kind(market, word)
+        elif not asks_for_pairs(market, word):
+            selectors.append(_selector_for_name(market, word))
     return list(dict.fromkeys(selectors))
 
 
@@ -75,12 +75,12 @@ def sole_leaders(market: Scenario, rivals: Iterable[Scenario]) -> list[str]:
     return [node.id for node in ledger_nodes(market) if node.id in sole]
 
 
-def is_pairs(market: Scenario, word: str) -> bool:
+def asks_for_pairs(market: Scenario, word: str) -> bool:
     """Whether a word asks for pairs, and is not the id of a node that is called ``pairs``."""
     return word == PAIRS and word not in NodeNames.of(market).ids
 
 
-def _of_kind(market: Scenario, word: str) -> list[str]:
+def _selectors_of_kind(market: Scenario, word: str) -> list[str]:
     kind = word.removeprefix(EVERY)
     try:
         selectors = TARGETS[kind](market)
@@ -95,7 +95,7 @@ def _of_kind(market: Scenario, word: str) -> list[str]:
     return selectors
 
 
-def _named(market: Scenario, word: str) -> str:
+def _selector_for_name(market: Scenario, word: str) -> str:
     """The selector of one target, given as a selector or by a name that the outputs use. An
     institution's name means its own system, if it has one, and otherwise its validator."""
     cities = occupied_cities(market)
@@ -125,7 +125,7 @@ def partly_tested_notes(market: Scenario, words: Sequence[str], tested: list[str
     """Yield a sentence for each institution that the words name, if they test only its validator
     or only its own system."""
     singles = (word for word in words if word.removeprefix(EVERY) not in (*TARGETS, PAIRS))
-    named = [_named(market, word) for word in singles]
+    named = [_selector_for_name(market, word) for word in singles]
     for client, party in client_targets(market).items():
         if party in named and client not in tested:
             yield f"Only the validator {party} was tested; for the party, use --targets {client}."

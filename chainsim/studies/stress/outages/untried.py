@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence, Set
 from datetime import datetime
 from typing import Literal
 
-from chainsim.studies.stress.outages.key_times import bidding_of
+from chainsim.studies.stress.outages.key_times import bidding_period
 from chainsim.support.text.moments import clock_of
 from scenarios.faults.base import Fault
 from scenarios.plan.openings import hours_of
@@ -29,14 +29,14 @@ def untried_starts(scenario: Scenario, outages: Sequence[Fault]) -> dict[Gap, da
     clock, starts = clock_of(scenario), dict[Gap, datetime]()
     for length_us in sorted({outage.for_ for outage in outages if outage.for_}):
         tried_us = {outage.at or 0 for outage in outages if outage.for_ == length_us}
-        for find in (_ending_at_the_close, _covering_the_bidding):
+        for find in (_starts_ending_at_close, _starts_covering_bidding):
             for gap, start_us in find(scenario, length_us, tried_us):
                 if moment := clock.moment(start_us):
                     starts.setdefault(gap, moment)
     return starts
 
 
-def _ending_at_the_close(
+def _starts_ending_at_close(
     scenario: Scenario, length_us: int, tried_us: Set[int]
 ) -> Iterator[tuple[Gap, int]]:
     """Yield the first start time at which an outage would end exactly at a close of business,
@@ -53,13 +53,13 @@ def _ending_at_the_close(
         yield "close", starts_us[0]
 
 
-def _covering_the_bidding(
+def _starts_covering_bidding(
     scenario: Scenario, length_us: int, tried_us: Set[int]
 ) -> Iterator[tuple[Gap, int]]:
     """Yield a start for each auction in the tested period whose bidding no outage covers."""
     for auction in scenario.workload:
         if isinstance(auction, Auction):
-            covering_us = bidding_of(auction).covering_starts(length_us)
+            covering_us = bidding_period(auction).covering_starts(length_us)
             is_tested = min(tried_us) < auction.closes and auction.opens < max(tried_us) + length_us
             if is_tested and covering_us and not any(at_us in covering_us for at_us in tried_us):
                 yield "bidding", auction.first_bid

@@ -17,15 +17,20 @@ from itertools import product, starmap
 from typing import Final
 
 from chainsim.runs.baseline import WITH_BASELINE, is_comparison
-from chainsim.studies.planning.variation import Point, RunRow, grid, require_small_grid
+from chainsim.studies.planning.variation import (
+    Point,
+    RunRow,
+    require_small_grid,
+    setting_combinations,
+)
 from chainsim.studies.stress.outages.planned import PlannedOutage
 from chainsim.studies.stress.outages.ranges import expanded, is_range
 from chainsim.studies.stress.outages.untried import Gap, untried_starts
 from chainsim.studies.stress.ranking import BY_MONEY, BY_WAIT
-from chainsim.studies.stress.screening.refusals import obstacle_in
+from chainsim.studies.stress.screening.refusals import screening_obstacle
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import long_duration, plural
-from chainsim.users_protocols.external.commands import flag
+from chainsim.users_protocols.external.commands import exec_flag
 from scenarios.faults.base import Fault
 from scenarios.loading.stage1_read.by_hand import as_option
 from scenarios.loading.stage2_convert.moved_outages import with_moved_outages
@@ -94,8 +99,11 @@ class Variants:
         self._reloads: Final = reloads
         self.outages: Final = {outage.point(): outage for outage in outages}
         """The outage of each combination, if they were given as such."""
-        points = list(self.outages or (_points(load, varied) if self._has_ranges else grid(varied)))
-        first = self._first(load, (*points[0], *self._sites(points[0])))
+        points = list(
+            self.outages
+            or (_points(load, varied) if self._has_ranges else setting_combinations(varied))
+        )
+        first = self._load_first(load, (*points[0], *self._sites(points[0])))
         if rank is not None:
             rank = require_figure("--rank", rank, first)
         default = BY_MONEY if has_assets(first) else BY_WAIT
@@ -142,7 +150,7 @@ class Variants:
         """
         return self.outages[point].sites if point in self.outages else ()
 
-    def _first(self, load: Callable[[Point], Scenario], point: Point) -> Scenario:
+    def _load_first(self, load: Callable[[Point], Scenario], point: Point) -> Scenario:
         """Load the first scenario. If that fails with ranges, explain which fault they need."""
         try:
             return load(point)
@@ -186,7 +194,7 @@ class Variants:
             f"{plural(runs, 'full run')} of {count:,} transactions may take "
             f"{long_duration(minutes * MINUTE_US)} or more"
         )
-        if not may_screen or self.figure not in MONEY_FIGURES or obstacle_in(first):
+        if not may_screen or self.figure not in MONEY_FIGURES or screening_obstacle(first):
             return text
         return f"{text}; --screen (screen=True in Python) runs only the worst in full"
 
@@ -204,7 +212,7 @@ class Variants:
         overrides = (*fixed, *complete(row.point), *self._sites(row.point), *self._implied)
         settings = map(as_option, overrides)
         words = " ".join((start, *settings, *([f"--seed {row.seed}"] if seeded else [])))
-        return words + flag(self.scenarios[row.point].consensus.protocol)
+        return words + exec_flag(self.scenarios[row.point].consensus.protocol)
 
 
 def business_of(market: Scenario) -> list[tuple[int, bytes]]:
@@ -251,7 +259,7 @@ def _points(load: Callable[[Point], Scenario], varied: Varied) -> Iterator[Point
     for chosen in product(*(values for _, values in others)):
         fixed = dict(zip((path for path, _ in others), chosen, strict=True))
         base = load((*(f"{path}={value}" for path, value in fixed.items()), *WITHOUT_FAULTS))
-        points = grid(
+        points = setting_combinations(
             [
                 (path, [fixed[path]] if path in fixed else expanded(path, values, base))
                 for path, values in varied

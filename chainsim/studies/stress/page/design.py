@@ -12,10 +12,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from chainsim.report.wording.names import city_name, own_system
-from chainsim.report.wording.variants.setting_values import standby_site
+from chainsim.report.wording.variants.setting_values import standby_site_phrase
 from chainsim.report.wording.variants.settings import Settings
 from chainsim.studies.stress.findings.reasons import MAX_NAMES
-from chainsim.support.text.prose import listed
+from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.derived_facts import ledger_nodes
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
@@ -36,17 +36,17 @@ class Design:
         self._scenario: Final = scenario
         self._settings: Final = settings
         self._parties: Final = active_parties(scenario, plan_of(scenario))
-        standbys, routes = self._standbys(), self._routes()
+        standbys, routes = self._users_by_standby(), self._parties_by_route()
         self.full: Final = [
             *(_clause(names, "has", "have", site) for site, names in standbys.items()),
             *(_clause(names, "sends", "send", route) for route, names in routes.items()),
         ]
         self.brief: Final = [
-            *_brief(standbys, "system", ("has", "have"), "standby sites"),
-            *_brief(routes, "participant", ("sends", "send"), "through entry nodes"),
+            *_brief_clauses(standbys, "system", ("has", "have"), "standby sites"),
+            *_brief_clauses(routes, "participant", ("sends", "send"), "through entry nodes"),
         ]
 
-    def _standbys(self) -> dict[str, list[str]]:
+    def _users_by_standby(self) -> dict[str, list[str]]:
         """Map the phrase for each standby site to the servers and parties' systems that use it."""
         name = self._settings.node
         holders: list[tuple[str, Standby | None]] = []
@@ -57,11 +57,11 @@ class Design:
         groups: dict[str, list[str]] = {}
         for holder, standby in holders:
             if standby:
-                site = standby_site(city_name(standby.city), long_duration(standby.after))
+                site = standby_site_phrase(city_name(standby.city), long_duration(standby.after))
                 groups.setdefault(site, []).append(holder)
         return groups
 
-    def _routes(self) -> dict[str, list[str]]:
+    def _parties_by_route(self) -> dict[str, list[str]]:
         """Map the phrase for each route to the names of the parties that use it."""
         scenario, name = self._scenario, self._settings.node
         routes = entry_nodes(scenario)
@@ -81,10 +81,10 @@ class Design:
 
 
 def _clause(names: Sequence[str], singular_verb: str, plural_verb: str, rest: str) -> str:
-    return f"{listed(list(names))} {plural_verb if len(names) > 1 else singular_verb} {rest}"
+    return f"{join_with_and(list(names))} {plural_verb if len(names) > 1 else singular_verb} {rest}"
 
 
-def _brief(
+def _brief_clauses(
     groups: dict[str, list[str]], noun: str, verbs: tuple[str, str], summary: str
 ) -> Iterator[str]:
     """Yield a clause for each group, or one that ends in ``summary`` if there are many groups.

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.values import Outage
-from chainsim.studies.stress.findings.wording import ESTIMATE, Wording, marked, mean_wait
+from chainsim.studies.stress.findings.wording import ESTIMATE, Wording, mark_if_estimate, mean_wait
 from chainsim.studies.stress.ranking import HELD_UP
 from chainsim.support.text.quantities import plural
 from scenarios.tables.metrics import METRICS
@@ -96,11 +96,11 @@ class TargetGrid:
 
         # The columns are the regular start times on the worst day. Leave out the extra starts that
         # were tried for single targets in search of their worst case.
-        worst_day = _day(analysis, analysis.row(worst), worst)
+        worst_day = _day_key(analysis, analysis.row(worst), worst)
         common = [
             (analysis.start_us(row), outage)
             for row, outage in runs
-            if _day(analysis, row, outage) == worst_day and not ranking.outage(row).is_added
+            if _day_key(analysis, row, outage) == worst_day and not ranking.outage(row).is_added
         ]
         # If there are too many start times, neighbouring ones share a column.
         starts_us = sorted({at_us for at_us, _ in common})
@@ -115,7 +115,7 @@ class TargetGrid:
         for at_us, outage in common:
             columns[outage.target][column_of[at_us]].append(outage)
 
-        shown = self._chosen(section.targets, max_lines)
+        shown = self._shown_targets(section.targets, max_lines)
         self.lines: Final = [self._line(outage, columns[outage.target]) for outage in shown]
         self.rest: Final = self._rest([outage for outage in section.targets if outage not in shown])
         self.caption: Final = self._caption(starts_per_column)
@@ -126,7 +126,7 @@ class TargetGrid:
             return 0
         return -1 if outage.value is None else abs(outage.value - self._best)
 
-    def _chosen(self, targets: Sequence[Outage], max_lines: int) -> list[Outage]:
+    def _shown_targets(self, targets: Sequence[Outage], max_lines: int) -> list[Outage]:
         """The first ``max_lines`` targets, less any harmless ones at the end. If all are harmless,
         they are shown anyway."""
         shown = list(targets[:max_lines])
@@ -148,7 +148,7 @@ class TargetGrid:
         failure = Cell("unknown" if worst.value_failed is None else zero)
         if largest := self._failures.get(worst.target):
             largest = self._wording.maximum(largest, is_failure=True)
-            number = marked(self._scale.number(largest.value_failed or 0), largest)
+            number = mark_if_estimate(self._scale.number(largest.value_failed or 0), largest)
             if largest.is_beyond_budget:  # the search left out starts, which may be worse
                 number += " or more"
             failure = Cell(number, start=largest.when)
@@ -156,7 +156,7 @@ class TargetGrid:
         return Line(worst.target, name, cells, overall, mean_wait(worst), failure)
 
     def _cell(self, outages: Sequence[Outage]) -> Cell:
-        """The cell for the worst of some outages. ``marked`` puts a sign before an estimate."""
+        """The cell for the worst of some outages."""
         if not outages:
             return Cell("not run")
         if not all(outage.is_confirmed for outage in outages):  # their maximum is an estimate
@@ -165,13 +165,13 @@ class TargetGrid:
         shade = 100 * max(0, self._badness(worst)) // (self._range or 1)
         if self._metric.unit != "money" or worst.value is None:
             return Cell(self._wording.figure(worst), shade)
-        number = marked(self._scale.number(worst.value) if worst.value else "0", worst)
+        number = mark_if_estimate(self._scale.number(worst.value) if worst.value else "0", worst)
         failing = max(outages, key=lambda outage: outage.value_failed or 0)
         failed = failing.value_failed
         return Cell(
             f"{number} or more" if worst.at_least else number,
             shade,
-            marked(self._scale.number(failed), failing) if failed else "",
+            mark_if_estimate(self._scale.number(failed), failing) if failed else "",
             is_brief=self.shows_waits and worst.is_brief,
         )
 
@@ -211,6 +211,6 @@ class TargetGrid:
         return f"{words}." if worst.value_failed is None else f"{words}, with no failure."
 
 
-def _day(analysis: Analysis, row: RunRow, outage: Outage) -> object:
+def _day_key(analysis: Analysis, row: RunRow, outage: Outage) -> object:
     """A key that is equal for the outages that start on the same date of the same sample."""
     return analysis.ranking.outage(row).day, outage.seed, outage.start and outage.start.date()

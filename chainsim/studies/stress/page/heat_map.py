@@ -3,8 +3,8 @@
 Each run simulates one outage. The map has a row for each *target* that is taken down, such as a
 bank or a city, and a column for each start time. The colour shows a metric, such as the value of
 the failed payments. ``Ranking`` holds all runs, and ``Ranking.figure`` names the metric that ranks
-them. A *screened* run is a quick estimate, unlike a full simulation. ``literal`` keeps matplotlib
-from reading a text as a formula.
+them. A *screened* run is a quick estimate, unlike a full simulation. ``escape_for_matplotlib``
+keeps matplotlib from reading a text as a formula.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 from matplotlib.ticker import FuncFormatter, NullFormatter
 
-from chainsim.report.drawing.figure_files import literal, own_settings, write
+from chainsim.report.drawing.figure_files import escape_for_matplotlib, own_settings, write
 from chainsim.results.values.measured import FORMATS
 from chainsim.studies.planning.money import HARM
 from chainsim.studies.planning.variation import RunRow
@@ -94,18 +94,18 @@ class HeatMap:
         """Draw the map, its labels and its legend on ``panel``, a matplotlib ``Axes``."""
         starts = self._axes.starts
         cells = [[runs.get(start) for start in starts] for runs in self.targets.values()]
-        legend = [*self._colour(panel, cells), *self._mark(panel, cells)]
+        legend = [*self._fill_cells(panel, cells), *self._mark(panel, cells)]
         if len(self.targets) < (count := len(self._axes.targets)):
             rest = ", the others are zero" if len(self.targets) < MAX_TARGETS else ""
             legend.append(f"the worst {len(self.targets)} of {count} targets{rest}")
         panel.invert_yaxis()
         centres = [line + 0.5 for line in range(len(cells))]
-        panel.set_yticks(centres, list(map(literal, self.targets)))
+        panel.set_yticks(centres, list(map(escape_for_matplotlib, self.targets)))
         if any(starts):
             _label_starts(panel, starts)
         else:
             panel.set_xticks([])
-        title = literal(self.title)
+        title = escape_for_matplotlib(self.title)
         if others := self._ranking.fixed_faults:
             title += f",\ntogether with the scenario's {plural(others, 'other fault')}"
         # The legend goes between the title and the map, so each of its lines moves the title up.
@@ -122,7 +122,7 @@ class HeatMap:
     def _is_zero(self, row: RunRow) -> bool:
         return self._value(row) == 0 and not self._ranking.is_lower_bound(row, self._asset)
 
-    def _colour(self, panel: Any, cells: list[list[RunRow | None]]) -> list[str]:
+    def _fill_cells(self, panel: Any, cells: list[list[RunRow | None]]) -> list[str]:
         """Fill the cells and draw the colour bar; return the phrases of the legend."""
         lower_is_worse = self._lower_is_worse
         values = [[self._value(row) if row else None for row in line] for line in cells]
@@ -144,16 +144,16 @@ class HeatMap:
         is_wide = not lower_is_worse and high > WIDE_RANGE * low
         mesh = panel.pcolormesh(
             [[float(value) if value in known else nan for value in line] for line in values],
-            cmap=self._colours(),
+            cmap=self._colour_map(),
             norm=LogNorm(low, high) if is_wide else Normalize(low if lower_is_worse else 0, high),
             **borders,
         )
-        ticks = FuncFormatter(lambda value, _: literal(self._text(round(value))))
+        ticks = FuncFormatter(lambda value, _: escape_for_matplotlib(self._text(round(value))))
         bar = panel.figure.colorbar(mesh, ax=panel, format=ticks, pad=0.02, aspect=4 + len(cells))
         bar.ax.yaxis.set_minor_formatter(NullFormatter())
         return [*legend, "colours are logarithmic"] if is_wide else legend
 
-    def _colours(self) -> Colormap:
+    def _colour_map(self) -> Colormap:
         """A colour map without its palest part, which would look like zero."""
         base = colormaps[{"value_failed": "Reds", "value_late": "Blues"}.get(self._name, "YlOrRd")]
         colours = ListedColormap([base(level) for level in range(55, 225)])
@@ -195,7 +195,7 @@ def _label_starts(panel: Any, starts: Sequence[str]) -> None:
     parts = [start.partition(" ") if DATED.match(start) else ("", "", start) for start in starts]
     step = -(-len(starts) // MAX_TICKS)  # rounded up
     places = range(0, len(starts), step)
-    times = [literal(parts[place][2]) for place in places]
+    times = [escape_for_matplotlib(parts[place][2]) for place in places]
     panel.set_xticks([place + 0.5 for place in places], times)
     panel.tick_params(axis="x", labelsize=7.5)
     # Find the middle of each day's columns, and draw a line between days.

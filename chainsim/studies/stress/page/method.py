@@ -18,13 +18,13 @@ from chainsim.report.wording.names import city_name
 from chainsim.report.wording.outcome.plain_words import ASSUMED
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.findings.analysis import Analysis
-from chainsim.studies.stress.findings.labels import Axes, cases, labels, other_settings
+from chainsim.studies.stress.findings.labels import Axes, labels, labels_by_point, other_settings
 from chainsim.studies.stress.findings.values import Findings
 from chainsim.studies.stress.outages.key_times import auction_times
 from chainsim.studies.stress.ranking import HELD_UP, Ranking
 from chainsim.studies.stress.search.worst import BUDGET_STEPS
 from chainsim.support.text.moments import clock_of
-from chainsim.support.text.prose import first_few, listed, sentences
+from chainsim.support.text.prose import first_few, join_with_and, sentences
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.derived_facts import seats
 from scenarios.loading.cross_field_rules.placement import city_warnings
@@ -68,7 +68,7 @@ def main_assumptions(analysis: Analysis) -> str:
         clauses.append("no remedy was tested")
     if findings.without_outage:  # these clauses apply only if the test measured money
         clauses += [
-            f"{_credit(analysis.scenarios.values())}, and don't change their plans",
+            f"{_credit_clause(analysis.scenarios.values())}, and don't change their plans",
             "what fails never settles"
             + (", and unsold bonds count at face value" if has_auction else ""),
             "amounts are gross values, not financial losses",
@@ -84,7 +84,11 @@ def limits(findings: Findings) -> list[str]:
         length = long_duration(scope.held_up_after_us)
         clauses.append(f"value counts as held up once it has waited {length}")
     if names := scope.beyond_budget:
-        who = listed(list(names)) if len(names) <= NAMED_TARGETS else plural(len(names), "target")
+        who = (
+            join_with_and(list(names))
+            if len(names) <= NAMED_TARGETS
+            else plural(len(names), "target")
+        )
         clauses.append(
             f"the search could try only some starts of {who}, so the worst cases are at least as "
             "large as shown"
@@ -92,7 +96,7 @@ def limits(findings: Findings) -> list[str]:
     return clauses
 
 
-def _credit(scenarios: Iterable[Scenario]) -> str:
+def _credit_clause(scenarios: Iterable[Scenario]) -> str:
     """A clause on whether banks can borrow during the day in all, some or none of the scenarios."""
     lends = {any(map(_draws_credit, scenario.workload)) for scenario in scenarios}
     if True not in lends:
@@ -108,7 +112,7 @@ def _draws_credit(workload: Workload) -> bool:
     return isinstance(workload, IntradayCredit) and workload.haircut < NO_CREDIT
 
 
-def assumed_cities(analysis: Analysis) -> list[str]:
+def assumed_city_warnings(analysis: Analysis) -> list[str]:
     """The scenario's warnings about who is assumed to be in which city, if a city is tested."""
     for row in analysis.rows:
         if analysis.ranking.outage(row).is_city:
@@ -136,7 +140,7 @@ def auctions(analysis: Analysis) -> str:
 
 def describe_runs(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
     """Sentences on the number of finished runs, and on their targets, settings and faults."""
-    labelled = cases(ranking)
+    labelled = labels_by_point(ranking)
     targets = {case.target for case in labelled.values()}
     starts = Axes(ranking, ranking.assets[0]).starts
     words = plural(len(ranking.rows), "simulated run")
@@ -150,12 +154,14 @@ def describe_runs(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> str:
         for place, name in other_settings(ranking).items()
     ]
     if settings:
-        words += f", with {listed(settings)}"
-    faults = _either(listed(list(_varied_faults(scenarios[point], point))) for point in labelled)
+        words += f", with {join_with_and(settings)}"
+    faults = _either(
+        join_with_and(list(_varied_fault_phrases(scenarios[point], point))) for point in labelled
+    )
     return sentences([words, faults and f"in each, {faults}"])
 
 
-def _varied_faults(scenario: Scenario, point: Point) -> Iterator[str]:
+def _varied_fault_phrases(scenario: Scenario, point: Point) -> Iterator[str]:
     """Yield a phrase for each fault that the overrides in ``point`` change."""
     tables = {parse_setting(setting).field.partition(".")[0] for setting in point}
     for index, fault in enumerate(scenario.faults):
@@ -169,7 +175,7 @@ def _either(words: Iterable[str]) -> str:
     return " or ".join(first_few(words))
 
 
-def _network(scenarios: Sequence[Scenario]) -> str:
+def _describe_network(scenarios: Sequence[Scenario]) -> str:
     """Say how many validators there are and where, which explains why a city is critical."""
     sizes = _either(plural(len(seats(scenario)), "server") for scenario in scenarios)
     places = "; or ".join(first_few(map(_places, scenarios)))
@@ -190,7 +196,7 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
             f"The search has a budget of {BUDGET_STEPS:,} simulated steps for each target. Beyond "
             "it, a rough model of the payment queue chooses the starts."
         )
-    yield _network(used)
+    yield _describe_network(used)
     # The selector ``<party>.desk`` names the system from which a party sends.
     if any(".desk" in setting for point in scenarios for setting in point):
         yield "An institution's “own system” sends its instructions. Its validator keeps running."
@@ -204,13 +210,13 @@ def assumptions(ranking: Ranking, scenarios: Mapping[Point, Scenario]) -> Iterat
             "without an outage. They can offset each other, but only an urgent one can overtake "
             "its payer's earlier payments."
         )
-    if auctions := first_few(chain.from_iterable(map(_auctions, used))):
+    if auctions := first_few(chain.from_iterable(map(_auction_clauses, used))):
         yield f"The result depends on the timetable of auctions: {'; '.join(auctions)}."
         yield (
             "If the network or the central bank is down during the bidding, an auction closes "
             "later. It does not wait for a bidder that is down while the market works."
         )
-    seeds = listed(first_few(str(row.seed) for row in ranking.rows))
+    seeds = join_with_and(first_few(str(row.seed) for row in ranking.rows))
     yield (
         f"Payments and balances are inputs; random ones are only a sample (seed {seeds}). "
         "An outage of another length or of more targets may cost more."
@@ -223,7 +229,7 @@ def _queues_payments(workload: Workload) -> bool:
     return isinstance(workload, Log | Transfers) and bool(workload.queue)
 
 
-def _auctions(scenario: Scenario) -> Iterator[str]:
+def _auction_clauses(scenario: Scenario) -> Iterator[str]:
     """Yield a clause on the timetable of each auction."""
     clock = clock_of(scenario)
     for auction in scenario.workload:
@@ -240,7 +246,7 @@ def _places(scenario: Scenario) -> str:
         f"in {city_name(seat.city)}" + ("" if seat.id in stated else " by default")
         for seat in seats(scenario)
     )
-    return listed([f"{count} {place}" for place, count in counts.items()])
+    return join_with_and([f"{count} {place}" for place, count in counts.items()])
 
 
 def _close(scenario: Scenario) -> str:

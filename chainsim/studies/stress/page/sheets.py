@@ -28,9 +28,9 @@ from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.findings import preamble
 from chainsim.studies.stress.findings.analysis import Analysis
 from chainsim.studies.stress.findings.notes import notes
-from chainsim.studies.stress.findings.statements import Statement, statements
+from chainsim.studies.stress.findings.statements import Statement, headline_statements
 from chainsim.studies.stress.findings.values import Outage
-from chainsim.studies.stress.findings.wording import Wording, wordings
+from chainsim.studies.stress.findings.wording import Wording, section_wordings
 from chainsim.studies.stress.page import method
 from chainsim.studies.stress.page.design import Design
 from chainsim.studies.stress.page.grid import TargetGrid
@@ -66,7 +66,7 @@ def stress_page(
     """Render the page. ``command`` gives the command line that repeats a run, and ``gaps`` are
     sentences on outages that were left out."""
     ranking, findings = analysis.ranking, analysis.findings
-    sheets = [_sheet(analysis, wording) for wording in wordings(analysis)]
+    sheets = [_sheet(analysis, wording) for wording in section_wordings(analysis)]
     money = sheets[0].wording.money
     template = environment("chainsim.studies.stress.page").get_template("stress_test.html")
     return template.render(
@@ -75,19 +75,19 @@ def stress_page(
         ranking=ranking,
         sheets=sheets,
         tested=preamble.tested(findings) or method.describe_runs(ranking, analysis.scenarios),
-        without_outage=preamble.without_outage(findings, money),
-        waiting_for_cash=preamble.waiting_for_cash(findings, money),
-        verdicts=list(preamble.verdicts(findings, money)),
-        losses=lambda harm: _losses(harm, money),
+        without_outage=preamble.describe_baseline(findings, money),
+        waiting_for_cash=preamble.describe_cash_queue(findings, money),
+        verdicts=list(preamble.remedy_verdicts(findings, money)),
+        losses=lambda harm: _harm_cell(harm, money),
         notes=list(notes(ranking)),
-        gaps=[*gaps, *method.assumed_cities(analysis)],
+        gaps=[*gaps, *method.assumed_city_warnings(analysis)],
         auctions=method.auctions(analysis),
         design=Design(analysis.scenario, ranking.settings),
         sentences=sentences,
         basis=method.main_assumptions(analysis),
         cases=list(_cases(analysis)),
         recoveries=_recoveries(analysis.rows),
-        time_to_recover=_time_to_recover,
+        time_to_recover=_describe_recovery_times,
         assumptions=list(method.assumptions(ranking, analysis.scenarios)),
         command=command,
         summary=preamble.best_remedy([tested.setting for tested in findings.remedies], money),
@@ -95,10 +95,10 @@ def stress_page(
     )
 
 
-def _losses(harm: remedy.Harm, money: Money) -> str:
+def _harm_cell(harm: remedy.Harm, money: Money) -> str:
     """Return the text that states one harm in the table of remedies."""
     # Show exact delays: a remedy may win by less than a minute, which rounding would hide.
-    words = remedy_wording.losses(harm, money.spoken, remedy_wording.exact_delay)
+    words = remedy_wording.losses(harm, money.spoken, remedy_wording.format_exact_delay)
     return words or ("no harm" if harm else "unknown")
 
 
@@ -115,7 +115,7 @@ def _sheet(analysis: Analysis, wording: Wording) -> Sheet:
     lines = GRID_LINES_BELOW_REMEDIES if analysis.findings.remedies else GRID_LINES
     has_grid = section.worst and analysis.findings.scope.moves_outage
     grid = TargetGrid(analysis, wording, lines) if has_grid else None
-    return Sheet(wording, list(statements(wording)), curve, grid)
+    return Sheet(wording, list(headline_statements(wording)), curve, grid)
 
 
 def _cases(analysis: Analysis) -> Iterator[Case]:
@@ -142,7 +142,7 @@ def _recoveries(rows: Sequence[RunRow]) -> list[Recovery]:
     return [story.recovery for story in stories if story and story.recovery.objectives]
 
 
-def _time_to_recover(recoveries: Sequence[Recovery]) -> str:
+def _describe_recovery_times(recoveries: Sequence[Recovery]) -> str:
     """Return sentences on the longest stop of the ledger, and on its slowest recovery after a
     fault.
 

@@ -29,16 +29,16 @@ from chainsim.results.figures.harm.queued import queued
 from chainsim.results.figures.harm.total_harm import total_harm
 from chainsim.results.figures.harm.turns import Turns
 from chainsim.results.figures.money.loss_attribution import setbacks_of
-from chainsim.results.figures.money.totals import condense
+from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.results.tables.requests.table import Requests
-from chainsim.results.tables.settlements.credit import spliced
+from chainsim.results.tables.settlements.credit import splice_credit_days
 from chainsim.results.tables.settlements.liquidity import Peaks
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.runs.build import Simulation
-from chainsim.studies.planning.money import Harm, Money, has_queue
+from chainsim.studies.planning.money import Harm, Money, uses_ledger_queue
 from chainsim.studies.stress.screening.market import Market
 from chainsim.studies.stress.screening.punctual import Punctual
 from chainsim.studies.stress.screening.schedule import OutageSchedule, Pace
@@ -154,7 +154,7 @@ class Undisturbed:
             rows=[*table.rows, *unchanged],
             units={**self.table.units, **table.units},
             liquidity=self._peaks_from(window.stop_us, table.liquidity),
-            credit=spliced(table.credit, self.table.credit, self._clock, window.stop_us),
+            credit=splice_credit_days(table.credit, self.table.credit, self._clock, window.stop_us),
         )
 
     def money(
@@ -176,7 +176,7 @@ class Undisturbed:
         scenario = self._setup.scenario
         requests = replace(requests or self.requests, away=away)
         complete = replace(table, rows=[*table.rows, *punctual.equivalent_rows()])
-        totals = condense(table, with_parties=False)
+        totals = summarise_settlements(table, with_parties=False)
         lines = punctual.added_to(totals.totals)
         lines.sort(key=lambda line: (line.asset in table.units, line.asset))
         totals = replace(totals, total_harm=total_harm(complete, self._valuation))
@@ -198,7 +198,7 @@ class Undisturbed:
             decimals=totals.details.decimals,
             impacts=impacts(table, requests, scenario, self._valuation),
             total_harm=totals.total_harm,
-            has_queue=has_queue(requests),
+            has_queue=uses_ledger_queue(requests),
             overruns=overruns(table, self._valuation),
             baseline_harm=self._harm,
             baseline_queued=self._queued,
@@ -256,7 +256,7 @@ def _joined_with_itself(table: SettlementTable) -> list[Movement]:
     return [*Join(rest, rest, None).table.rows, *skipped]
 
 
-def _timeless(entry: object) -> object:
+def _without_queue_time(entry: object) -> object:
     """Makes a ledger entry comparable between runs, by erasing the time at which a trade entered
     the settlement queue. That time matters only while the trade still waits there (MATCHED)."""
     if isinstance(entry, Instruction) and entry.status != "MATCHED":
@@ -276,7 +276,7 @@ def state_of(market: Market) -> object:
         market.settlements.liquidity.positions(),
         [(payment.lot, payment.clock_us, payment.urgent) for payment in queued],
         {
-            key: _timeless(entry)
+            key: _without_queue_time(entry)
             for key, entry in ledger.entries().items()
             if key[0] not in _HISTORY
         },

@@ -68,7 +68,7 @@ class FastMarket(Market):
         self._debits: Final = NetDebits(self.audit, self._queue.free, payments.values())
         self._timetable: Final = clock_of(setup.scenario).timetable
         self._answer_us: Final = setup.world.settings.answer_us
-        self._unawaited: Final = _unawaited(self._steps, payments, self._answer_us)
+        self._unawaited: Final = _unawaited_payments(self._steps, payments, self._answer_us)
         """For each step: its payment if no later step will have to wait for it; otherwise None."""
         self.fates: dict[int, Fate] = {}
         """Step index -> the fate of each payment due so far. ``advance`` drops finished ones."""
@@ -316,7 +316,7 @@ class FastMarket(Market):
         self._queue.store()
 
 
-def _unawaited(
+def _unawaited_payments(
     steps: Sequence[DispatchStep], payments: Mapping[int, PlannedPayment], answer_us: int
 ) -> list[PlannedPayment | None]:
     """For each step, its payment if no later step will have to wait for it, and else None.

@@ -18,10 +18,10 @@ from chainsim.results.tables.requests.table import Requests
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.plain_payments import PlainPayment
 from nodes.ledger.queues.payment_lines import Holding
-from nodes.ledger.transactions import PaymentQueue, decode, types_with
+from nodes.ledger.transactions import PaymentQueue, decode, types_with_trait
 from nodes.ledger.values.codes import E_CAP, E_DEADLINE, OK
 
-HARMLESS_TYPES: Final = types_with("neutral")
+HARMLESS_TYPES: Final = types_with_trait("neutral")
 """The types of transaction that may accompany plain payments, since they can't block one except
 through balances and the length of the queue."""
 

@@ -34,7 +34,7 @@ from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.service.periods import OUTAGE_STATES, Outage
 from chainsim.results.values.spans import NEVER_US, Membership, Spans
 from chainsim.runs.build import Simulation
-from chainsim.simulation.dispatch.driver import conditions_of
+from chainsim.simulation.dispatch.driver import conditions_event
 from chainsim.simulation.dispatch.interface import Conditions
 from chainsim.simulation.faults.selectors import Selection
 from chainsim.simulation.world import World
@@ -47,7 +47,7 @@ from nodes.ledger.memo import ExecutionMemo
 from nodes.ledger.transactions import Noop
 from scenarios.faults import Fault
 from scenarios.faults.network import Partition
-from scenarios.faults.windows import windows
+from scenarios.faults.windows import active_windows
 from scenarios.plan.newcomers import without_business
 from scenarios.workload.base import Submission
 
@@ -121,7 +121,7 @@ class Probe:
         outages = [
             replace(fault, at=window.from_us, until=window.until_us, for_=None, every=None)
             for fault in faults
-            for window in windows(fault, self._market.scenario.duration)
+            for window in active_windows(fault, self._market.scenario.duration)
         ]
         if not outages:
             return OutageSchedule()
@@ -148,7 +148,7 @@ class Probe:
             return self._probe(outages, NEVER_US)
         # One fault caused a brief halt, so it may have taken down the leader.
         if probed.halts and len(outages) == 1:
-            return replace(probed, dead_leader=self._dead_leader(outages[0]))
+            return replace(probed, dead_leader=self._measure_dead_leader(outages[0]))
         return probed
 
     def timer_starts_us(self, schedule: OutageSchedule) -> list[int]:
@@ -226,7 +226,7 @@ class Probe:
         end_us = max(fault.until or NEVER_US for fault in faults)
         return sorted(at_us for at_us in times_us if at_us < end_us)
 
-    def _dead_leader(self, fault: Fault) -> DeadLeader | None:
+    def _measure_dead_leader(self, fault: Fault) -> DeadLeader | None:
         """Measure how long it takes to replace a leader that died while the network was idle.
 
         Under PBFT, nobody notices a dead leader until a request waits. If the leader dies at 10:00
@@ -310,13 +310,13 @@ class Probe:
             halts=halts.between(edges_us[0], NEVER_US),
             doubled=self._doubled_timeout_wait(requests.service.of_network.longest_outage()),
             changes=[*conditions, *paces],
-            unserved=self._unserved(requests, conditions, starts_us),
+            unserved=self._unserved_periods(requests, conditions, starts_us),
             away={
                 node: spans.between(edges_us[0], NEVER_US) for node, spans in requests.away.items()
             },
         )
 
-    def _unserved(
+    def _unserved_periods(
         self, requests: Requests, conditions: Iterable[Conditions], starts_us: Collection[int]
     ) -> dict[NodeId, Spans]:
         """Return the periods in which each client could get no request executed.
@@ -404,7 +404,7 @@ class Probe:
 
         def note_change(record: Record) -> None:
             if availability.follow(record):
-                conditions.append(conditions_of(record.at_us, availability))
+                conditions.append(conditions_event(record.at_us, availability))
 
         availability.subscribe(recorder, note_change)
         # The next two calls only make the simulation faster.

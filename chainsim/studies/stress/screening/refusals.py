@@ -33,7 +33,7 @@ from chainsim.studies.stress.screening.probe import Health
 from chainsim.studies.stress.screening.schedule import Pace
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.moments import clock_of
-from consensus.declaring.lookup import declaration_of, follows_own_order, is_external
+from consensus.declaring.lookup import declaration_of, follows_own_leader_rule, is_external
 from scenarios.faults import Fault
 from scenarios.faults.base import is_picked_in_run
 from scenarios.faults.network import Isolate, Partition
@@ -78,7 +78,7 @@ def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> Non
             "or add --rank value_failed_or_late"
         )
     for scenario in scenarios:
-        if obstacle := obstacle_in(scenario):
+        if obstacle := screening_obstacle(scenario):
             raise NotScreenable(obstacle)
     if figure not in MONEY_FIGURES:
         raise NotScreenable(
@@ -86,7 +86,7 @@ def require_screenable(figure: str | None, scenarios: Iterable[Scenario]) -> Non
         )
 
 
-def light_pace(setup: Simulation, health: Health | None) -> Pace:
+def pace_under_light_load(setup: Simulation, health: Health | None) -> Pace:
     """Return the network's speed without faults, as measured in ``health`` (None: the measurement
     failed). Raises ``NotScreenable`` unless the planned load is light."""
     if health is None:
@@ -104,7 +104,7 @@ def light_pace(setup: Simulation, health: Health | None) -> Pace:
     return health.pace
 
 
-def obstacle_in(scenario: Scenario) -> str:
+def screening_obstacle(scenario: Scenario) -> str:
     """The reason why a scenario can't be screened, whatever its load; empty if there is none."""
     if not has_assets(scenario):
         return f"{scenario.name} has no assets"
@@ -112,7 +112,7 @@ def obstacle_in(scenario: Scenario) -> str:
         return 'in days shorter than calendar.day = "24h", latencies decide what is late'
     if is_external(scenario.consensus.protocol):
         return "an external protocol's process can't be shared among its runs"
-    if follows_own_order(declaration_of(scenario.consensus.protocol)):
+    if follows_own_leader_rule(declaration_of(scenario.consensus.protocol)):
         return "the protocol has its own order of leaders (follows_leader)"
     if addressed := next(addressed_steps(scenario), None):
         return f"a step has an entry node of its own, {addressed[1]}"

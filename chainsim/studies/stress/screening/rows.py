@@ -37,8 +37,8 @@ from chainsim.studies.stress.screening.races import Races
 from chainsim.studies.stress.screening.refusals import (
     NeedsFullRuns,
     NotScreenable,
-    light_pace,
-    obstacle_in,
+    pace_under_light_load,
+    screening_obstacle,
 )
 from chainsim.studies.stress.screening.schedule import OutageSchedule, Pace
 from chainsim.support import system
@@ -61,7 +61,8 @@ ROWS_PER_FORK: Final = 16
 
 
 class Route(NamedTuple):
-    """One copy of the market, with the functions that drive it. See ``routes`` for its kinds."""
+    """One copy of the market, with the functions that drive it. See ``fresh_markets`` for its
+    kinds."""
 
     name: ScreeningPath
     advance: Callable[[int], None]
@@ -81,9 +82,9 @@ class Screening:
             self.probe: Final = Probe(self.setup)
             self._refusal: NotScreenable | None = None
             try:
-                if obstacle := obstacle_in(scenario):
+                if obstacle := screening_obstacle(scenario):
                     raise NotScreenable(obstacle)
-                self._pace = light_pace(self.setup, self.probe.health())
+                self._pace = pace_under_light_load(self.setup, self.probe.health())
             except NotScreenable as refusal:
                 self._refusal = refusal
                 # The search for the worst time to start an outage still runs this market. It needs
@@ -113,8 +114,8 @@ class Screening:
         return self._refusal
 
     @cached_property
-    def _routes(self) -> Iterator[Route]:
-        return routes(self.setup, self._pace, self.baseline)
+    def _fresh_markets(self) -> Iterator[Route]:
+        return fresh_markets(self.setup, self._pace, self.baseline)
 
     def screen(
         self, tasks: Tasks, forks: Forks[RunRow], keep: Keep, keep_racing: Keep | None = None
@@ -134,7 +135,7 @@ class Screening:
         ordered = sorted(tasks, key=lambda index: _start_us(tasks[index][0]))
         size = self._batch_size(len(ordered), forks.jobs)
         with gc_disabled():
-            route = next(self._routes)
+            route = next(self._fresh_markets)
             # One market runs through the day without faults, and each batch branches off it.
             for first in range(0, len(ordered), size):
                 batch = {index: tasks[index] for index in ordered[first : first + size]}
@@ -143,7 +144,7 @@ class Screening:
                 schedules = {index: self.probe.schedule(tasks[index][0].faults) for index in batch}
                 forks.start(partial(self._rows, route, batch, schedules), keep_all)
                 if not system.can_fork():  # the outage ran on this process's copy of the market
-                    route = next(self._routes)
+                    route = next(self._fresh_markets)
                     gc.collect()
             forks.wait()
 
@@ -162,7 +163,7 @@ class Screening:
         rows: dict[int, tuple[RunRow, bool]] = {}
         for index, (scenario, point) in batch.items():
             if rows:  # the previous outage has used up the market
-                route = next(self._routes)
+                route = next(self._fresh_markets)
                 route.advance(_start_us(scenario))
             halt_us = schedules[index].longest_halt_us(scenario.duration)
             money = replace(route.estimate(schedules[index]), screening_path=route.name)
@@ -201,7 +202,7 @@ class Screenings:
             self._kept.popitem()[1].close()
 
 
-def screened(tasks: Tasks) -> dict[int, RunRow]:
+def screen_tasks(tasks: Tasks) -> dict[int, RunRow]:
     """Screen runs on a remote worker. A racing run gets no row."""
     rows: dict[int, RunRow] = {}
     first, _ = next(iter(tasks.values()))
@@ -210,7 +211,7 @@ def screened(tasks: Tasks) -> dict[int, RunRow]:
     return rows
 
 
-def routes(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Iterator[Route]:
+def fresh_markets(setup: Simulation, pace: Pace, baseline: Undisturbed) -> Iterator[Route]:
     """Yield an endless supply of new markets at time 0.
 
     They are of the "fast" kind, which builds no transactions or blocks, if the market has only

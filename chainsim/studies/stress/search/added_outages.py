@@ -3,7 +3,8 @@
 A stress test takes down each *target* (a bank, a city, ...) at the same regular start times, its
 *grid*. The worst *start* usually lies between those, so it is searched for in two stages:
 
-- ``worst.finalists`` narrows the starts down with *sketches*, rough runs of the payment queue.
+- ``worst.choose_finalists`` narrows the starts down with *sketches*, rough runs of the payment
+  queue.
 - This module *screens* the finalists (runs the ledger without consensus), and keeps the worst.
 
 A ``Pick`` is a (target, start). A *remedy* is one of the settings that the test compares, and each
@@ -28,8 +29,8 @@ from chainsim.studies.stress.outages.planned import PlannedOutage, Target
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.ranking import HELD_UP, MAX_ASSETS, Ranking
 from chainsim.studies.stress.screening.rows import Screening, Screenings
-from chainsim.studies.stress.search.worst import Finalists, Pick, finalists
-from chainsim.studies.stress.selection import by_target, quoted
+from chainsim.studies.stress.search.worst import Finalists, Pick, choose_finalists
+from chainsim.studies.stress.selection import group_by_target, quoted
 from scenarios.faults import Fault
 from scenarios.tables.metrics import MONEY_FIGURES
 
@@ -112,7 +113,7 @@ class OutageSearch:
         scenario = replace(scenarios[first.point()], seed=seed)
         screening = self._screenings.of(scenario, first.settings)
         with gc_disabled():
-            shortlist = finalists(
+            shortlist = choose_finalists(
                 screening,
                 faults,
                 self._figure,
@@ -186,7 +187,7 @@ def _winning_rows(ranking: Ranking, counts: Mapping[Target, int]) -> Iterator[Ru
     """
     for asset in ranking.assets[:MAX_ASSETS]:  # the findings cover no more assets
         winners: list[RunRow | None] = []
-        for worst_first in by_target(ranking, ranking.orders[asset]):
+        for worst_first in group_by_target(ranking, ranking.orders[asset]):
             count = counts.get(ranking.outage(worst_first[0]).target, 1)
             winners += (row for row in worst_first[:count] if ranking.value(row, asset))
             winners.append(quoted(ranking, worst_first, asset).failure)

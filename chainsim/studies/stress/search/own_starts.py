@@ -6,8 +6,9 @@ A *target* is what the test takes down, such as a bank. Only a few start times a
   earlier start would miss the same first instruction, but end sooner, and so do less harm.
 - The *deadline starts* let the outage end just before a payment's deadline.
 
-If there are too many, ``first_choice`` samples them by value, and ``beside_worst`` then refines the
-search around the worst one. The module ``worst`` runs them. A *close* is the end of a business day.
+If there are too many, ``initial_starts`` samples them by value, and ``starts_near_worst`` then
+refines the search around the worst one. The module ``worst`` runs them. A *close* is the end of a
+business day.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ NEIGHBOURS: Final = 4
 worst outage may hinge on a payment that ``spread`` skipped because it is small."""
 REFINING_ROUNDS: Final = 3
 KEY_SHARE: Final = 10
-"""``first_choice`` adds one extra start for every this many that it samples. It does so for the
+"""``initial_starts`` adds one extra start for every this many that it samples. It does so for the
 outages that miss a deadline, and again for those that last over each close."""
 BEFORE_DEADLINE_US: Final = 10_000_000
 """The time by which an outage ends before a deadline, so that its backlog still meets it."""
@@ -112,7 +113,7 @@ class Timing:
         # start exactly then if the outage only just reaches the close from there.
         last_us = at_us if at_us + length_us in self.closes_us else at_us - 1
         last_us = min(last_us, until_us - 1)
-        start_us = max(opening_us, self._whole_second(last_us))
+        start_us = max(opening_us, self._floor_to_second_us(last_us))
         return start_us if at_us < start_us + length_us else None
 
     def ending_before(self, deadline_us: int, length_us: int) -> int | None:
@@ -122,23 +123,23 @@ class Timing:
         if not begun:
             return None
         opening_us, until_us = self._periods[begun - 1]
-        return max(opening_us, self._whole_second(start_us)) if start_us < until_us else None
+        return max(opening_us, self._floor_to_second_us(start_us)) if start_us < until_us else None
 
     def ending_after(self, at_us: int, length_us: int) -> int | None:
         """The first start from which an outage lasts until ``at_us``; None if there is none."""
-        start_us = self._whole_second(max(0, at_us - length_us))
+        start_us = self._floor_to_second_us(max(0, at_us - length_us))
         return next((max(us, start_us) for us, end_us in self._periods if start_us < end_us), None)
 
     def covers_close(self, start_us: int, length_us: int) -> bool:
         return any(0 < close_us - start_us <= length_us for close_us in self.closes_us)
 
-    def _whole_second(self, at_us: int) -> int:
+    def _floor_to_second_us(self, at_us: int) -> int:
         moment = self._clock.moment(max(at_us, 0))
         assert moment is not None, "a stress test has real days"
         return at_us - moment.microsecond
 
 
-def own_starts(
+def starts_before_instructions(
     instructions: Iterable[Instruction], parties: Collection[str], timing: Timing, length_us: int
 ) -> list[Start]:
     """The starts before the instructions of these parties, in order of time."""
@@ -169,7 +170,7 @@ def own_starts(
     return starts
 
 
-def deadline_starts(
+def starts_for_deadlines(
     instructions: Iterable[Instruction], own: Sequence[Start], timing: Timing, length_us: int
 ) -> list[Start]:
     """The starts from which an outage ends just before a deadline, in order of time.
@@ -199,7 +200,7 @@ def deadline_starts(
     return starts
 
 
-def order_starts(
+def starts_for_orders(
     orders_us: Iterable[int], own: Sequence[Start], timing: Timing, length_us: int
 ) -> Iterator[Start]:
     """Yield the starts from which an outage ends just after an authority's order.
@@ -236,7 +237,7 @@ def spread(starts: Sequence[Start], count: int) -> list[int]:
     return chosen_us
 
 
-def first_choice(
+def initial_starts(
     starts: Sequence[Start], count: int, closes_us: Iterable[int], length_us: int
 ) -> Iterator[int]:
     """Yield ``count`` starts by value, and further ones that cover a deadline or a close."""
@@ -249,7 +250,7 @@ def first_choice(
             yield covering[-1].at_us  # this outage ends longest after the close
 
 
-def beside_worst(starts: Sequence[Start], harms: Mapping[int, int]) -> list[int]:
+def starts_near_worst(starts: Sequence[Start], harms: Mapping[int, int]) -> list[int]:
     """Return the next starts to try: the heaviest untried ones between the worst start so far and
     its tried neighbours. ``harms`` maps each tried start time to the harm that it caused."""
     tried_us = sorted(harms)

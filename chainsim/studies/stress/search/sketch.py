@@ -29,7 +29,7 @@ from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.search.queue_run import Move, QueueRun, SketchedPayment, SketchedStep
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.queues.payment_lines import Holding
-from nodes.ledger.transactions import PaymentQueue, types_with
+from nodes.ledger.transactions import PaymentQueue, types_with_trait
 from nodes.ledger.values.codes import E_CAP, OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import body_of
@@ -52,7 +52,7 @@ MAX_BLOCKS: Final = 20_000
 each block, which is slow. So in a market with more steps than this, a block holds several."""
 _CREDIT: Final = ("CREDIT_DRAW", "CREDIT_REPAY")
 """The receipts that move cash, but settle no business."""
-_MODELLED: Final = types_with("routine") | {"PAYMENT_QUEUE"}
+_MODELLED: Final = types_with_trait("routine") | {"PAYMENT_QUEUE"}
 """The transaction types that a sketch really simulates, or that move no money. For any other type
 it can only repeat the balance changes of the undisturbed run."""
 
@@ -104,15 +104,15 @@ class Sketch:
         to the periods, relative to that start, in which it can't send."""
         # The value held up is known when the outage ends. The backlog can still make later payments
         # fail, but playing on to find them is worthwhile only if the sketch is reliable.
-        return self._harm_in(*self._try(unserved, start_us, goes_on=self.is_reliable))
+        return self._harm_in(*self._simulate_outage(unserved, start_us, goes_on=self.is_reliable))
 
     def lacks_cash(self, unserved: Mapping[str, Spans], start_us: int) -> bool:
         """Whether any payer is short of cash during or after such an outage."""
         assert self.reaches_end
-        run, _, _ = self._try(unserved, start_us, goes_on=True)
+        run, _, _ = self._simulate_outage(unserved, start_us, goes_on=True)
         return run.lacked_cash
 
-    def _try(
+    def _simulate_outage(
         self, unserved: Mapping[str, Spans], start_us: int, *, goes_on: bool
     ) -> tuple[QueueRun, int, int]:
         """Simulates an outage. Returns the run, the outage's end, and the time up to which it ran.
@@ -170,7 +170,7 @@ class Sketch:
                 continue
             if expected_us < until_us:
                 waits[step.unit].append((expected_us, settled_us, step.value))
-            close_us, finish_us = self._close_after(step.at_us), min(settled_us, end_us)
+            close_us, finish_us = self._next_close_us(step.at_us), min(settled_us, end_us)
             # A step that still waits at the very end of the plan has failed too.
             if position in run.failed or settled_us == until_us == NEVER_US:
                 harm["failed", step.unit] += step.value
@@ -185,7 +185,7 @@ class Sketch:
                 harm["held up", unit] = held
         return dict(harm)
 
-    def _close_after(self, at_us: int) -> int:
+    def _next_close_us(self, at_us: int) -> int:
         place = bisect_right(self._closes_us, at_us)
         return self._closes_us[place] if place < len(self._closes_us) else NEVER_US
 

@@ -34,13 +34,13 @@ from chainsim.studies.stress.search.own_starts import (
     REFINING_ROUNDS,
     Start,
     Timing,
-    beside_worst,
-    deadline_starts,
-    first_choice,
+    initial_starts,
     instructions_of,
-    order_starts,
-    own_starts,
     spread,
+    starts_before_instructions,
+    starts_for_deadlines,
+    starts_for_orders,
+    starts_near_worst,
 )
 from chainsim.studies.stress.search.sketch import Harm, Measure, Sketch
 from scenarios.faults import Fault
@@ -131,7 +131,7 @@ def finalist_count(screening: Screening) -> int:
     return max(1, min(MAX_FINALISTS, SCREENED_STEPS // max(1, len(screening.setup.plan))))
 
 
-def finalists(
+def choose_finalists(
     screening: Screening,
     faults: Mapping[Target, Fault],
     figure: str,
@@ -278,15 +278,15 @@ class _Search:
 
         # First sketch a sample of the starts, then the neighbours of the worst ones so far.
         for length_us, starts, before_deadlines, after_orders in absences:
-            sketch(first_choice(starts, self._sketches, self._timing.closes_us, length_us))
+            sketch(initial_starts(starts, self._sketches, self._timing.closes_us, length_us))
             has_room = len(starts) <= self._sketches and self._sketch.is_reliable
             count = self._sketches if has_room else self._sketches // KEY_SHARE
             sketch(spread(before_deadlines, count))
             for _ in range(REFINING_ROUNDS if starts else 0):
                 for key in _keys(harms.values(), [self._ranked]):
                     sizes = {start_us: harm.get(key, 0) for start_us, harm in harms.items()}
-                    sketch(beside_worst(starts, sizes))
-            unsure_us += self._unsure_us(starts) + self._unsure_us(after_orders)
+                    sketch(starts_near_worst(starts, sizes))
+            unsure_us += self._uncertain_starts_us(starts) + self._uncertain_starts_us(after_orders)
         trusted_us = harms.keys() if self._sketch.is_reliable else set()
         return _Tried(harms, unsure_us, is_beyond_budget=bool(every_us - trusted_us))
 
@@ -297,12 +297,12 @@ class _Search:
         back_us = {party: max(spans)[1] for party, spans in unserved.items()}
         for length_us in sorted(set(back_us.values())):
             parties = {party for party in unserved if back_us[party] >= length_us}
-            own = own_starts(self._instructions, parties, self._timing, length_us)
-            ending = deadline_starts(self._instructions, own, self._timing, length_us)
-            after = order_starts((us for _, us in self._orders), own, self._timing, length_us)
+            own = starts_before_instructions(self._instructions, parties, self._timing, length_us)
+            ending = starts_for_deadlines(self._instructions, own, self._timing, length_us)
+            after = starts_for_orders((us for _, us in self._orders), own, self._timing, length_us)
             yield _Absence(length_us, own, ending, list(after))
 
-    def _unsure_us(self, starts: Sequence[Start]) -> list[int]:
+    def _uncertain_starts_us(self, starts: Sequence[Start]) -> list[int]:
         """Return the starts that become finalists whatever their sketches say.
 
         If there are few starts, these are all of them. Otherwise they are a sample of those that a

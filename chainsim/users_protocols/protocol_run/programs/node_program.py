@@ -29,7 +29,7 @@ from chainsim.users_protocols.external.values import Codec
 from chainsim.users_protocols.protocol_run.messages import Message
 from chainsim.users_protocols.protocol_run.programs.object_port import ObjectPort
 from chainsim.users_protocols.protocol_run.programs.program import Effects
-from chainsim.users_protocols.protocol_run.programs.sharing import Packed, packed, unpacked
+from chainsim.users_protocols.protocol_run.programs.sharing import Packed, pack_value, unpack_value
 from consensus.declaring.external import Path
 from nodes.byzantine.forging.signed_parts import Layout
 
@@ -66,7 +66,7 @@ class NodeProgram:
 
     def payload(self, data: bytes) -> Packed:
         codec = self._host.codec
-        return packed(codec.decode(msgspec.json.decode(data)), codec, "message")
+        return pack_value(codec.decode(msgspec.json.decode(data)), codec, "message")
 
     def mutable(
         self, message: Message, document: Any, layout: Layout, sender: str
@@ -100,14 +100,14 @@ class NodeInstance:
 
     def boot(self, boot: wire.Boot) -> Effects:
         self._port = ObjectPort(boot, self._host.greeting, self._codec)
-        return self._call(boot.now_us, self._start, boot.disk)
+        return self._call_handler(boot.now_us, self._start, boot.disk)
 
     def _start(self, disk: Iterable[Any]) -> None:
         self.node = self._host.new_node(self._port)
-        self.node.on_boot([unpacked(record, self._host.codec) for record in disk])
+        self.node.on_boot([unpack_value(record, self._host.codec) for record in disk])
 
     def receive(self, now_us: int, message: Message) -> Effects:
-        # ``_call`` is inlined here for speed, because nine of ten events are messages.
+        # ``_call_handler`` is inlined here for speed, because nine of ten events are messages.
         port = self._port
         payload = message.payload
         port.now_us = now_us
@@ -121,17 +121,17 @@ class NodeInstance:
 
     def timer(self, now_us: int, name: str) -> Effects:
         self._port.usage.timers.discard(name)
-        return self._call(now_us, self.node.on_timer, name)
+        return self._call_handler(now_us, self.node.on_timer, name)
 
     def submit(self, now_us: int, token: str) -> Effects:
-        return self._call(now_us, self.node.on_submit, token)
+        return self._call_handler(now_us, self.node.on_submit, token)
 
     def synced(self, _now_us: int, _id: int) -> Effects:
         self._port.on_synced()
         return self._port.take_effects()
 
     def link(self, now_us: int, peer: str, up: bool) -> Effects:
-        return self._call(now_us, self.node.on_link, peer, up)
+        return self._call_handler(now_us, self.node.on_link, peer, up)
 
     def stop(self, _now_us: int) -> None:
         """A crashed node's object is simply dropped."""
@@ -161,7 +161,7 @@ class NodeInstance:
             attributes["_chainsim"] = port
         return NodeImage(self._host, port.boot, pickled, port.decided)
 
-    def _call(self, now_us: int, handler: Callable[..., None], *arguments: Any) -> Effects:
+    def _call_handler(self, now_us: int, handler: Callable[..., None], *arguments: Any) -> Effects:
         port = self._port
         port.now_us = now_us
         port.is_handling = True

@@ -17,7 +17,7 @@ from typing import Any, Final, TypeGuard
 import msgspec
 
 from chainsim.users_protocols.external import wire
-from chainsim.users_protocols.external.forging import Mutable, kind_of
+from chainsim.users_protocols.external.forging import Mutable, message_kind
 from chainsim.users_protocols.external.limits import Oversized
 from chainsim.users_protocols.external.port import (
     INDEX_FIELDS,
@@ -28,7 +28,7 @@ from chainsim.users_protocols.external.port import (
 )
 from chainsim.users_protocols.external.values import MARK, fields_of
 from chainsim.users_protocols.protocol_run.messages import UNLABELLED, Message
-from chainsim.users_protocols.protocol_run.programs.sharing import Packed, packed
+from chainsim.users_protocols.protocol_run.programs.sharing import Packed, pack_value
 
 _NO_DATA: Final = msgspec.Raw(b"0")
 _validated: Final[set[Hashable]] = set()
@@ -50,7 +50,7 @@ class ObjectPort(Port):
         _tokens: tuple[str, ...],
     ) -> Any:
         """Wrap a message with its labels. ``term`` and ``index`` override those in its fields."""
-        payload = packed(message, self.codec, "message")
+        payload = pack_value(message, self.codec, "message")
         kind, field_term, field_index = self._labels(message, payload)
         if term is not None or index is not None:
             # This dummy effect only checks that both arguments are valid numbers.
@@ -82,7 +82,7 @@ class ObjectPort(Port):
             if not payload.is_document:
                 document = self.codec.encode(message, "message")
             numbers = number_in(document, TERM_FIELDS), number_in(document, INDEX_FIELDS)
-            return kind_of(document) or "", *numbers
+            return message_kind(document) or "", *numbers
         index = getattr(message, index_field) if index_field else None
         if round_field:
             return kind, getattr(message, round_field), index
@@ -105,7 +105,7 @@ class ObjectPort(Port):
             self.enqueue(message, message.payload.size_bytes * len(message.to), wait)
 
     def store(self, record: object, *, replace: bool) -> None:
-        data: Any = packed(record, self.codec, "record")
+        data: Any = pack_value(record, self.codec, "record")
         write = wire.Replace((data,)) if replace else wire.Write(data)
         self.usage.add(write)
         self.enqueue(write, data.size_bytes, False)
@@ -120,7 +120,7 @@ def _label_fields(kind: Any) -> tuple[str | None, str, str]:
     if names is None:
         return None, "", ""
     return (
-        kind_of({MARK: kind.__name__}),
+        message_kind({MARK: kind.__name__}),
         next((name for name in TERM_FIELDS if name in names), ""),
         next((name for name in INDEX_FIELDS if name in names), ""),
     )

@@ -77,30 +77,30 @@ class PipeInstance:
 
     def boot(self, boot: wire.Boot) -> Effects:
         self._number = boot.instance
-        return self._ask(boot)
+        return self._send_event(boot)
 
     def receive(self, now_us: int, message: Message) -> Effects:
-        return self._ask(wire.Receive(self._number, now_us, message.id, message.payload))
+        return self._send_event(wire.Receive(self._number, now_us, message.id, message.payload))
 
     def timer(self, now_us: int, name: str) -> Effects:
-        return self._ask(wire.Timer(self._number, now_us, name))
+        return self._send_event(wire.Timer(self._number, now_us, name))
 
     def submit(self, now_us: int, token: str) -> Effects:
-        return self._ask(wire.Submit(self._number, now_us, token))
+        return self._send_event(wire.Submit(self._number, now_us, token))
 
     def synced(self, now_us: int, id_: int) -> Effects:
-        return self._ask(wire.Synced(self._number, now_us, id_))
+        return self._send_event(wire.Synced(self._number, now_us, id_))
 
     def link(self, now_us: int, peer: str, up: bool) -> Effects:
-        return self._ask(wire.Link(self._number, now_us, peer, up))
+        return self._send_event(wire.Link(self._number, now_us, peer, up))
 
     def stop(self, now_us: int) -> None:
-        self._ask(wire.Stop(self._number, now_us))
+        self._send_event(wire.Stop(self._number, now_us))
 
     def state(self) -> dict[str, Any]:
         return {}
 
-    def _ask(self, event: wire.Event) -> Effects:
+    def _send_event(self, event: wire.Event) -> Effects:
         """Send an event, and return its effects. Consecutive sends of the same message to several
         receivers are merged into one ``Message``."""
         answer = self._child.exchange(wire.ENCODER.encode(event))

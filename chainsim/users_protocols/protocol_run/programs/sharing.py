@@ -45,7 +45,7 @@ class Packed(msgspec.Struct, frozen=True):
         return self.size_bytes
 
 
-def packed(value: Any, codec: Codec, place: str) -> Packed:
+def pack_value(value: Any, codec: Codec, place: str) -> Packed:
     """Protect ``value`` against changes. Raises ``TypeError`` and ``Oversized``, whose messages
     call the value ``place``, such as "message" or "record"."""
     kind: type = type(value)
@@ -61,8 +61,8 @@ def packed(value: Any, codec: Codec, place: str) -> Packed:
     return Packed(document, len(json_of(document, place)), True)
 
 
-def unpacked(value: Packed, codec: Codec) -> Any:
-    """Return the value that ``packed`` was given, or a copy of it."""
+def unpack_value(value: Packed, codec: Codec) -> Any:
+    """Return the value that ``pack_value`` was given, or a copy of it."""
     return codec.decode(value.value) if value.is_document else value.value
 
 

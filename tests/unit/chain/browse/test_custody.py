@@ -69,7 +69,7 @@ def test_the_report_of_a_market_without_series_has_custody(tmp_path):
     del genesis["series"], genesis["accounts"]
     genesis["parties"][3]["balance"] = genesis["parties"][5]["balance"] = ["1 USD"]
     run = chainsim.run(scenario, out=tmp_path)
-    [section] = ledger.measures(run.folder, run.scenario).custody
+    [section] = ledger.read_ledger_measures(run.folder, run.scenario).custody
     assert [row[1:] for row in section.rows] == [("SUSPENDED", "1", "5.00", "USD; stranded")]
 
 

@@ -16,7 +16,7 @@ import pytest
 
 import chainsim
 from chainsim.chain.browse.programme import programme_of
-from chainsim.chain.database import opened
+from chainsim.chain.database import open_database
 from chainsim.chain.origin import read_origin
 from chainsim.chain.state import read_state
 from chainsim.dashboard.app import App
@@ -159,7 +159,7 @@ def test_an_asset_has_each_limit_with_its_use_and_its_headroom(run, golden):
 
 
 def test_the_report_and_the_dashboard_have_the_same_figures(run):
-    [section] = ledger.measures(run.folder, run.scenario).limits
+    [section] = ledger.read_ledger_measures(run.folder, run.scenario).limits
     assert section.rows[0][1:4] == ("abroad", "26 % of 30 %", "40.00 USD")
     text = frame(run.scenario)
     assert re.search("3 +26 % of 30 %", text)
@@ -262,7 +262,7 @@ def test_a_change_of_limits_is_worded_and_explains_the_excess_in_every_output(tm
 
 def test_a_history_that_does_not_lead_to_the_state_gives_no_reason(tmp_path):
     run = chainsim.run(market({"max_abroad": "10%"}, seizure("ash", "ann", 100)), out=tmp_path)
-    with opened(run.folder / "chain.sqlite") as database:
+    with open_database(run.folder / "chain.sqlite") as database:
         state = read_state(database, read_origin(database))
         [limit] = programme_of(state, history=lambda _: ()).limits
     assert excess(limit) == "NOTE is above its limit (abroad: 30 % of 10 %), for an unknown reason"
@@ -279,7 +279,7 @@ def test_after_a_seizure_the_latest_holding_periods_bind_what_is_left():
 def test_a_generated_market_has_the_ledgers_counts_and_a_reason_for_each_excess(tmp_path, seed):
     run = chainsim.run(limited_market(seed), out=tmp_path)
     limits = run.chain.programme().limits
-    with opened(run.folder / "chain.sqlite") as database:
+    with open_database(run.folder / "chain.sqlite") as database:
         state = read_state(database, read_origin(database))
     for limit in limits:
         tally = state.get(kinds.TALLY, limit.series)

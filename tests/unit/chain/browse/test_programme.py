@@ -15,7 +15,7 @@ from chainsim.cli.study_run.export import command as export
 from chainsim.report.pages import ledger
 from chainsim.support.text.transactions import stored_transaction
 from chainsim.testing import Cluster
-from nodes.ledger.compliance.programme import reserve
+from nodes.ledger.compliance.programme import count_against_cap
 from nodes.ledger.values.codes import Refused
 from tests.cases import sized
 from tests.unit.chain.browse.market import market, sent
@@ -63,7 +63,7 @@ def test_the_unused_cap_can_be_issued_and_no_cent_more(run, excess, codes, left)
 
 
 def test_the_report_has_the_programme_in_place_of_its_totals_of_series(run):
-    measures = ledger.measures(run.folder, run.scenario)
+    measures = ledger.read_ledger_measures(run.folder, run.scenario)
     assert measures.programme == run.chain.programme().screen(None).sections
     assert [asset for asset, _, _ in measures.totals] == ["USD"]
 
@@ -156,6 +156,6 @@ def test_a_generated_market_with_faults_agrees_with_its_exported_tables(tmp_path
     with block_source(run.folder) as source:
         walk = Walk(source)
         assert walk.verdict().intact
-    reserve(walk.ledger.reader(), programme.cap_unused.minor)
+    count_against_cap(walk.ledger.reader(), programme.cap_unused.minor)
     with pytest.raises(Refused, match="E_CAP"):
-        reserve(walk.ledger.reader(), programme.cap_unused.minor + 1)
+        count_against_cap(walk.ledger.reader(), programme.cap_unused.minor + 1)

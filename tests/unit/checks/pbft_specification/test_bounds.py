@@ -7,7 +7,7 @@ import pytest
 
 from chainsim.checks import CheckResult
 from chainsim.checks.conformance.specification import FollowsSpecification
-from chainsim.checks.pbft_specification.votes import may_keep
+from chainsim.checks.pbft_specification.votes import buffer_size_violation
 from tests.unit.checks.pbft_specification.scene import L, Scene
 from tests.unit.checks.story import NAMES, Story
 
@@ -18,8 +18,8 @@ WINDOW = 20
 @pytest.mark.parametrize(("table", "room"), [("future", 6 * L), ("early", 3 * L), ("slots", L)])
 def test_rule_32_a_buffer_passes_at_its_capacity_and_fails_above_it(table: str, room: int) -> None:
     facts = Scene().facts
-    assert may_keep(facts, table, room) == ""
-    fault = may_keep(facts, table, room + 1)
+    assert buffer_size_violation(facts, table, room) == ""
+    fault = buffer_size_violation(facts, table, room + 1)
     assert fault.startswith(f"rule 32: kept {room + 1} ")
     assert fault.endswith(f"; {room} are allowed")
 

@@ -9,7 +9,7 @@ import pytest
 from chainsim.checks.pbft_specification.duties import (
     FORWARD,
     REMINDERS,
-    discharge,
+    discharge_duty,
     owes_execution,
     owes_forwarding,
     owes_joining,
@@ -113,7 +113,7 @@ def test_rule_21_a_reply_resets_only_the_reminders_of_its_client() -> None:
     scene = Scene()
     for client in ("alice", "bob"):
         remind(scene, owes_forwarding, "r1", client, times=REMINDERS - 1)
-    discharge(scene["r1"], FORWARD, "alice")
+    discharge_duty(scene["r1"], FORWARD, "alice")
     assert owes_forwarding(scene.facts, scene["r1"], "alice", Moment(9)) == ""
     assert owes_forwarding(scene.facts, scene["r1"], "bob", Moment(9)).startswith("rule 21")
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.checks.pbft_specification.views import view_change_fault
+from chainsim.checks.pbft_specification.views import view_change_violation
 from tests.unit.checks.pbft_specification.scene import NULL, Scene
 
 A, B = b"a", b"b"
@@ -106,9 +106,11 @@ def test_rule_13_a_view_change_with_an_invalid_certificate_is_rejected() -> None
     scene.proposes(0, 1, A)
     assert scene.rules.accepts(scene["r1"], 0, 1, A) == ""
     real = scene.certificate(0, 1, A, "r1", "r2")
-    assert "1 distinct backups" in view_change_fault(scene.facts, scene.view_change("r0", 1, real))
+    assert "1 distinct backups" in view_change_violation(
+        scene.facts, scene.view_change("r0", 1, real)
+    )
     assert scene.rules.accepts(scene["r2"], 0, 1, A) == ""
-    assert view_change_fault(scene.facts, scene.view_change("r0", 1, real)) == ""
+    assert view_change_violation(scene.facts, scene.view_change("r0", 1, real)) == ""
     for wrong in (
         scene.certificate(0, 1, A, "r1", "r1"),  # one signer, twice
         scene.certificate(0, 1, A, "r0", "r1"),  # the primary's own
@@ -116,7 +118,7 @@ def test_rule_13_a_view_change_with_an_invalid_certificate_is_rejected() -> None
         scene.certificate(0, 5, A),  # beyond the window
         scene.certificate(1, 1, A),  # of the view that it is for
     ):
-        assert view_change_fault(scene.facts, scene.view_change("r0", 1, wrong))
+        assert view_change_violation(scene.facts, scene.view_change("r0", 1, wrong))
 
 
 def test_rule_13_a_checkpoint_proof_needs_a_quorum() -> None:
@@ -125,9 +127,9 @@ def test_rule_13_a_checkpoint_proof_needs_a_quorum() -> None:
     scene.decided(0, 2, A)
     scene.vouched(2, "r0", "r1")
     short = scene.view_change("r3", 1, stable=2)
-    assert "has 2 CHECKPOINTs" in view_change_fault(scene.facts, short)
+    assert "has 2 CHECKPOINTs" in view_change_violation(scene.facts, short)
     scene.vouched(2, "r2")
-    assert view_change_fault(scene.facts, short) == ""
+    assert view_change_violation(scene.facts, short) == ""
 
 
 def test_rule_14_a_new_view_must_re_propose_prepared_batches_and_fill_gaps_with_null() -> None:

@@ -15,8 +15,8 @@ from chainsim.explore.exhaust.schedule import (
     BadSchedule,
     Move,
     SavedSchedule,
-    play,
     read,
+    replay_schedule,
     schedule_of,
     write,
 )
@@ -178,11 +178,11 @@ def test_search_finds_mutants_and_their_schedules_replay(
         assert coverage.found is not None
         assert coverage.found.check == check
         schedule = read(write(tmp_path, "x", schedule_of(done, made, coverage.found)))
-        faults = [fault for _, fault in play(schedule)]
+        faults = [fault for _, fault in replay_schedule(schedule)]
         assert not any(faults[:-1])
         assert faults[-1]
     with suppress(BadSchedule):  # correct code may never send a scheduled message
-        assert not any(fault for _, fault in play(schedule)), "correct code passes"
+        assert not any(fault for _, fault in replay_schedule(schedule)), "correct code passes"
 
 
 def test_counterexample_has_the_minimum_number_of_steps() -> None:
@@ -199,7 +199,7 @@ def test_unreachable_quorum_is_reported_as_a_deadlock() -> None:
         coverage = done.run()
         assert coverage.found is not None
         assert (coverage.found.check, coverage.found.kind) == ("deadlock", "liveness")
-        *_, (_, fault) = play(schedule_of(done, made, coverage.found))
+        *_, (_, fault) = replay_schedule(schedule_of(done, made, coverage.found))
         assert fault.startswith("deadlock")
 
 
@@ -251,7 +251,7 @@ def test_invalid_schedule_raises_bad_schedule_with_the_reason(tmp_path: Path) ->
         check="agreement", kind="safety", detail="", steps=(), bound=done.bound, scenario=""
     )
     with pytest.raises(BadSchedule, match="scenario is invalid"):
-        list(play(empty))
+        list(replay_schedule(empty))
     for to, event, why in (
         ("r0", "PREPARE of r1: 0, 1, A", "no honest replica"),
         ("r1", "PREPARE of r2: 0, 1, A", "no replica has sent this message to r1"),
@@ -263,7 +263,7 @@ def test_invalid_schedule_raises_bad_schedule_with_the_reason(tmp_path: Path) ->
             bound=done.bound, scenario=wrong.scenario,
         )  # fmt: skip
         with pytest.raises(BadSchedule, match=why):
-            list(play(wrong))
+            list(replay_schedule(wrong))
     path = tmp_path / "no.json"
     with pytest.raises(BadSchedule, match="can't read"):
         read(path)

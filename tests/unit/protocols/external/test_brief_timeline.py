@@ -17,7 +17,7 @@ from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Handled
 from chainsim.users_protocols.external import commands, setting
-from chainsim.users_protocols.external.values import Codec, source_of
+from chainsim.users_protocols.external.values import Codec, as_python_source
 from chainsim.users_protocols.timeline import causes, selection, stored, view
 from chainsim.users_protocols.timeline.collector import Collector
 from chainsim.users_protocols.timeline.steps import Item, Timeline, TimelineStep
@@ -109,7 +109,7 @@ def test_timeline_of_a_fork_shows_the_message_behind_each_decision(
     "value", [Ask(1), ("@a",), [None, True, ()], {1: {2}}, {"@": set()}, {"by": [Ask(2)], "": 0.5}]
 )
 def test_a_nodes_value_is_shown_as_python_writes_it(value: object) -> None:
-    assert source_of(Codec(["by"]).encode(value, "message")) == repr(value)
+    assert as_python_source(Codec(["by"]).encode(value, "message")) == repr(value)
 
 
 @pytest.mark.parametrize(
@@ -189,14 +189,14 @@ def test_only_timers_that_still_run_are_listed() -> None:
 def test_votes_shown_for_a_decision_include_duplicates_but_not_votes_for_another_index() -> None:
     end = receipt(4, "b", 2, Item("decide", index=2))
     steps = [receipt(1, "c", 1), receipt(2, "b", 2), receipt(3, "c", 3), end]
-    assert [step.number for step in next(causes.behind(steps, [end], 2))] == [2, 4]
+    assert [step.number for step in next(causes.violation_causes(steps, [end], 2))] == [2, 4]
 
 
 def test_decision_without_a_majority_of_equal_votes_shows_each_peers_last_reply() -> None:
     others = [TimelineStep(0, 0, lane, Item("boot")) for lane in "bcde"]
     end = receipt(3, "b", 2, Item("decide", index=2))
     steps = [*others, receipt(1, "c", 1), receipt(2, "c", 3), end]
-    assert [step.number for step in next(causes.behind(steps, [end], 2))] == [2, 3]
+    assert [step.number for step in next(causes.violation_causes(steps, [end], 2))] == [2, 3]
 
 
 def test_effects_keep_the_order_in_which_the_replica_returned_them() -> None:

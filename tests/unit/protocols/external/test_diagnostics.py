@@ -18,7 +18,7 @@ from chainsim.explore.sweep import runner
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.report.replay.messages import MessageLog, shown
+from chainsim.report.replay.messages import MessageLog, to_display_json
 from chainsim.runs.build import build
 from chainsim.support import wall_clock
 from chainsim.support.stopping import Abandoned
@@ -103,7 +103,7 @@ def test_dashboard_detail_lists_received_packets() -> None:
 
 def test_long_packet_is_shown_as_bounded_text() -> None:
     packet = Packet(b"", 0, "a", "b", 1, 2, ('"' + "é" * 9_000 + '"').encode())
-    assert shown(packet)["data"] == '"' + "é" * (MAX_SHOWN - 1) + "…"
+    assert to_display_json(packet)["data"] == '"' + "é" * (MAX_SHOWN - 1) + "…"
 
 
 def test_default_sizes_for_crash_faults_are_often_even() -> None:

@@ -167,7 +167,7 @@ def test_stored_run_starts_its_external_command_only_if_exec_is_given(
     commands.revoke()
     stored = str(next(Path("runs").glob("piped-*/scenario.toml")))
     with monkeypatch.context() as patch:
-        patch.setattr(child, "_start", lambda _: pytest.fail("a command was started"))
+        patch.setattr(child, "_start_process", lambda _: pytest.fail("a command was started"))
         for reader in (("show", stored), ("export", "@last", "--format", "csv")):
             assert cli(*reader) == 0
         capsys.readouterr()

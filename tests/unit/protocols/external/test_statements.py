@@ -15,7 +15,7 @@ from chainsim.runs.build import build
 from chainsim.trace.recorder import Recorder
 from chainsim.users_protocols.external import commands
 from consensus.types import Committee, Member
-from scenarios.derived_facts import declared
+from scenarios.derived_facts import protocol_declaration
 from tests.simulation.consensus import elections as raft
 from tests.unit.dashboard.support import live, screen
 from tests.unit.protocols.external.support import SCENARIO, cli, command, scenario
@@ -89,7 +89,7 @@ def test_report_timeline_ends_with_each_validator_in_its_final_term() -> None:
     crash = raft.scenario('kind = "crash"; node = "primary"; at = "2s"; for = "1s"')
     names, recorder = ("v0", "v1", "v2"), Recorder()
     committee = Committee(0, (Member(name, b"") for name in names))
-    timeline = TimelineCollector(names, History(committee, declared(crash)))
+    timeline = TimelineCollector(names, History(committee, protocol_declaration(crash)))
     timeline.listen(recorder)
     nodes = build(crash, recorder).run().end.nodes
     assert nodes["v0"].view >= 2

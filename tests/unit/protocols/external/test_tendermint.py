@@ -13,7 +13,7 @@ from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import Outcome, run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.results.history.receipts import receipts_of
-from chainsim.results.history.request_log import refusals_in
+from chainsim.results.history.request_log import count_refusals
 from chainsim.runs.build import build
 from chainsim.users_protocols.external import commands, setting
 from scenarios.loader import load, load_text
@@ -80,7 +80,7 @@ def test_request_that_is_decided_twice_has_one_result(expected: str) -> None:
     assert [it.code for it in receipts_of(result.chain)][:2] == ["OK", "E_NONCE"]
     assert [it for it in result.expectations if not it.ok] == []
     copies = result.measures.tables.requests.copies
-    assert sum(refusals_in(block, copies) for block in result.chain) == 1
+    assert sum(count_refusals(block, copies) for block in result.chain) == 1
 
 
 @pytest.mark.parametrize(("value", "vote"), [("0:x", "0:x"), ("x", ""), ("-1:x", ""), ("1:x", "")])

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from chainsim import Node
 from chainsim.users_protocols.protocol_run.kernel import Kernel
-from chainsim.users_protocols.protocol_run.replay import scenario_of
+from chainsim.users_protocols.protocol_run.replay import replay_scenario_of
 from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.tables.schedule_spec import Schedule
@@ -95,7 +95,7 @@ def scheduled(protocol, steps, more=""):
 
 def repeats(finished):
     """Whether a run's file takes the same steps, with the same decisions."""
-    scenario = scenario_of(finished.kernel)
+    scenario = replay_scenario_of(finished.kernel)
     again = run_steps(load_text(resolved_toml(scenario)), recovers=False)
     same_decisions = again.kernel.judge.decisions == finished.kernel.judge.decisions
-    return not again.skipped and same_decisions and scenario_of(again.kernel) == scenario
+    return not again.skipped and same_decisions and replay_scenario_of(again.kernel) == scenario

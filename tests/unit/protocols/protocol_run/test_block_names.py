@@ -8,10 +8,10 @@ from hashlib import sha256
 import pytest
 
 import chainsim
-from chainsim.report.wording.network.schedule import sentence
+from chainsim.report.wording.network.schedule import narrate_line
 from chainsim.users_protocols.protocol_run.lies import Lies
 from chainsim.users_protocols.protocol_run.narration import Teller
-from chainsim.users_protocols.protocol_run.replay import scenario_of
+from chainsim.users_protocols.protocol_run.replay import replay_scenario_of
 from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.loader import brief_toml, load_text
 from tests.unit.protocols.protocol_run.bench import Recorder, Signing, act, scheduled, started
@@ -82,7 +82,7 @@ def told(*scripts):
         for script in scripts:
             for message in act(kernel, "n1", script):
                 kernel.deliver(kernel.processes["n2"], message)
-    return [sentence(line) for line in Teller(kernel).lines() if line.action != "token"]
+    return [narrate_line(line) for line in Teller(kernel).lines() if line.action != "token"]
 
 
 def stated(round_, token, parents=()):
@@ -165,7 +165,7 @@ def test_the_verdict_has_the_names_of_the_account_which_shows_blocks_that_reache
         { kind = "timer", node = "n1", name = "go" }, { kind = "timer", node = "n2", name = "go" },
     """
     summary = chainsim.run(scheduled(f"{__name__}:Hasty", steps)).summary
-    lines = list(map(sentence, summary.schedule.account))
+    lines = list(map(narrate_line, summary.schedule.account))
     assert lines[0] == "n1 gets A; n2 gets B."
     assert "n2 sends Block h2(round=1, token=B), but n1, n3, n4 miss it." in lines[-2]
     assert summary.first_violation.meaning == (
@@ -186,11 +186,11 @@ def test_a_lie_on_another_nodes_message_survives_toml_and_is_told_as_a_copy(roun
         kernel.deliver(liar, vote)
         content = json.loads(lies.in_own_name(liar, vote).data) | {"round": round_}
         kernel.deliver(kernel.processes["n3"], lies.tell_content(liar, vote, json.dumps(content)))
-    saved = load_text(brief_toml(scenario_of(kernel)))
-    assert saved.schedule == scenario_of(kernel).schedule
+    saved = load_text(brief_toml(replay_scenario_of(kernel)))
+    assert saved.schedule == replay_scenario_of(kernel).schedule
     finished = run_steps(saved, recovers=False, keeps_journal=True)
     last = Teller(finished.kernel).lines()[-1]
-    assert (last.round, sentence(last)) == (
+    assert (last.round, narrate_line(last)) == (
         round_,
         f"n1 lies, and sends Vote(token=A) to n3. It is modelled on n2's Vote of round 1.{ending}",
     )

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import pytest
 
 import chainsim
-from chainsim.explore.shrink.likelihood import Task, _OriginalRun, measure
+from chainsim.explore.shrink.likelihood import Task, _OriginalRun, measure_point
 from chainsim.explore.shrink.redraw import Beginning
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.testing import cluster
@@ -184,7 +184,7 @@ def test_when_has_the_time_of_a_fork_and_only_there_every_rerun_fails():
     original = _OriginalRun(scenario, "")
     assert original.failed_us == chainsim.open_run(PAXOS_FORK).summary.first_violation.at_us
     task = Task(scenario=scenario, failure=original.failure, tries=6)
-    assert measure(task, 0).fails < measure(task, original.failed_us).fails == 6
+    assert measure_point(task, 0).fails < measure_point(task, original.failed_us).fails == 6
 
 
 class Numbered(Mute):

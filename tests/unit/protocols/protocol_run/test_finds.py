@@ -10,7 +10,7 @@ import chainsim
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.shrink.steps import steps_of, with_steps
 from chainsim.explore.sweep.outcome import outcome_of_steps
-from chainsim.report.wording.network.schedule import sentence
+from chainsim.report.wording.network.schedule import narrate_line
 from chainsim.users_protocols.protocol_run.narration import Teller
 from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.errors import ScenarioErrors
@@ -145,7 +145,7 @@ def test_the_account_shows_where_a_lie_took_its_value_and_what_a_restart_lost():
     """  # noqa: E501
     scenario = scheduled(f"{__name__}:Forgetful", steps, 'schedule.byzantine = ["n1"]')
     finished = run_steps(scenario, recovers=False, keeps_journal=True)
-    assert list(map(sentence, Teller(finished.kernel).lines()))[-2:] == [
+    assert list(map(narrate_line, Teller(finished.kernel).lines()))[-2:] == [
         (
             "n1 lies, and sends Ping(round=1) to n3. In it, round was 2, and now comes from "
             "n2's Ping of round 1."
@@ -162,7 +162,7 @@ def test_a_field_that_changes_twice_is_told_by_its_value():
     """  # noqa: E501
     scenario = scheduled(f"{__name__}:Forgetful", steps, 'schedule.byzantine = ["n1"]')
     finished = run_steps(scenario, recovers=False, keeps_journal=True)
-    assert sentence(Teller(finished.kernel).lines()[-1]).endswith("round was 1, and is now 3.")
+    assert narrate_line(Teller(finished.kernel).lines()[-1]).endswith("round was 1, and is now 3.")
 
 
 class Greeter(Ordered):

@@ -18,7 +18,7 @@ from chainsim.explore.sweep.strategy_mix import parts_of
 from chainsim.runs.long_runs import progress_limit
 from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external import commands
-from chainsim.users_protocols.protocol_run.replay import scenario_of
+from chainsim.users_protocols.protocol_run.replay import replay_scenario_of
 from scenarios.loader import load
 from scenarios.tables import schedule_spec as spec
 from tests.cases import sized
@@ -53,7 +53,7 @@ def test_the_pipe_finds_a_forgotten_lock_and_replays_it():
     scenario = load("explore-protocol", [commands.setting(command)])
     runs = (Runs(scenario, FaultModel(), 0).blind(seed) for seed in range(200))
     found = next(it for it in runs if it.kernel.judge.has_failed)
-    assert run_scenario(scenario_of(found.kernel)).worst.category == "lock"
+    assert run_scenario(replay_scenario_of(found.kernel)).worst.category == "lock"
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from chainsim.users_protocols.protocol_run.trial import Trial, image_of
+from chainsim.users_protocols.protocol_run.trial import Trial, snapshot_node
 from tests.unit.protocols.protocol_run.bench import Ping, Recorder, act, node, started
 
 
@@ -44,7 +44,7 @@ def ping(kernel, round_=1):
 
 def trial_of(kernel):
     process = kernel.processes["n1"]
-    return Trial(kernel, process, image_of(process))
+    return Trial(kernel, process, snapshot_node(process))
 
 
 def test_a_trial_does_what_the_step_then_does_and_changes_nothing(kernel):
@@ -81,7 +81,7 @@ def test_an_exception_in_a_trial_fails_only_the_trial(kernel):
 
 def test_a_node_that_holds_a_lambda_has_no_image_and_keeps_working(kernel):
     node(kernel, "n1").key = lambda: None
-    assert image_of(kernel.processes["n1"]) is None
+    assert snapshot_node(kernel.processes["n1"]) is None
     kernel.deliver(kernel.processes["n1"], ping(kernel))
     assert list(kernel.log) == [1]
 
@@ -95,7 +95,7 @@ def test_a_node_that_holds_a_lambda_has_no_image_and_keeps_working(kernel):
 )
 def test_a_nested_uncopyable_attribute_is_named_and_a_back_reference_is_not(kernel, part, path):
     node(kernel, "n1").library = SimpleNamespace(owner=node(kernel, "n1"), part=part)
-    assert image_of(kernel.processes["n1"]) is None
+    assert snapshot_node(kernel.processes["n1"]) is None
     assert kernel.processes["n1"].uncopyable == f"self.library.part{path}"
 
 

@@ -17,7 +17,7 @@ from babel.numbers import format_currency, get_decimal_symbol, get_territory_cur
 from scenarios.files.options import answered
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.schema import Scenario
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from tests.unit.scenarios.registers import proposal
 
 PAYMENTS = [
@@ -37,9 +37,9 @@ def market(folder: Path, currencies: list[str], rows: dict[str, Any], **workload
         duration = "600h"
         validators = 4
         calendar = {{ start = 2027-03-10, day = "24h" }}
-        workload = [{inline({"kind": "log", "queue": True, "rows": rows, **workload})}]
+        workload = [{to_inline_toml({"kind": "log", "queue": True, "rows": rows, **workload})}]
         genesis.include = "none"
-        genesis.currencies = {inline(currencies)}
+        genesis.currencies = {to_inline_toml(currencies)}
         genesis.parties = [{{ id = "north", role = "bank" }}, {{ id = "south", role = "bank" }}]
         genesis.accounts = [
           {{ id = "north/cash", owner = "north" }}, {{ id = "south/cash", owner = "south" }},

@@ -154,7 +154,8 @@ def test_time_after_the_word_for_at_is_read():
 
 @pytest.mark.parametrize("second", [row("09:30", "11.30", "B"), row("11.30", "", "B")])
 def test_time_with_a_point_is_to_be_corrected_and_not_skipped(monkeypatch, second):
-    monkeypatch.setattr("scenarios.files.logs.clock_times.plain_moment", lambda *_: None)  # slow
+    # That function is slow.
+    monkeypatch.setattr("scenarios.files.logs.clock_times.normalise_local_time", lambda *_: None)
     text = HEADER + row("09:00") + second
     message = refusal(text)
     assert "write 11:30 in the cell" in message

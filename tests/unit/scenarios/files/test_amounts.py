@@ -12,7 +12,7 @@ import pytest
 
 from scenarios.files.decoding.sheets import FileError, trimmed
 from scenarios.files.formats import Numbers
-from scenarios.files.number_formats import format_unit
+from scenarios.files.number_formats import unit_in_format
 from scenarios.files.quantities.money_words import MoneyUnit, unit_of
 from scenarios.files.records import CellEntry, Table
 from scenarios.loader import ScenarioErrors, load_text
@@ -45,7 +45,7 @@ def test_character_beside_an_amount_is_understood_or_refused():
                 number, text = TABLE.figure(
                     CellEntry(Decimal("5.25") if code else trimmed(cell), 1, 1, code)
                 )
-                unit = format_unit(code, number, has_credits=False) if code else unit_of(text)
+                unit = unit_in_format(code, number, has_credits=False) if code else unit_of(text)
             except (FileError, ValueError):
                 continue
             assert abs(number) == Decimal("5.25"), cell

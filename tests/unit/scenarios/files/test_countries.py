@@ -16,7 +16,7 @@ from scenarios.files.locales.country_names import country_code, english_names
 from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import cheap_genesis
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from tests.cases import sized
 
 MARKET = """
@@ -35,7 +35,7 @@ BOTH_KINDS = pytest.mark.parametrize("table", [REGISTER, LIST], ids=["register",
 def load(text, *settings, schema=6, **options):
     """The genesis with ``text`` as its balances, and all that loading reports."""
     read: list[FileSummary | str] = []
-    file = inline({"file": "t.csv", "text": text, **options})
+    file = to_inline_toml({"file": "t.csv", "text": text, **options})
     source = f"schema = {schema}{MARKET}balances = {file}\n"
     scenario = load_text(source, overrides=settings, report=read.append)
     return cheap_genesis(scenario), "\n".join(map(str, read))
@@ -256,7 +256,7 @@ def test_an_unread_column_changes_no_country_and_the_advice_reads_it(table, opti
     assert countries(text, **options) == ["PK", "PK"]
     _, report = load(text, **options)
     assert '"Country" is not read, so all new holders count as domestic' in report
-    assert inline(advice)[2:-2] in report
+    assert to_inline_toml(advice)[2:-2] in report
     assert countries(text, **options | advice) == ["AE", "AE"]
 
 

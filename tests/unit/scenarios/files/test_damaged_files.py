@@ -9,7 +9,7 @@ import pytest
 
 from scenarios.files.formats import Dates
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from tests.unit.scenarios.files.local_logs import market
 from tests.unit.scenarios.files.readings import BASE, cash_summary
 from tests.unit.scenarios.payment_logs import rows_of
@@ -25,7 +25,7 @@ def log(rows, codes="EUR", header="Amount", **options):
 
 def holiday_warnings(cells, header="Date", **options):
     file = options | {"file": "days.csv", "text": "\n".join([header, *map(str, cells)])}
-    return " ".join(load_text(f"{BASE}genesis.calendar = {inline(file)}").warnings or ())
+    return " ".join(load_text(f"{BASE}genesis.calendar = {to_inline_toml(file)}").warnings or ())
 
 
 @pytest.mark.slow
@@ -153,7 +153,10 @@ def test_scale_of_one_cell_is_not_reported_for_all(tmp_path):
 
 def with_crowns(field, text, codes):
     file = {"file": "t.csv", "text": text, "meanings": {"Amount (kr)": "amount"}}
-    settings = [f"{field}={inline(file)}", f"genesis.currencies={inline(['PKR', *codes.split()])}"]
+    settings = [
+        f"{field}={to_inline_toml(file)}",
+        f"genesis.currencies={to_inline_toml(['PKR', *codes.split()])}",
+    ]
     return load_text(MARKET + AUCTION if "bids" in field else MARKET, overrides=settings)
 
 
@@ -289,7 +292,7 @@ def test_run_of_repeated_rows_gets_a_warning(rows, count):
 @pytest.mark.parametrize("times", [1, 2])
 def test_register_gets_a_warning_if_it_is_pasted_twice(times):
     text = "Account;Amount\n" + "".join(f"bank-a/cash;{n}\n" for n in range(1, 7)) * times
-    setting = f"genesis.balances={inline({'file': 't.csv', 'text': text})}"
+    setting = f"genesis.balances={to_inline_toml({'file': 't.csv', 'text': text})}"
     warnings = " ".join(load_text(MARKET, overrides=[setting]).warnings or ())
     assert ("line 8 repeats line 2" in warnings) == (times == 2)
 

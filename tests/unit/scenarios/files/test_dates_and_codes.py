@@ -6,8 +6,8 @@ import pytest
 
 from chainsim.report.wording.variants.settings import Settings
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.loading.user_notation.scenario_toml import written
-from scenarios.syntax.toml_writer import inline
+from scenarios.loading.user_notation.scenario_toml import scenario_to_document
+from scenarios.syntax.toml_writer import to_inline_toml
 from tests.unit.scenarios.workbook import write_workbook
 
 MARKET = """
@@ -26,11 +26,11 @@ CODED = "ID,Name,Balance\nK01,Farmers Bank,900\nK02,Farmers Bank,400\nK03,Elm,1"
 def load(log=None, banks=BANKS, *settings, parties=None, folder=None, **options):
     """The scenario with these files, and all that was reported on them."""
     listing = {"file": "banks.csv", "text": banks, "defaults": {"role": "bank"}} | (parties or {})
-    settings = [f"genesis.parties={inline(listing)}", *settings]
+    settings = [f"genesis.parties={to_inline_toml(listing)}", *settings]
     if log:
         rows = {"file": "log.csv", "text": log} if "\n" in log else {"file": log}
         workloads = [{"kind": "days"}, {"kind": "log", "rows": rows | options}]
-        settings.append(f"workload={inline(workloads)}")
+        settings.append(f"workload={to_inline_toml(workloads)}")
     reports = []
     scenario = load_text(MARKET, "day", settings, folder=folder, report=reports.append)
     return scenario, "\n".join(map(str, reports))
@@ -98,7 +98,7 @@ def test_a_value_date_before_its_row_is_not_dropped_in_silence():
     ],
 )
 def test_a_holiday_centuries_away_is_refused(holidays):
-    calendar = inline({"file": "days.txt", "text": holidays})
+    calendar = to_inline_toml({"file": "days.txt", "text": holidays})
     assert "centuries from the run" in refusal(None, BANKS, f"genesis.calendar={calendar}")
 
 
@@ -117,7 +117,7 @@ def test_numbered_days_skip_holidays_and_are_doubted_unless_they_begin_with_one(
 
 def test_rows_with_different_codes_are_different_parties_and_are_shown_so():
     scenario, reports = load("Time,Sender,Receiver,Amount\n09:00,K02,Elm,5", CODED)
-    assert Settings(written(scenario)).parties.items() >= {
+    assert Settings(scenario_to_document(scenario)).parties.items() >= {
         ("k01", "Farmers Bank (k01)"),
         ("k02", "Farmers Bank (k02)"),
         ("k03", "Elm"),
@@ -228,7 +228,7 @@ def test_a_namesake_without_a_code_is_not_taken_for_a_copy():
 def test_a_register_keeps_two_holders_of_one_name_apart_by_their_bics():
     rows = "Participant BIC,Participant name,Balance\nVOLKDEA1,Volk,3\nVOLKDEB1,Volk,2"
     options = {"meanings": {"Participant BIC": "owner"}, "defaults": {"role": "bank"}}
-    register = inline({"file": "held.csv", "text": rows} | options)
+    register = to_inline_toml({"file": "held.csv", "text": rows} | options)
     scenario, _ = load(None, BANKS, f"genesis.balances={register}")
     names = {party.id: party.name for party in scenario.genesis.parties}
     assert (names["volkdea1"], names["volkdeb1"]) == ("Volk", "Volk")

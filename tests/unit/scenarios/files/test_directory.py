@@ -15,7 +15,7 @@ from scenarios.files.directory import Directory
 from scenarios.files.logs.log_parties import resolve_parties
 from scenarios.files.options import Reading
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.market.genesis_merge import merged
+from scenarios.market.genesis_merge import merged_genesis
 from scenarios.schema import Scenario
 from scenarios.syntax.party_names import name_key
 from tests.unit.scenarios.files.samples import HEADER, NEW, PAY, STEPS, write
@@ -48,7 +48,7 @@ def test_name_of_a_validator_means_its_party(tmp_path: Path, use: str, name: str
 @pytest.mark.parametrize("use", ["dealer", "holder", "payer"])
 def test_new_firm_whose_name_begins_like_a_party_s_gets_a_warning(tmp_path: Path, use: str) -> None:
     scenario = with_name(tmp_path, use, "Kivu Bank S.A. Treasury")
-    assert merged(scenario).parties[-1].id == "kivu-bank-s-a-treasury"
+    assert merged_genesis(scenario).parties[-1].id == "kivu-bank-s-a-treasury"
     assert "became a new party beside bank-a" in str(scenario.warnings)
 
 
@@ -86,7 +86,7 @@ PAIRS = [
 @pytest.mark.parametrize("pair", PAIRS)
 def test_new_names_that_differ_get_their_own_parties_and_money(use, pair):
     scenario, _ = with_names(use, pair)
-    new = merged(scenario).parties[-2:]
+    new = merged_genesis(scenario).parties[-2:]
     assert tuple(it.name or it.id for it in new) == pair
     _, *rows = Preview(scenario).of(FILES[use][1])
     for party, row in zip(new, rows, strict=False):
@@ -103,7 +103,7 @@ def test_loose_match_with_a_declared_party_is_shown(use):
 @pytest.mark.parametrize(("declared", "name"), [("No 12-345", "No 123-45"), ("करण", "किरण")])
 def test_other_vowels_or_groups_of_digits_match_no_declared_party(use, declared, name):
     scenario, _ = with_names(use, [name], f'genesis.parties=[{{id="bank-a", name="{declared}"}}]')
-    assert merged(scenario).parties[-1].name == name
+    assert merged_genesis(scenario).parties[-1].name == name
 
 
 def test_new_names_that_are_alike_get_a_warning():

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import asdict
 
-from scenarios.files.calendars.icalendar import from_icalendar
+from scenarios.files.calendars.icalendar import read_icalendar_days
 from scenarios.files.decoding.sheets import FileError
 from scenarios.files.options import FileTable, OptionNeeded, Reading
 from scenarios.loader import ScenarioErrors
@@ -31,7 +31,7 @@ def ics(*events: str, head: str = "VERSION:2.0") -> str:
 def closed(text: str, options: FileTable | None = None) -> str:
     if not isinstance(options, Reading):
         options = Reading(**asdict(options or FileTable(file="")), currencies={})
-    return " ".join(sorted({f"{day:%y%m%d}" for day, _ in from_icalendar(text, options)}))
+    return " ".join(sorted({f"{day:%y%m%d}" for day, _ in read_icalendar_days(text, options)}))
 
 
 @pytest.mark.parametrize(

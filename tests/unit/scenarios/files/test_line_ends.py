@@ -6,7 +6,7 @@ from datetime import date
 
 import pytest
 
-from scenarios.files.decoding.line_ends import unfolded
+from scenarios.files.decoding.line_ends import unfold_lines
 from scenarios.files.decoding.sheets import sheets
 from tests.unit.scenarios.files.calendars import calendar_days
 
@@ -41,4 +41,4 @@ def test_fold_inside_a_character_is_undone_before_decoding(tmp_path, encoding, o
 
 
 def test_unfolding_keeps_the_numbers_of_later_lines():
-    assert unfolded(b"BEGIN:VEVENT\nA:b\n c\n d\nE:f", 9) == b"BEGIN:VEVENT\nA:bcd\n\n\nE:f"
+    assert unfold_lines(b"BEGIN:VEVENT\nA:b\n c\n d\nE:f", 9) == b"BEGIN:VEVENT\nA:bcd\n\n\nE:f"

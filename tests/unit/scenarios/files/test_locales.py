@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from scenarios.files.formats import Dates, Unclear
-from scenarios.files.locales.moments import plain_moment
+from scenarios.files.locales.moments import normalise_local_time
 from scenarios.loader import ScenarioErrors
 from tests.unit.scenarios.files.local_logs import PAYMENTS, market, read_back
 
@@ -125,7 +125,7 @@ def test_sign_of_several_currencies_or_of_none_is_refused(currencies, cell, titl
     ],
 )
 def test_time_with_words_is_rewritten_unless_it_may_be_something_else(text, code, plain):
-    assert plain_moment(text, frozenset([code])) == plain
+    assert normalise_local_time(text, frozenset([code])) == plain
 
 
 @pytest.mark.slow

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import chainsim
-from scenarios.files.decoding.code_pages import doubt_encoding
+from scenarios.files.decoding.code_pages import warn_of_guessed_encoding
 from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.scenarios.files.answers import followed
@@ -308,7 +308,7 @@ def test_many_unreadable_deadlines_get_the_advice_to_ignore_their_column():
 def test_a_doubtful_encoding_offers_each_other_spelling():
     questions = []
     pages = ["mac_roman", "cp1252", "cp1254", "cp1250"]
-    doubt_encoding(
+    warn_of_guessed_encoding(
         "Żubr".encode("cp1250"), pages, lambda _, text, *__, **___: questions.append(text)
     )
     assert re.findall(r'"(.*?)"', questions[0]) == ["¯ubr", "cp1252", "Żubr", "cp1250"]

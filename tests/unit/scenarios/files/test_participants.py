@@ -9,7 +9,7 @@ import pytest
 from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.schema import Scenario
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 from tests.unit.scenarios.registers import holdings
 from tests.unit.scenarios.workbook import write_workbook
 
@@ -50,13 +50,13 @@ LOG = "Time,From,To,Amount,urgent,Desk\n09:00,Ash,Oak,5,true,x\n09:01,Oak,Crédi
 
 
 def market(text: str, *more: str, field: str = "parties", **options: object) -> Scenario:
-    table = inline({"file": "list.csv", "text": text, **options})
+    table = to_inline_toml({"file": "list.csv", "text": text, **options})
     return load_text(MARKET, overrides=[f"genesis.{field}={table}", *more])
 
 
 def log(text: str, **options: object) -> str:
     rows = {"file": "log.csv", "text": text, **options}
-    return f"workload={inline([{'kind': 'log', 'queue': True, 'rows': rows}])}"
+    return f"workload={to_inline_toml([{'kind': 'log', 'queue': True, 'rows': rows}])}"
 
 
 @pytest.mark.parametrize("field", ["parties", "balances"])
@@ -167,7 +167,9 @@ def test_the_ministry_of_a_validator_gets_the_account_that_issues_bonds():
 
 @pytest.mark.slow
 def test_a_warning_about_several_files_is_reported_after_them_and_before_the_next_file() -> None:
-    parties = inline({"file": "list.csv", "text": LIST, "meanings": BONDS, "defaults": BANKS})
+    parties = to_inline_toml(
+        {"file": "list.csv", "text": LIST, "meanings": BONDS, "defaults": BANKS}
+    )
     settings = ['genesis.calendar=["country:KE", "country:SA"]', f"genesis.parties={parties}"]
     reported: list[FileSummary | str] = []
     load_text(MARKET, overrides=settings, report=reported.append)

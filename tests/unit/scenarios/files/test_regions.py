@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.files.calendars.icalendar import from_icalendar
+from scenarios.files.calendars.icalendar import read_icalendar_days
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.loader import ScenarioErrors
 from tests.unit.scenarios.files.answers import followed, refused
@@ -97,7 +97,7 @@ def summary_of_events(property_of):
     event = "BEGIN:VEVENT\nDTSTART:20210505\nSUMMARY:Day {0}\nX-NOTE-{0}:a\n{1}\nEND:VEVENT\n"
     events = "".join(event.format(n, property_of(n)) for n in range(120))
     options = Reading(file="", currencies={}, is_strict=True)
-    from_icalendar(f"BEGIN:VCALENDAR\n{events}END:VCALENDAR\n", options)
+    read_icalendar_days(f"BEGIN:VCALENDAR\n{events}END:VCALENDAR\n", options)
     return str(options.summary)
 
 

@@ -36,7 +36,7 @@ def test_advice_depends_on_the_remedy_of_an_error_and_not_on_its_wording(
     message: str, kind: Remedy, line: int, advice: str
 ) -> None:
     error = FileError(message, line, remedy=kind)
-    shown = remedies.explained(error, FileTable(file="t.csv"))
+    shown = remedies.explain_file_error(error, FileTable(file="t.csv"))
     assert re.fullmatch(advice, shown.removeprefix(f"t.csv{error}"))
 
 

@@ -104,7 +104,7 @@ def test_titles_and_header_of_a_workbook_do_not_count_towards_its_limit(load, mo
 
 @pytest.mark.parametrize(("one", "other"), [("TATİL", "Tatil"), ("KAPALI", "Kapal\u0131")])
 def test_where_ignores_the_case_of_turkish_letters(one, other):
-    assert sheets.folded(one) == sheets.folded(other)
+    assert sheets.filter_key(one) == sheets.filter_key(other)
 
 
 @pytest.mark.slow

@@ -8,7 +8,7 @@ import tomllib
 import pytest
 
 from scenarios.loader import ScenarioErrors, load
-from scenarios.syntax.toml_writer import inline
+from scenarios.syntax.toml_writer import to_inline_toml
 
 pytestmark = pytest.mark.slow
 
@@ -21,7 +21,9 @@ def rows_after_advice(text):
     for _ in range(MAX_QUESTIONS + 1):
         log = {"kind": "log", "rows": {"file": "t.csv", "text": text, "units": units}}
         try:
-            return load("programme", overrides=[f"workload=[{inline(log)}]"]).workload[0].rows
+            return (
+                load("programme", overrides=[f"workload=[{to_inline_toml(log)}]"]).workload[0].rows
+            )
         except ScenarioErrors as errors:
             message = str(errors)
         advice = re.search(r"units = \{[^?}]*\}", message)

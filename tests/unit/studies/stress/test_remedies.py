@@ -9,7 +9,7 @@ from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import screened_row
 from chainsim.studies.stress.findings.preamble import best_remedy
 from chainsim.studies.stress.findings.remedies import compare_settings
-from chainsim.studies.stress.findings.verdicts import losses_without_outage, verdict_on
+from chainsim.studies.stress.findings.verdicts import baseline_loss_sentences, verdict_on
 from chainsim.studies.stress.ranking import Ranking
 from tests.unit.cli.stress_market import MARKET, RATE
 
@@ -49,7 +49,7 @@ def test_less_cash_is_worse_although_the_outages_then_add_less_harm():
     assert [row.money.amount("EUR", "value_failed_or_late") for row in rows] == [6500_00, 0]
     settings = compare_settings(Ranking("value_failed_or_late", rows))
     assert settings[1].judgement.verdict == "worse"
-    plenty, scarce = losses_without_outage(settings, rows[0].money)
+    plenty, scarce = baseline_loss_sentences(settings, rows[0].money)
     assert "nothing unsettled" in plenty
     assert "6,500.00 EUR unsettled" in scarce
 

@@ -11,11 +11,11 @@ from chainsim.studies.stress.search.own_starts import (
     Instruction,
     Start,
     Timing,
-    beside_worst,
-    deadline_starts,
-    first_choice,
-    own_starts,
+    initial_starts,
     spread,
+    starts_before_instructions,
+    starts_for_deadlines,
+    starts_near_worst,
 )
 from tests.unit.cli.stress_market import MARKET, log
 
@@ -56,7 +56,7 @@ def test_only_the_targets_own_instructions_give_starts_and_those_of_a_second_sha
         Instruction("a", at(13.5)),
     ]
     timing = Timing(chainsim.load(MARKET), at(16))
-    assert own_starts(instructions, {"a"}, timing, 2 * HOUR_US) == [
+    assert starts_before_instructions(instructions, {"a"}, timing, 2 * HOUR_US) == [
         Start(at(11), 0.75, misses_deadline=True, is_payment=True),
         Start(at(13, -1), 0.25, misses_deadline=False, is_payment=True),
         Start(at(13.5, -1), 0, misses_deadline=False, is_payment=False),
@@ -71,8 +71,8 @@ def test_an_outage_ends_before_each_deadline_if_it_then_withholds_one_of_its_own
         Instruction("b", at(15), "EUR", 99, at(15.5), True),  # the target sends nothing by then
     ]
     timing = Timing(chainsim.load(MARKET), at(16))
-    own = own_starts(instructions, {"a"}, timing, 2 * HOUR_US)
-    starts = deadline_starts(instructions, own, timing, 2 * HOUR_US)
+    own = starts_before_instructions(instructions, {"a"}, timing, 2 * HOUR_US)
+    starts = starts_for_deadlines(instructions, own, timing, 2 * HOUR_US)
     assert [start[:2] for start in starts] == [(at(11, -10), 0.25), (at(11.5, -10), 0.75)]
 
 
@@ -84,13 +84,13 @@ def test_too_many_starts_are_thinned_to_those_that_cross_each_share_of_the_value
 
 def test_a_small_payment_gets_a_start_for_its_deadline_or_as_the_last_before_the_close():
     starts = starts_with(10**6, *[1] * 29, deadlines=[7])
-    assert set(first_choice(starts, 10, [], 5)) == {0, 7}
-    assert set(first_choice(starts, 10, [30], 5)) == {0, 7, 25, 29}
+    assert set(initial_starts(starts, 10, [], 5)) == {0, 7}
+    assert set(initial_starts(starts, 10, [30], 5)) == {0, 7, 25, 29}
 
 
 def test_the_largest_untried_instructions_beside_the_worst_start_are_tried_next():
     starts = starts_with(9, 9, 1, 2, 3, 1, 4, 5, 1, 9)
-    assert beside_worst(starts, {1: 5, 5: 8, 9: 7}) == [7, 6, 4, 3]
+    assert starts_near_worst(starts, {1: 5, 5: 8, 9: 7}) == [7, 6, 4, 3]
 
 
 def test_only_a_wait_behind_an_absent_party_is_the_simulators_own():

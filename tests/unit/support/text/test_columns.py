@@ -1,8 +1,8 @@
 """The alignment of plain text in columns."""
 
-from chainsim.support.text.columns import aligned
+from chainsim.support.text.columns import align_columns
 
 
 def test_aligned_pads_every_cell_but_the_last_to_the_widest_of_its_column():
-    assert aligned([("a", "bbb", "c"), ("dd", "", "ee")]) == ["a   bbb  c", "dd       ee"]
-    assert aligned([]) == []
+    assert align_columns([("a", "bbb", "c"), ("dd", "", "ee")]) == ["a   bbb  c", "dd       ee"]
+    assert align_columns([]) == []

@@ -26,8 +26,8 @@ from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 
-PAYING: Final = tx.types_with("meets obligations")
-QUEUEING: Final = tx.types_with("queues")
+PAYING: Final = tx.types_with_trait("meets obligations")
+QUEUEING: Final = tx.types_with_trait("queues")
 
 Subject = tuple[str, ...]
 """The identity of an obligation, such as ("coupon", series, number) or ("trade", id)."""
@@ -47,18 +47,18 @@ class Attempts:
         """The first failed attempt at each obligation, or one that a cap on issuance refused."""
         for step in steps:
             if step.succeeded and (step.type in PAYING or step.type in QUEUEING):
-                first = self._unmet.pop(_paid_by(step), step) if self._unmet else step
+                first = self._unmet.pop(_subject_of_step(step), step) if self._unmet else step
                 self._paid[step.digest] = first
             elif step.type in PAYING:
-                self._failed.setdefault(subject := _paid_by(step), step)
+                self._failed.setdefault(subject := _subject_of_step(step), step)
                 if step.code in ("", E_FUNDS):
                     self._unmet.setdefault(subject, step)
-        self._failed.update((_paid_by(step), step) for step in sent if step.code == E_CAP)
+        self._failed.update((_subject_of_step(step), step) for step in sent if step.code == E_CAP)
 
     def planned(self, row: Movement) -> Movement:
         """Return the row with its ``plan`` filled in: the step from which its delay counts, and the
         first failed attempt to pay it."""
-        subject, plan = _subject(row), row.plan
+        subject, plan = _subject_of_row(row), row.plan
         if row.is_owed and (step := self._paid.get(row.paid_by) or self._unmet.get(subject)):
             plan = replace(plan, step=step.step, at_us=step.due_us)
         if attempt := self._failed.get(subject):
@@ -66,7 +66,7 @@ class Attempts:
         return row if plan is row.plan else replace(row, plan=plan)
 
 
-def payouts_without_day(
+def unopened_day_payouts(
     refused: Iterable[RequestRow],
     books: Books,
     scenario: Scenario,
@@ -76,27 +76,27 @@ def payouts_without_day(
     """Yield the coupons and redemptions that ``refused`` steps tried to pay on a business day that
     was never opened. The audit's ``books`` don't list these as due, since for the ledger that day
     never came."""
-    times_us = {_paid_by(step): step.due_us for step in refused}
+    times_us = {_subject_of_step(step): step.due_us for step in refused}
     if not times_us:
         return
     days, opened = planned_timetable(scenario), clock.today(now_us) or date.min
-    for row in issuer.outstanding(books, days.date_at(max(times_us.values()))):
-        day, tried_us = row.due.date, times_us.get(_subject(row))
+    for row in issuer.outstanding_payouts(books, days.date_at(max(times_us.values()))):
+        day, tried_us = row.due.date, times_us.get(_subject_of_row(row))
         if row.amounts and day and tried_us is not None and opened < day <= days.date_at(tried_us):
             close_us = clock.cut_off(days.time_on(max(day, days.first)))
             yield replace(row, due=replace(row.due, at_us=close_us))
 
 
-def planned_sales(steps: Iterable[RequestRow]) -> dict[str, int]:
+def planned_sale_times_us(steps: Iterable[RequestRow]) -> dict[str, int]:
     """The time of the first of ``steps`` that settles each auction or offer, by the sale's id."""
     times_us: dict[str, int] = {}
     for step in steps:
-        if step.type in ("AUCTION_SETTLE", "OFFER_SETTLE") and (subject := _paid_by(step)):
+        if step.type in ("AUCTION_SETTLE", "OFFER_SETTLE") and (subject := _subject_of_step(step)):
             times_us.setdefault(subject[1], step.due_us)
     return times_us
 
 
-def _paid_by(step: RequestRow) -> Subject:
+def _subject_of_step(step: RequestRow) -> Subject:
     """Identifies the obligations that a planned transaction pays, or the sale that it opens."""
     match body_of(step.plan) if step.plan else None:
         case tx.CouponPay(series=series, number=number):
@@ -110,7 +110,7 @@ def _paid_by(step: RequestRow) -> Subject:
     return ()
 
 
-def _subject(row: Movement) -> Subject:
+def _subject_of_row(row: Movement) -> Subject:
     if row.kind in ("coupon", "redemption"):
         return row.kind, row.series, row.reference
     return row.kind if row.kind in ("trade", "payment") else "sale", row.reference

@@ -22,11 +22,11 @@ from msgspec.structs import replace
 
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.eligibility import valid_claims
-from chainsim.checks.money.holder_limits import may_part_with, may_pass
-from chainsim.checks.results import body_in
+from chainsim.checks.money.holder_limits import check_holding_period, may_deliver
+from chainsim.checks.results import transaction_body_of
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.rows.deals import leg_of
-from chainsim.results.tables.settlements.rows.requested import changes_custodian, row_of
+from chainsim.results.tables.settlements.rows.requested import changes_custodian, requested_movement
 from chainsim.results.values.money.orders import AuthorityOrder
 from consensus.messages import Request
 from consensus.types import Digest
@@ -105,13 +105,15 @@ class Blocking:
         """Record an order that succeeded, or the order that made a transaction fail."""
         if receipt.code == codes.OK:
             if receipt.type == "SERIES_RESTRICT":
-                self._note_limits(receipt, body_in(request), at_us)
+                self._note_limits(receipt, transaction_body_of(request), at_us)
             elif receipt.type in tx.RESTRAINTS:  # the types of transaction that are orders
-                self._note_order(receipt, body_in(request))
-            elif receipt.type == "CLAIM_ADD" and isinstance(claim := body_in(request), tx.ClaimAdd):
+                self._note_order(receipt, transaction_body_of(request))
+            elif receipt.type == "CLAIM_ADD" and isinstance(
+                claim := transaction_body_of(request), tx.ClaimAdd
+            ):
                 self._revoked.pop((claim.subject, claim.topic, claim.scope), None)
             elif receipt.type == "MINTER_AUTHORISE":
-                if isinstance(grant := body_in(request), tx.MinterAuthorise):
+                if isinstance(grant := transaction_body_of(request), tx.MinterAuthorise):
                     self._minting_bans.pop((grant.party, grant.limit.asset), None)
             elif receipt.type == "DVP_MATCH":
                 self._dvp_match_digests.add(request.digest)
@@ -174,7 +176,7 @@ class Blocking:
 
         The search must happen at once, because the order may be lifted before the run ends.
         """
-        body = body_in(request)
+        body = transaction_body_of(request)
         key: Digest | str = request.digest
         legs: list[Leg] = []
         if isinstance(body, tx.DvpAccept | tx.DvpMatch | tx.DvpSettle):
@@ -185,7 +187,7 @@ class Blocking:
         elif isinstance(body, tx.Bid | tx.BidReveal | tx.Subscribe):
             # A bid transfers nothing yet. A leg of amount 0 has its accounts and series checked.
             legs = [Leg(body.cash_account, body.securities_account, self._series_of(body), 0)]
-        elif row := row_of(self._books, body, 0):
+        elif row := requested_movement(self._books, body, 0):
             # Any other request for a settlement, such as a payment. Its time doesn't matter here.
             legs = [leg for account in row.amounts for leg in row.legs(account)]
         order = self._order_against(legs, receipt.code)
@@ -319,8 +321,8 @@ class Blocking:
         if not (seller and buyer) or len(orders) < len(security.terms.rules.limits):
             return None
         objections = chain(
-            may_pass(books, security, seller.owner, buyer.owner, leg.amount),
-            may_part_with(books, security, seller.owner, leg.amount),
+            may_deliver(books, security, seller.owner, buyer.owner, leg.amount),
+            check_holding_period(books, security, seller.owner, leg.amount),
         )
         return next(iter(orders.values())) if next(objections, None) else None
 

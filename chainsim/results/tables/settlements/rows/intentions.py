@@ -16,7 +16,7 @@ from typing import Final
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.money.ending import Ending, refusal
-from nodes.ledger.request_checks.references import REPEAT, content_of
+from nodes.ledger.request_checks.references import REPEAT, content_hash
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.codes import E_DEADLINE, E_FROZEN, E_UNVERIFIED, OK
 from scenarios.plan.refusal_causes import TOO_LATE
@@ -41,7 +41,7 @@ def refusal_of(step: RequestRow) -> Ending | None:
 
 def _reference(step: RequestRow) -> Reference | None:
     if step.plan and (transaction := decode(step.plan.operation)) and transaction.reference:
-        return step.plan.party, transaction.reference, content_of(transaction)
+        return step.plan.party, transaction.reference, content_hash(transaction)
     return None
 
 

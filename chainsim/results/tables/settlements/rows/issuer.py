@@ -42,7 +42,7 @@ def paid(books: Books, income: Iterable[Income]) -> Iterator[Movement]:
         yield _obligation(books, security, number, gross, payout)
 
 
-def written_off(books: Books, series: str, receipt: Receipt) -> Iterator[Movement]:
+def written_off_holdings(books: Books, series: str, receipt: Receipt) -> Iterator[Movement]:
     """Yields the issuer's own holdings that a redemption destroys without paying for them."""
     security = books.securities.get(series)
     for posting in receipt.postings:
@@ -50,7 +50,7 @@ def written_off(books: Books, series: str, receipt: Receipt) -> Iterator[Movemen
             yield deals.immediate(books, "burn", Leg(posting.account, "", series, -posting.delta))
 
 
-def outstanding(books: Books, today: date) -> Iterator[Movement]:
+def outstanding_payouts(books: Books, today: date) -> Iterator[Movement]:
     """The coupons and redemptions that are payable by ``today`` and not paid."""
     for security in books.securities.values():
         for dates in schedule(security.terms, books.closed):

@@ -22,7 +22,7 @@ from chainsim.support.text.amounts import unit_of
 from nodes.ledger.values.records import Series
 
 
-def outstanding(books: Books, offer: Offer, today: date | None) -> list[Movement]:
+def outstanding_offer_rows(books: Books, offer: Offer, today: date | None) -> list[Movement]:
     """The unsettled allotments and refunds of a fixed-price offer. They are owed from its close, or
     from the settlement date if the offer is still open."""
     if offer.status == "OPEN" and (today is None or today < offer.terms.settlement_date):
@@ -30,7 +30,7 @@ def outstanding(books: Books, offer: Offer, today: date | None) -> list[Movement
     shares = offers.shares(offer, list(offer.orders))
     if offer.status == "CANCELLED":
         shares = (replace(share, failure="cancelled") for share in shares)
-    return of_shares(books, offer, shares, today)
+    return allotment_and_refund_rows(books, offer, shares, today)
 
 
 def buyback_price(books: Books, offer: Offer, today: date | None) -> Fraction:
@@ -42,7 +42,7 @@ def buyback_price(books: Books, offer: Offer, today: date | None) -> Fraction:
     return offers.unit_price(books, offer.terms, day)
 
 
-def of_shares(
+def allotment_and_refund_rows(
     books: Books, offer: Offer, shares: Iterable[Share], today: date | None
 ) -> list[Movement]:
     """An offer's allotments as obligations, grouped by their failure, followed by the refunds."""
@@ -53,7 +53,7 @@ def of_shares(
     price = buyback_price(books, offer, today) if opening.buyback else None
     for share in shares:
         if price is not None:
-            share.cash = terms.rounded(series, share.face * price)
+            share.cash = terms.round_payment(series, share.face * price)
         if share.face:
             account = share.target if opening.buyback else share.source
             orders[account] += 1

@@ -20,7 +20,7 @@ from chainsim.checks.money.books import Books
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.settlements.movement import Movement, Plan
 from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
-from chainsim.results.tables.settlements.rows.requested import REQUESTING, row_of
+from chainsim.results.tables.settlements.rows.requested import REQUESTING, requested_movement
 from chainsim.results.values.money.ending import Ending
 from scenarios.plan.order import body_of
 from scenarios.plan.refusal_causes import TOO_LATE
@@ -50,7 +50,7 @@ def missing_rows(
         if step.plan and step.plan.is_move:
             continue
         body = body_of(step.plan) if step.plan and step.plan.type in REQUESTING else None
-        if row := row_of(books, body, step.due_us):
+        if row := requested_movement(books, body, step.due_us):
             row = replace(linked(row, step), ending=refusal_of(step))
             if excuse := intentions.excuse(step):
                 row = row.excused(excuse)

@@ -18,7 +18,7 @@ from scenarios.schema import Scenario
 from scenarios.workload.trades import Trades
 
 
-def without_limited_trades(
+def void_limited_trades(
     rows: Sequence[Movement], steps: Iterable[RequestRow], scenario: Scenario
 ) -> Sequence[Movement]:
     """The rows, in which the random trades that a limit stopped, directly or not, are void."""

@@ -21,7 +21,7 @@ from msgspec.structs import replace
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.entries import Income, Offer, Trade
 from chainsim.checks.money.obligations import WITHOUT_OBLIGATION, Cash, SettledObligations
-from chainsim.checks.results import body_in
+from chainsim.checks.results import transaction_body_of
 from chainsim.checks.suite import CheckSuite
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.rows import deals, issuer, offers
@@ -71,9 +71,9 @@ class Register:
         self._bids: Final[dict[tuple[str, int], Digest]] = {}
         """The request of each bid, keyed by auction and bid number."""
         if books.genesis.predecessor:
-            self._inherit()
+            self._inherit_obligations()
 
-    def _inherit(self) -> None:
+    def _inherit_obligations(self) -> None:
         """Take over the open obligations of the earlier chain from whose state this one starts."""
         books = self._books
         if books.today:
@@ -99,7 +99,7 @@ class Register:
         self._now_us, self._cash = record.at_us, Cash()
         self._request = request.digest if request else b""
         if handler:
-            handler(self, receipt, body_in(request) if request else None)
+            handler(self, receipt, transaction_body_of(request) if request else None)
         for check in self._checks:
             check.compare(record, receipt, self._cash)
 
@@ -113,18 +113,18 @@ class Register:
         late. The argument ``ended``, if given, is used in place of ``self.ended``."""
         groups: list[Iterable[Movement]] = [
             self.ended if ended is None else ended,
-            issuer.outstanding(self._books, today) if today else (),
+            issuer.outstanding_payouts(self._books, today) if today else (),
             *(allotments.values() for allotments in self._allotments.values()),
             *(
-                offers.outstanding(self._books, offer, today)
+                offers.outstanding_offer_rows(self._books, offer, today)
                 for offer in self._books.offers.values()
             ),
-            (self._waiting(row) for _, row in self._trades.values()),
-            map(self._waiting, self._payments.values()),
+            (self._with_deadline_and_orders(row) for _, row in self._trades.values()),
+            map(self._with_deadline_and_orders, self._payments.values()),
         ]
         return [row for group in groups for row in group if row.amounts]
 
-    def _waiting(self, row: Movement) -> Movement:
+    def _with_deadline_and_orders(self, row: Movement) -> Movement:
         return self.blocking.with_blocking_orders(self._with_deadline(row))
 
     def _end(self, row: Movement, ending: Ending = _SETTLED) -> None:
@@ -163,7 +163,7 @@ class Register:
 
     def _end_shares(self, offer: Offer) -> None:
         """Record the parts of an offer's orders that have just settled, lapsed or been refunded."""
-        for row in offers.of_shares(self._books, offer, offer.ended, self._today):
+        for row in offers.allotment_and_refund_rows(self._books, offer, offer.ended, self._today):
             self._end(row, row.ending or _SETTLED)
         offer.ended.clear()
 
@@ -178,7 +178,7 @@ class Register:
     def _redeem(self, receipt: Receipt, body: tx.Redeem) -> None:
         self._pay_holders(receipt)
         self._drop_trades(receipt, body)
-        for row in issuer.written_off(self._books, body.series, receipt):
+        for row in issuer.written_off_holdings(self._books, body.series, receipt):
             self._end(row)
 
     def _bid(self, _receipt: Receipt, body: tx.Bid | tx.BidReveal) -> None:
@@ -265,7 +265,7 @@ class Register:
         return replace(row, due=replace(row.due, at_us=row.due.at_us - self._books.clock_us(0)))
 
     _HANDLERS: ClassVar[dict[str, Callable[[Register, Receipt, Any], None]]] = {
-        **dict.fromkeys(tx.types_with("cancels trades"), _drop_trades),
+        **dict.fromkeys(tx.types_with_trait("cancels trades"), _drop_trades),
         "DAY_OPEN": _open_day,
         "COUPON_PAY": _pay_holders,
         "REDEEM": _redeem,

@@ -15,7 +15,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.money.books import Books
-from chainsim.checks.results import ENVELOPE_CODES, body_in
+from chainsim.checks.results import ENVELOPE_CODES, transaction_body_of
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.rows import deals
 from chainsim.results.values.money.ending import Ending, refusal
@@ -28,7 +28,7 @@ from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
 
-PAYMENTS: Final = tx.types_with("payment")
+PAYMENTS: Final = tx.types_with_trait("payment")
 _KINDS: Final = ("transfer", "seizure", "mint", "burn")
 IMMEDIATE: Final = frozenset(name for name in tx.BODIES if tx.deal_kind(tx.BODIES[name]) in _KINDS)
 """The transaction types that move value as they execute, without any obligation."""
@@ -36,7 +36,7 @@ REQUESTING: Final = IMMEDIATE | PAYMENTS | {"DVP_PROPOSE"}
 """The transaction types that state all accounts and amounts of a movement."""
 
 
-def row_of(books: Books, body: tx.Body | None, at_us: int) -> Movement | None:
+def requested_movement(books: Books, body: tx.Body | None, at_us: int) -> Movement | None:
     """The unsettled row for a transaction of a type in ``REQUESTING`` that is sent at ``at_us``."""
     if isinstance(body, tx.DvpPropose):
         return deals.proposal(books, body, body.deadline_us, at_us)
@@ -72,8 +72,8 @@ class Requested:
         # ``ENVELOPE_CODES`` reject a request before its content is read, as for a bad signature.
         if request is None or receipt.type not in types or receipt.code in ENVELOPE_CODES:
             return
-        body = body_in(request)
-        if not (row := row_of(self._books, body, record.at_us)):
+        body = transaction_body_of(request)
+        if not (row := requested_movement(self._books, body, record.at_us)):
             return
         if changes_custodian(self._books, body):
             if receipt.code == OK:

@@ -71,17 +71,17 @@ class Sales:
             if any(entry.allotted for entry in auction.entries.values())
         }
         operators = [step for step in steps if step.type in _OPERATORS_STEPS]
-        # ``_note`` keeps only the first step for each id. So sort successful steps first, and those
-        # that were meant to fail, or were never due, last.
+        # ``_note_sale_step`` keeps only the first step for each id. So sort successful steps first,
+        # and those that were meant to fail, or were never due, last.
         operators.sort(key=lambda step: (not step.succeeded, bool(intentions.excuse(step))))
         for step in operators:
             # Bids need their series and auction, even if the plan expects those steps to be
             # refused.
             names_sale = step.type in ("SERIES_DEFINE", "AUCTION_OPEN")
             if step.plan and (names_sale or not intentions.expected_refusal(step)):
-                self._note(step, body_of(step.plan))
+                self._note_sale_step(step, body_of(step.plan))
 
-    def _note(self, step: RequestRow, body: tx.Body | None) -> None:
+    def _note_sale_step(self, step: RequestRow, body: tx.Body | None) -> None:
         """Record what a planned step says about a sale, unless that is known already."""
         match body:
             case tx.SeriesDefine():
@@ -261,7 +261,7 @@ class Sales:
         if opening and opening.settlement_date < series.maturity_date:
             with suppress(Unknown):  # the ledger never defined the series
                 price = offers.unit_price(self._books, opening, opening.settlement_date)
-                cash = terms.rounded(series, face * price)
+                cash = terms.round_payment(series, face * price)
         never_opened = opening is not None and order.offer not in self._books.offers
         is_lost = not step.succeeded and (ending is None or (never_opened and not ending.is_void))
         share = Share(*_order_accounts(order), face, cash, reserved=0)
