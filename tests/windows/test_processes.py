@@ -19,8 +19,8 @@ child.wait()
 """
 OWNER = f"""
 import sys
-from chainsim.support.system.children import start_tied
-process, end = start_tied([sys.executable, "-c", {WITH_A_CHILD!r}])
+from chainsim.support.system.children import start_tied_child
+process, end = start_tied_child([sys.executable, "-c", {WITH_A_CHILD!r}])
 print(int(process.stdout.readline()), flush=True)
 process.wait()
 """

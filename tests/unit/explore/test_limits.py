@@ -56,7 +56,7 @@ def test_faults_during_state_transfer_expose_a_mutant_that_accepts_forged_branch
 ) -> None:
     monkeypatch.setattr(transfers, "CHANCE", 1_000_000)
     base = load("explore-base")
-    check = "is_right(branch_hash(piece.bitmap, piece.children), wanted)"
+    check = "is_expected_hash(branch_hash(piece.bitmap, piece.children), wanted)"
     (mutant,) = table(
         0, [("forged", "liveness", ((TreeAssembler, "add", check, "True"),))]
     ).values()

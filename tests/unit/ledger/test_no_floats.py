@@ -27,7 +27,7 @@ MAY_DIVIDE = {
         "_last_period_yield",
     },
     "auction_outcome.py": {"_allotments"},
-    "limit_use.py": {"stated_limit", "_measured"},
+    "limit_use.py": {"stated_limit", "_measure_limit"},
     "auction_report.py": {"_millions", "average_yield_pct"},
 }
 """Functions whose ``/`` is of ``Decimal`` or ``Fraction``; read them before adding one."""

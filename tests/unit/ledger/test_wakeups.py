@@ -230,7 +230,7 @@ def test_unrelated_blocks_and_day_openings_do_not_retry_queued_items(work: Count
         totals.append(dict(work))
         work.clear()
     assert totals[0] == totals[1]
-    assert (totals[0]["shortfall"], totals[0]["_put_to_sleep"]) == (3, 3)
+    assert (totals[0]["shortfall"], totals[0]["_suspend_if_blocked"]) == (3, 3)
 
 
 def test_work_per_new_payment_stays_bounded_in_a_gridlocked_queue(

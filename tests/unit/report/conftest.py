@@ -134,4 +134,4 @@ def html(observed: Observed) -> str:
 def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     """For tests of a page's text: figures are made but not serialised, which takes longest."""
     pages = pytest.importorskip("chainsim.report.pages.page", reason="Bokeh draws the report")
-    monkeypatch.setattr(pages, "_document", lambda _: ({}, {}))
+    monkeypatch.setattr(pages, "_serialise_figures", lambda _: ({}, {}))

@@ -80,7 +80,7 @@ def test_the_retail_benchmark_pays_every_holder_over_several_pages(
 @pytest.mark.parametrize(
     ("function", "mutant"),
     [
-        ("_allotted", lambda offer, unit, account, ordered, served: ordered),
+        ("_allotted_face", lambda offer, unit, account, ordered, served: ordered),
         ("_lapse_code", lambda *arguments: "E_FROZEN"),
         ("cost", lambda ctx, offer, series, face, interest_e4=None: face),
     ],
