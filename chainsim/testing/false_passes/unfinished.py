@@ -92,9 +92,22 @@ def _pending(result: RunResult, simulation: Simulation, faults: Sequence[Fault])
     """Return the events for which the checks still wait, and one more if a fault is still to
     come."""
     pending = [item for check in simulation.suite.checks for item in check.pending(result.end)]
+    if _is_blocked(simulation):
+        pending.append(Pending(Awaited.QUORUM))
     if _awaits_fault(simulation, faults):
         pending.append(Pending(Awaited.FAULT))
     return pending
+
+
+def _is_blocked(simulation: Simulation) -> bool:
+    """Whether no block could be decided now, even if a request came.
+
+    The checks miss a quorum only if validators are stopped or links are cut. The measurement of
+    outages also knows silent validators, and rules that drop or hold all votes.
+    """
+    # Read one microsecond ahead, so that a fault that has only just begun has a period.
+    period = simulation.measurement.service.read(simulation.world.now_us + 1).periods[-1]
+    return period.state in ("no-quorum", "no-leader") or period.reason.kind == "messages-lost"
 
 
 def _awaits_fault(simulation: Simulation, faults: Sequence[Fault]) -> bool:

@@ -9,9 +9,9 @@ from tests.properties.pending import CATCHING_UP, Program, follow, played, verdi
 pytestmark = pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 
 
-def after_one_request(flaw="", types=()):
+def after_one_request(flaw="", types=(), protocol="pbft"):
     calls = (("submit", ("a",)), ("settle", ()))
-    return played(Program(1, "pbft", {}, flaw, types, calls))[0]
+    return played(Program(1, protocol, {}, flaw, types, calls))[0]
 
 
 def advice(c, category, match):
@@ -139,4 +139,25 @@ def test_the_first_period_of_a_repeating_fault_is_pending_until_it_ends():
     c.fault("crash node=r3 for=20s every=60s")
     c.run_for("5s")
     follow(c, advice(c, Inconclusive, 'give that fault an "until"'), heals=False)
+    assert verdict(c) == ("silent", "")
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize(
+    "faults",
+    [
+        ["mangle from=r1,r2 drop=true"],
+        ["mangle from=r1,r2 hold=true"],
+        ["mangle type=commit drop=true"],
+        ["byzantine node=r1 behaviour=silent", "crash node=r2"],
+    ],
+)
+def test_a_quorum_whose_votes_cannot_arrive_is_missing(protocol, faults):
+    c = after_one_request(protocol=protocol)
+    for fault in faults:
+        assert verdict(c) == ("silent", "")
+        c.fault(fault)
+    advice(c, Advice, "lack a quorum")
+    c.run_for("30s")
+    follow(c, advice(c, Advice, "lack a quorum"))
     assert verdict(c) == ("silent", "")

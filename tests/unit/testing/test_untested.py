@@ -223,8 +223,9 @@ async def test_async(network):
 @pytest.mark.parametrize(
     ("rule", "outcomes"),
     [
-        ("error", {"passed": 8, "warnings": 7}),
-        ("error::chainsim.testing.Untested", {"passed": 1, "failed": 7}),
+        # One warning is the ``Advice`` that no quorum forms while all COMMITs are dropped.
+        ("error", {"passed": 8, "warnings": 8}),
+        ("error::chainsim.testing.Untested", {"passed": 1, "failed": 7, "warnings": 1}),
     ],
     ids=["blanket", "named"],
 )
