@@ -9,9 +9,9 @@ Breaking either rule slows the chain without stopping it, so no deadline for pro
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 
-from chainsim.checks.base import Finding, seconds
+from chainsim.checks.base import Awaited, Finding, Pending, seconds
 from chainsim.checks.context import NodeStatus, RunEnd
 from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.cluster import ClusterState
@@ -49,6 +49,26 @@ class RoundRules(LivenessRules):
         for node, status in end.nodes.items():
             if node in self._timed and node in self._context.honest:
                 yield from self._timeout_findings(end.at_us, node, status)
+
+    def pending(self, end: RunEnd) -> Iterator[Pending]:
+        """Yields the validators whose round change a fault holds up, if they are more than f."""
+        connectivity = self._cluster.connectivity
+        if connectivity.quorums():
+            return  # an unimpaired quorum completes the change by itself
+        members = sorted(self._context.honest.intersection(connectivity.committee.ids))
+        changing = [node for node in members if self._lacks_round_changes(node)]
+        if len(changing) > connectivity.committee.f:
+            for node in changing:
+                yield Pending(Awaited.VIEW, node)
+
+    def _lacks_round_changes(self, node: NodeId) -> bool:
+        """Whether a validator has called for a round, and has not heard a quorum do so. Neither its
+        status nor the trace tells that from a round that has begun and has nothing to decide."""
+        validator: Any = self._context.node_of(node)
+        if validator is None or self._cluster.validators[node].entered_us is not None:
+            return False
+        core = getattr(validator.replica, "core", None)  # a user's protocol may have none
+        return core is not None and core.view > 0 and not core.rounds.justifying()
 
     def _on_step(self, record: Reached) -> None:
         """Record when each validator accepts and commits a block, to measure the block's duration.

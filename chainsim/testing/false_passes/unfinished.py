@@ -22,6 +22,7 @@ from chainsim.results.judging.named_checks import is_limit
 from chainsim.runs.build import Simulation
 from chainsim.runs.live_business.recording import Recording, ended
 from chainsim.simulation.host import SimHost
+from chainsim.simulation.status import awaits_election
 from chainsim.simulation.world import World
 from chainsim.support.advisories import Advice, Inconclusive, issue_advisory
 from chainsim.support.text.prose import first_few, join_with_and
@@ -92,7 +93,7 @@ def _pending(result: RunResult, simulation: Simulation, faults: Sequence[Fault])
     """Return the events for which the checks still wait, and one more if a fault is still to
     come."""
     pending = [item for check in simulation.suite.checks for item in check.pending(result.end)]
-    if _is_blocked(simulation):
+    if _is_blocked(simulation) or _is_election_impaired(simulation):
         pending.append(Pending(Awaited.QUORUM))
     if _awaits_fault(simulation, faults):
         pending.append(Pending(Awaited.FAULT))
@@ -108,6 +109,13 @@ def _is_blocked(simulation: Simulation) -> bool:
     # Read one microsecond ahead, so that a fault that has only just begun has a period.
     period = simulation.measurement.service.read(simulation.world.now_us + 1).periods[-1]
     return period.state in ("no-quorum", "no-leader") or period.reason.kind == "messages-lost"
+
+
+def _is_election_impaired(simulation: Simulation) -> bool:
+    """Whether a protocol such as Raft has no leader, while faults impair every quorum. Any other
+    election ends by itself, and ``settle()`` doesn't wait for it."""
+    connectivity = simulation.suite.cluster.connectivity
+    return not connectivity.quorums() and awaits_election(simulation.world, connectivity.is_cut)
 
 
 def _awaits_fault(simulation: Simulation, faults: Sequence[Fault]) -> bool:

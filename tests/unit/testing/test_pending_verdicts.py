@@ -161,3 +161,30 @@ def test_a_quorum_whose_votes_cannot_arrive_is_missing(protocol, faults):
     c.run_for("30s")
     follow(c, advice(c, Advice, "lack a quorum"))
     assert verdict(c) == ("silent", "")
+
+
+@pytest.mark.parametrize("fault", ["drop", "hold"])
+def test_a_round_change_is_pending_while_a_fault_stops_it(fault):
+    c = after_one_request(protocol="qbft")
+    getattr(c, fault)("round-change")
+    c.change_view()
+    c.run_for("30s")
+    follow(c, advice(c, Advice, "must still enter the newest view"))
+    assert verdict(c) == ("silent", "")
+
+
+def test_an_idle_round_that_has_begun_is_not_pending_although_every_link_is_impaired():
+    c = after_one_request(protocol="qbft")
+    c.drop("status")
+    c.change_view()
+    c.run_for("5s")
+    assert verdict(c) == ("silent", "")
+
+
+def test_an_election_is_pending_while_a_fault_stops_it():
+    c = after_one_request(protocol="raft")
+    c.hold("vote-reply")
+    c.crash(c.leader)
+    c.run_for("30s")
+    follow(c, advice(c, Advice, "lack a quorum or a leader"))
+    assert verdict(c) == ("silent", "")
