@@ -70,6 +70,9 @@ class Connectivity:
         """The cut links as (sender, receiver); ``_impaired`` is undirected."""
         self._unreliable: dict[_Link, tuple[str, ...] | None] = {}
         """The message types that each impaired (sender, receiver) may lose; None means all."""
+        self._withheld: dict[_Link, list[tuple[str, ...]]] = {}
+        """For each (sender, receiver), the types of each rule that drops or holds all messages of
+        its types. An empty tuple means all types."""
         self._node_since: dict[NodeId, int] = {}
         self._link_since: dict[_Link, int] = {}
         """When each link last became impaired or was repaired."""
@@ -113,6 +116,10 @@ class Connectivity:
         self.impaired_us = record.at_us
         self._unreliable = dict.fromkeys(record.lines)
         self._unreliable |= {(sender, to): types for sender, to, types in record.selective}
+        self._withheld = {}
+        for types, links in record.dropped:
+            for link in links:
+                self._withheld.setdefault(link, []).append(types)
         self._changed(record.at_us)
 
     def committee_changed(self, at_us: int, committee: Committee) -> None:
@@ -231,6 +238,17 @@ class Connectivity:
         return self._cut.isdisjoint(links) and all(
             lost is not None and types.isdisjoint(lost) for lost in losses
         )
+
+    def withholds(self, one: NodeId, other: NodeId, types: frozenset[str]) -> bool:
+        """Whether a rule drops or holds all messages of one of these types between two nodes, in
+        either direction."""
+        for link in (one, other), (other, one):
+            # On an ordered link, a hold impairs all types, as they wait behind the held message.
+            impairs_all = self._unreliable.get(link, ()) is None
+            for lost in self._withheld.get(link, ()):
+                if impairs_all or not lost or not types.isdisjoint(lost):
+                    return True
+        return False
 
     def clear_group(self) -> frozenset[NodeId]:
         """The largest group of honest, healthy validators with no impaired link among them."""

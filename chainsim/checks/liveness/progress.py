@@ -31,6 +31,7 @@ from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Failure, Observation
 from chainsim.checks.liveness.observers import ObserverProgress
 from chainsim.checks.liveness.profiles import liveness_profile_of
+from chainsim.checks.liveness.single_source_catch_up import BY_BLOCKS, BY_STATE
 from chainsim.support.text.names import names, node_display_name
 from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.trace.recorder import Recorder
@@ -393,6 +394,17 @@ class Liveness(ClusterCheck):
         available_us = self.cluster.available_us(height + 1, connectivity.largest_group())
         return available_us is not None and connectivity.is_reachable(node)
 
+    def _is_denied_blocks(self, node: NodeId, height: Sequence) -> bool:
+        """Whether rules for messages keep a laggard at ``height`` from fetching its next block from
+        any validator. Like one whose links are cut, it is then not to blame."""
+        cluster, sources = self.cluster, []
+        for peer in cluster.connectivity.largest_group():
+            needs_state = cluster.validators[peer].stable - height > self.context.parameters.window
+            types = BY_STATE if needs_state else BY_BLOCKS
+            if not cluster.connectivity.withholds(node, peer, types):
+                sources.append(peer)
+        return cluster.available_us(height + 1, sources) is None
+
     def _between_views(self, end: RunEnd, quorums: tuple[Quorum, ...]) -> list[NodeId]:
         """The members of the last quorum in ``quorums`` that are changing views, if there are more
         than f: once f+1 validators leave a view, all must follow (PBFT rule 19)."""
@@ -406,7 +418,9 @@ class Liveness(ClusterCheck):
     def _report_stuck_validators(self, end: RunEnd) -> None:
         cluster = self.cluster
         for node, height, since_us in cluster.laggards():
-            if (node, height) not in self._overdue and self._can_catch_up(node, height):
+            if (node, height) in self._overdue or self._is_denied_blocks(node, height):
+                continue
+            if self._can_catch_up(node, height):
                 wait = Wait(node, height, since_us, end.at_us)
                 self._report(wait, TO_THE_END, self._diagnosis.observe(wait))
         if nodes := self._between_views(end, cluster.connectivity.quorums()):

@@ -188,3 +188,32 @@ def test_an_election_is_pending_while_a_fault_stops_it():
     c.run_for("30s")
     follow(c, advice(c, Advice, "lack a quorum or a leader"))
     assert verdict(c) == ("silent", "")
+
+
+@pytest.mark.parametrize(
+    ("protocol", "transport", "rule"),
+    [
+        ("pbft", "datagram", "drop=true"),
+        ("qbft", "datagram", "hold=true"),
+        ("pbft", "datagram", "type=commit,certified-batch,state drop=true"),
+        ("pbft", "tcp", "type=commit hold=true"),
+    ],
+)
+def test_a_laggard_that_a_rule_cuts_off_is_pending_and_not_to_blame(
+    cluster, protocol, transport, rule
+):
+    c = cluster(protocol=protocol, settings={"network.transport": transport})
+    c.fault(f"mangle to=r3 {rule}")
+    c.submit("a")
+    c.run_for("60s")
+    follow(c, advice(c, Advice, "r3 must still catch up"))
+    assert verdict(c) == ("silent", "")
+
+
+def test_a_flawed_laggard_is_to_blame_if_a_rule_drops_only_its_votes():
+    c = after_one_request("ignores", CATCHING_UP)
+    c.drop("commit", to="r3")
+    c.submit("b")
+    c.run_for("60s")
+    [liveness] = [check for check in c.result().checks if check.name == "liveness"]
+    assert any("r3 waited until the end" in finding.what for finding in liveness.findings)
