@@ -62,6 +62,9 @@ def warn_if_unfinished(
         # Liveness is either judged already or not asked for, so only the limits matter. Their
         # measurements can still change only while a request or a fault is outstanding.
         pending = [item for item in pending if item.awaited in (Awaited.RESULT, Awaited.FAULT)]
+    has_limit = any(map(is_limit, names))
+    is_timed = has_limit or bool(expect.metric) or expect.within is not None
+    pending = _with_arrived_results(pending, world, is_timed=is_timed)
     if pending:
         remedy = _remedy(pending, world, recording)
         text = f"check() passes, but the run is not finished: {_worded(pending)}. {remedy}"
@@ -72,7 +75,6 @@ def warn_if_unfinished(
             return
         issue_advisory(Advice(f"{text}. {_ONLY_SAFETY}"))
     untested = first_few(fault.kind for fault in result.faults if fault.untested)
-    has_limit = any(map(is_limit, names))
     if untested and (has_limit or any(line.untested for line in result.expectations)):
         text = (
             f"check() passes, but its limit is untested: no request met the fault "
@@ -98,6 +100,28 @@ def _pending(result: RunResult, simulation: Simulation, faults: Sequence[Fault])
     if _awaits_fault(simulation, faults):
         pending.append(Pending(Awaited.FAULT))
     return pending
+
+
+def _with_arrived_results(
+    pending: Sequence[Pending], world: World, *, is_timed: bool
+) -> list[Pending]:
+    """Revise ``pending`` for results that have arrived, but that their client is still processing.
+
+    ``settle()`` may return at such a moment. The request has been served, so it stays pending only
+    if its duration is judged (``is_timed``), and only until the client's CPU is free.
+    """
+    free_us = {
+        host.id: host.busy_until_us
+        for host in _clients(world)
+        if host.busy_until_us > world.now_us and not host.has_orders()
+    }
+    revised = []
+    for item in pending:
+        if item.awaited is not Awaited.RESULT or item.node not in free_us:
+            revised.append(item)
+        elif is_timed:
+            revised.append(item._replace(due_us=free_us[item.node]))
+    return revised
 
 
 def _is_blocked(simulation: Simulation) -> bool:

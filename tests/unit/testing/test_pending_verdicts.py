@@ -217,3 +217,16 @@ def test_a_flawed_laggard_is_to_blame_if_a_rule_drops_only_its_votes():
     c.run_for("60s")
     [liveness] = [check for check in c.result().checks if check.name == "liveness"]
     assert any("r3 waited until the end" in finding.what for finding in liveness.findings)
+
+
+def test_a_result_that_its_client_is_processing_after_settle_is_pending_only_for_a_limit(cluster):
+    c = cluster()
+    c.fault("slow node=dealer-a factor=1000")  # so that settle() looks while the client is busy
+    c.submit("a", client="dealer-a")
+    c.settle()
+    assert c.final == ()
+    assert verdict(c) == ("silent", "")
+    with pytest.warns(Advice, match=r'open at dealer-a. Call run_for\("1s"\)'):
+        c.check("longest outage <= 60s")
+    c.run_for("1s")
+    assert c.final == ("a",)
