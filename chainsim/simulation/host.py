@@ -145,6 +145,10 @@ class SimHost(Processor):
             return self.user.waits
         return self.ingress.owns or bool(self.node.outstanding)  # type: ignore[attr-defined]
 
+    def is_barred_from_booting(self) -> bool:
+        """Whether this is a stopped validator that would halt at boot, having lost its vote log."""
+        return self.node is None and self._lost_its_key() and bool(self.disk.peek().forgotten)
+
     def _lost_its_key(self) -> bool:
         """Whether a validator that lost its disk has thereby lost its only voting key."""
         return self.kind == "validator" and (self.keys is None or not self.keys.survives_amnesia())

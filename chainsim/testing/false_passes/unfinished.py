@@ -26,6 +26,8 @@ from chainsim.simulation.status import awaits_election
 from chainsim.simulation.world import World
 from chainsim.support.advisories import Advice, Inconclusive, issue_advisory
 from chainsim.support.text.prose import first_few, join_with_and
+from chainsim.trace.inability import Inability
+from chainsim.trace.quorums import can_decide
 from scenarios.faults import Fault
 from scenarios.tables.expect_spec import Expect
 from scenarios.values.client_ids import party_of
@@ -42,6 +44,8 @@ _CLAUSES: Final = {
 """The warning's clause for each kind of outstanding event; ``{}`` takes the nodes. A *variant* is a
 user's modification of the protocol, which may hold messages back."""
 _ONLY_SAFETY: Final = 'Or judge only safety with check("safety")'
+_LASTING: Final = (Inability.SILENT, Inability.HALTED, Inability.KEY_LOST)
+"""The reasons for not voting that neither ``heal()`` nor ``restart()`` ends."""
 _SETTLING_US: Final = 60 * SECOND_US
 """The default time limit of ``settle()``."""
 
@@ -66,7 +70,7 @@ def warn_if_unfinished(
     is_timed = has_limit or bool(expect.metric) or expect.within is not None
     pending = _with_arrived_results(pending, world, is_timed=is_timed)
     if pending:
-        remedy = _remedy(pending, world, recording)
+        remedy = _lasting_loss(pending, simulation) or _remedy(pending, world, recording)
         text = f"check() passes, but the run is not finished: {_worded(pending)}. {remedy}"
         # Users configure ``Inconclusive`` as an error. So that their passing tests keep passing,
         # only an outstanding fault or request gets it, and the rest get the milder ``Advice``.
@@ -177,6 +181,24 @@ def _worded(pending: Sequence[Pending]) -> str:
         if nodes := [party_of(item.node) for item in pending if item.awaited is awaited]:
             clauses.append(clause.format(join_with_and(first_few(nodes))))
     return join_with_and(clauses)
+
+
+def _lasting_loss(pending: Sequence[Pending], simulation: Simulation) -> str:
+    """Return the warning's advice if too many validators can never vote again; otherwise ""."""
+    if Pending(Awaited.FAULT) in pending:
+        return ""  # a silence may still end, or a key be replaced
+    voting = simulation.measurement.service.voting
+    reasons = {}
+    for host in simulation.world.validators:
+        is_periodic = any(map(_is_endless, voting.faults_of(host.id)))
+        if host.id in voting.committee and host.is_barred_from_booting():
+            reasons[host.id] = "has lost its vote log"
+        elif voting.out.get(host.id) in _LASTING and not is_periodic:
+            reasons[host.id] = f"is {voting.out[host.id].words}"
+    if can_decide(voting.committee, set(voting.committee.ids).difference(reasons)):
+        return ""
+    causes = join_with_and(first_few(f"{node} {reason}" for node, reason in reasons.items()))
+    return f"Neither heal() nor restart() helps, because {causes}. Let the faults spare a quorum"
 
 
 def _remedy(pending: Sequence[Pending], world: World, recording: Recording) -> str:

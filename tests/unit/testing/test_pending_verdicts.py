@@ -230,3 +230,31 @@ def test_a_result_that_its_client_is_processing_after_settle_is_pending_only_for
         c.check("longest outage <= 60s")
     c.run_for("1s")
     assert c.final == ("a",)
+
+
+@pytest.mark.parametrize(
+    ("fault", "reason"),
+    [
+        ("crash node=r2 mode=amnesia", "r2 has lost its vote log"),
+        ("byzantine node=r2 behaviour=silent", "r2 is silent"),
+    ],
+)
+def test_the_advice_names_no_call_if_the_quorum_is_lost_for_good(fault, reason):
+    c = after_one_request()
+    c.crash("r1", mode="amnesia")
+    c.fault(fault)
+    words = advice(c, Advice, f"because r1 has lost its vote log and {reason}")
+    assert "Call" not in words
+    c.heal()
+    c.restart("r1", "r2")
+    c.run_for("5s")
+    assert advice(c, Advice, "lack a quorum") == words
+
+
+@pytest.mark.parametrize("fields", [{}, {"mode": "amnesia", "rejoins": True}])
+def test_the_advice_names_heal_if_enough_validators_can_return(fields):
+    c = after_one_request()
+    c.crash("r1", mode="amnesia")
+    c.crash("r2", **fields)
+    follow(c, advice(c, Advice, r"call heal\(\)"))
+    assert verdict(c) == ("silent", "")
