@@ -28,7 +28,7 @@ MAY_DIVIDE = {
     },
     "auction_outcome.py": {"_allotments"},
     "limit_use.py": {"stated_limit", "_measure_limit"},
-    "auction_report.py": {"_millions", "average_yield_pct"},
+    "auction_report.py": {"_in_millions", "average_yield_pct"},
 }
 """Functions whose ``/`` is of ``Decimal`` or ``Fraction``; read them before adding one."""
 
