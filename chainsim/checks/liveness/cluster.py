@@ -434,11 +434,18 @@ class ClusterState:
         self.connectivity.disqualified(record)
 
     def _on_recovery(self, record: records.Recovered) -> None:
-        """Follow a validator back to an earlier epoch, if a power cut erased its fetched state."""
+        """Note what a validator has lost in a crash."""
         state = self.validators.get(record.node)
-        if state is not None and record.epoch < state.epoch:
+        if state is None:
+            return
+        if record.epoch < state.epoch:  # a power cut has erased its fetched state
             state.epoch, state.view = record.epoch, state.last_views.get(record.epoch, 0)
             state.entered_us = None
+        # PBFT keeps its doublings only in memory. A variant may restore them, so ask the replica.
+        if state.timeouts.high and self.context.protocol.family == "pbft":
+            status = self.context.statuses().get(record.node)
+            if status and status.request_timeout_us == self.context.parameters.request_timeout_us:
+                state.timeouts.doublings_lost(record.at_us)
 
     def _on_impairments(self, record: records.Hindered) -> None:
         self._announce(record.at_us)

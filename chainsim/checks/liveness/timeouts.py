@@ -116,6 +116,13 @@ class TimeoutRange:
         """After a boot or in a new epoch, the validator may use the configured time-outs again."""
         self.low = self._low_floor = 0
 
+    def doublings_lost(self, at_us: int) -> None:
+        """Note that a new process has started with the configured time-outs. The expiries of
+        earlier processes must not add up, or repeated crashes would excuse a stall of years."""
+        self.high = 0
+        self._before_full = None
+        self._record_max_timeout(at_us)
+
     def _min_doublings(self, took_us: int) -> int:
         """The fewest doublings that leave enough time for a block that took ``took_us``."""
         needed_us = self._parameters.block_interval_us + STEPS * took_us

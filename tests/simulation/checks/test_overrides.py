@@ -17,7 +17,7 @@ from chainsim.explore.sweep.strategies import drawn
 from chainsim.testing import cluster
 from consensus.common.catch_up import STATUS
 from consensus.effects import Broadcast, Send, SetTimer
-from consensus.events import Receive, TimerFired
+from consensus.events import Boot, Receive, TimerFired
 from consensus.messages import Checkpoint, Request, Statement
 from consensus.pbft.replica import Replica as Pbft
 from consensus.qbft.replica import Replica as Qbft
@@ -498,3 +498,45 @@ def test_a_later_fault_does_not_erase_harm_that_the_run_has_shown(monkeypatch, f
     c.fault(fault)
     c.run_for("5s")
     assert lapses(c)["r1"].endswith("the others completed at least 2 blocks without it")
+
+
+def categories(c):
+    return {finding.category for check in c.result().checks for finding in check.findings}
+
+
+def test_time_outs_that_crashes_have_reset_do_not_excuse_a_later_stall(monkeypatch):
+    monkeypatch.setattr(Overriding, "PLAN", (withholds, "checkpoint", ""))
+    c = cluster(4, protocol=PbftVariant)
+    c.fault("crash nodes=r1,r2 for=1s every=5s until=60s")
+    for number in range(14):
+        c.submit(f"a{number}")
+        c.run_for("300ms")
+    c.run_for("120s")
+    assert Failure.LIVELOCK in categories(c)
+
+
+class RestoresTimeouts(PbftVariant):
+    """Derives its back-off from the view that it has stored."""
+
+    DECLARATION = Pbft.DECLARATION
+
+    def handle(self, event):
+        effects = super().handle(event)
+        if isinstance(event, Boot):
+            self.core.timeouts.doublings = self.view
+        return effects
+
+
+def test_time_outs_that_a_variant_restores_after_a_crash_still_extend_the_bound():
+    c = cluster(4, protocol=RestoresTimeouts)
+    with c.drop("new-view"):
+        c.change_view()
+        c.submit("a")
+        c.run_for("120s")
+        c.crash("r0", "r1", "r2", "r3")
+        c.restart("r0", "r1", "r2", "r3")
+        c.run_for("5s")
+        c.crash(f"r{c.views['r0'] % 4}")  # the leader of the view that all are waiting for
+    c.run_for("30s")
+    assert "a" not in c.final
+    assert categories(c) == set()
