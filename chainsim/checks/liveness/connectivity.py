@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 from chainsim.trace.inability import Inability
 from chainsim.trace.quorums import outside, unbridged
 from chainsim.trace.records import Disqualified, Hindered, NodeChanged
+from consensus.messages import Reply
 from consensus.types import Committee, NodeId, View
 from nodes.chain_spec import Clients
 
@@ -107,7 +108,13 @@ class Connectivity:
 
     def impairments_changed(self, record: Hindered) -> None:
         slow = frozenset(record.machines)
-        impaired = frozenset(starmap(_link_key, record.lines))
+        # A fault on replies may list all links of their sender, but replies go only to clients.
+        unaffected = {
+            (sender, to)
+            for sender, to, types in record.selective
+            if set(types) == {Reply.TYPE} and to not in self._clients
+        }
+        impaired = frozenset(_link_key(*link) for link in record.lines if link not in unaffected)
         for node in slow ^ self._slow:
             self._node_since[node] = self.changed_us = record.at_us
         for link in impaired ^ self._impaired:

@@ -200,7 +200,9 @@ class Harm:
         for quorum in connectivity.quorums():
             since_us = connectivity.connected_since(node, quorum)
             if since_us is not None:
-                conditions = self._cluster.bounds.conditions(quorum.members | {node}, since_us)
+                # Losses on the links of clients keep no validator from taking part.
+                nodes = quorum.members | {node}
+                conditions = self._cluster.bounds.conditions(nodes, since_us, shared=True)
                 if conditions.delivery_ppm == PPM:
                     return since_us
         return None

@@ -250,7 +250,8 @@ class Participation(ClusterCheck):
         cluster, start_us = self.cluster, max(since_us, able_us, self._newest_us)
         start_us = max(start_us, cluster.validators[node].catching_up.step_us)
         nodes = cluster.connectivity.quorums()[-1].members | {node}
-        conditions = cluster.bounds.conditions(nodes, start_us)
+        # Losses and delays on the links of clients keep no validator from voting.
+        conditions = cluster.bounds.conditions(nodes, start_us, shared=True)
         return Deadline(start_us, start_us + cluster.bounds.rejoin_us(conditions))
 
     def _behind(self, nodes: Mapping[NodeId, NodeStatus]) -> Iterator[tuple[NodeId, Deadline]]:

@@ -540,3 +540,17 @@ def test_time_outs_that_a_variant_restores_after_a_crash_still_extend_the_bound(
     c.run_for("30s")
     assert "a" not in c.final
     assert categories(c) == set()
+
+
+@pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
+@pytest.mark.parametrize(
+    "fault", ["mangle type=reply from=r3 drop=true", "link from=r3 to=dealer-a loss=50%"]
+)
+def test_lost_replies_do_not_excuse_missing_votes(monkeypatch, protocol, fault):
+    monkeypatch.setattr(Overriding, "PLAN", (withholds, "commit", "r3"))
+    c = cluster(4, protocol=protocol)
+    c.fault(fault)
+    for label in "abcdefgh":
+        pay(c, label)
+    assert lapses(c)["r3"].endswith("blocks without it")
+    assert Failure.MUTE in categories(c)
