@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Final
 
-from chainsim.checks.base import Check
+from chainsim.checks.base import Check, Finding
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.checks.liveness.bounds import Bounds
 from chainsim.checks.liveness.catching_up import PIECES_FETCHED, CatchingUp
@@ -124,6 +124,9 @@ class ClusterState:
         self.censors_of: Callable[[NodeId, int], dict[NodeId, int]] = lambda _client, _number: {}
         """Maps (client, request number) to the nodes that censor that request, each with the index
         of its fault. It is used only to word explanations."""
+        self.omissions: Callable[[], Iterable[Finding]] = tuple
+        """Lists the messages that a user's variant has been discarding or withholding, harmful or
+        not (``overrides.py``). It is used only to word explanations."""
         self.strangers: Final[set[NodeId]] = set()
         """The new nodes that have never been validators. Their peers needn't send them blocks."""
         context.roster.on_join.append(self.strangers.add)

@@ -60,6 +60,7 @@ class Overrides(LivenessRules):
         """When each validator last had an event, and so a chance to clear its omissions."""
         self._harm: Final = Harm(cluster)
         cluster.before_block.append(self._on_block)
+        cluster.omissions = self._old_findings
 
     def listen(self, recorder: Recorder) -> None:
         recorder.subscribe(VariantHandled, self._on_handled)
@@ -67,7 +68,7 @@ class Overrides(LivenessRules):
     def at_end(self, end: RunEnd) -> list[Finding]:
         return [
             replace(finding, what=f"{finding.what}; {harm}")
-            for finding, harm in self._old_omissions()
+            for finding, harm in self._judge_omissions()
             if harm
         ]
 
@@ -84,18 +85,25 @@ class Overrides(LivenessRules):
                 yield Pending(Awaited.MESSAGE, node, max(due_us, end.at_us) + interval_us)
 
     def harmless(self) -> list[Finding]:
-        return [finding for finding, harm in self._old_omissions() if not harm]
+        return [finding for finding, harm in self._judge_omissions() if not harm]
 
-    def _old_omissions(self) -> Iterator[tuple[Finding, str]]:
-        """Yield each omission that has outlasted the grace period, with its harm, if any."""
+    def _old_omissions(self) -> Iterator[Omission]:
+        """Yield each omission that has outlasted the grace period."""
         for omission in self._omissions.values():
             finding = omission.finding
-            last_us = self._last_us[finding.node]
-            if finding.at_us + self._harm.grace_us < last_us:
-                harm = self._harm.describe(omission, last_us)
-                if not harm and self._context.fails_harmless_omissions:
-                    harm = 'as_release = "0.17.0" makes that a violation even without harm'
-                yield finding, harm
+            if finding.at_us + self._harm.grace_us < self._last_us[finding.node]:
+                yield omission
+
+    def _old_findings(self) -> list[Finding]:
+        return [omission.finding for omission in self._old_omissions()]
+
+    def _judge_omissions(self) -> Iterator[tuple[Finding, str]]:
+        """Yield the finding of each old omission, with its harm, if any."""
+        for omission in self._old_omissions():
+            harm = self._harm.describe(omission, self._last_us[omission.finding.node])
+            if not harm and self._context.fails_harmless_omissions:
+                harm = 'as_release = "0.17.0" makes that a violation even without harm'
+            yield omission.finding, harm
 
     def _on_block(self, record: Executed) -> None:
         for omission in self._omissions.values():

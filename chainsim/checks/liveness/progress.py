@@ -28,7 +28,7 @@ from chainsim.checks.liveness.bounds import STEPS
 from chainsim.checks.liveness.causes import Wait
 from chainsim.checks.liveness.cluster import ClusterCheck, ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
-from chainsim.checks.liveness.diagnosis import Failure, Observation
+from chainsim.checks.liveness.diagnosis import Failure, Observation, group_findings
 from chainsim.checks.liveness.observers import ObserverProgress
 from chainsim.checks.liveness.profiles import liveness_profile_of
 from chainsim.checks.liveness.single_source_catch_up import BY_BLOCKS, BY_STATE
@@ -487,11 +487,7 @@ class Liveness(ClusterCheck):
 
     def _advice(self) -> tuple[str, ...]:
         """Describe each kind of harmless departure from the rules, with its validators."""
-        nodes: dict[str, list[NodeId]] = {}
-        for rules in self._rules:
-            for finding in rules.harmless():
-                nodes.setdefault(finding.what, []).append(finding.node)
-        return tuple(f"{names(sorted(nodes[what]))} {what}" for what in nodes)
+        return group_findings(finding for rules in self._rules for finding in rules.harmless())
 
     def empty(self) -> str:
         """The reason why the check has no verdict; empty if it has one."""

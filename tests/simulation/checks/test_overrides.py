@@ -554,3 +554,17 @@ def test_lost_replies_do_not_excuse_missing_votes(monkeypatch, protocol, fault):
         pay(c, label)
     assert lapses(c)["r3"].endswith("blocks without it")
     assert Failure.MUTE in categories(c)
+
+
+@pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
+@pytest.mark.parametrize("kind", ["commit", "status"])
+def test_stall_names_the_messages_that_validators_discard(monkeypatch, protocol, kind):
+    monkeypatch.setattr(Overriding, "PLAN", (discards, kind, ""))
+    c = cluster(4, protocol=protocol)
+    with c.isolate("r3"):
+        pay(c, "a")
+    c.run_for("60s")
+    (liveness,) = (check for check in c.result().checks if check.name == "liveness")
+    stall = liveness.findings[0].stall
+    assert f"r0, r1, r2, r3 held back or discarded a {kind.upper()}" in stall.activity
+    assert stall.cause == "unknown"  # no run has shown that the omission is the cause
