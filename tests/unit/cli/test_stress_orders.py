@@ -81,6 +81,14 @@ def test_an_outage_that_ends_while_an_order_is_in_force_is_tried(chainsim, tmp_p
 
 
 @pytest.mark.slow
+def test_an_order_that_is_due_before_the_opening_is_delayed_too(chainsim, tmp_path):
+    steps = [(1500, {"freeze": "alder"}), (2100, PAYMENT)]
+    options = ("--targets", "cb", "--set", "calendar.hours=00:30-01:30")
+    printed = stressed(chainsim, tmp_path, steps, *options)
+    assert "In the worst tested case, 5.00 EUR escaped an authority's order." in printed
+
+
+@pytest.mark.slow
 def test_a_maximum_is_an_estimate_if_any_of_its_outages_is_one(chainsim, tmp_path):
     # Birch's worst outage meets the order and runs in full, but its later ones are screened.
     back = {"pay": "2 EUR", "from": "birch", "to": "alder"}

@@ -95,10 +95,11 @@ def instructions_of(plan: Iterable[Submission], valuation: Valuation) -> list[In
 
 
 class Timing:
-    """The times at which an outage may start: in opening hours, and by ``latest_us``."""
+    """The times at which an outage may start: by ``latest_us``, and as a rule in opening hours."""
 
     def __init__(self, market: Scenario, latest_us: int) -> None:
         self._clock: Final = clock_of(market)
+        self._latest_us: Final = latest_us
         self._periods: Final = list(open_periods(market, 0, latest_us + 1))
         self._openings_us: Final = [from_us for from_us, _ in self._periods]
         self.closes_us: Final = [close_us for _, close_us in closes(market)]
@@ -108,12 +109,19 @@ class Timing:
         begun = bisect_right(self._openings_us, at_us)
         if not begun:
             return None
-        opening_us, until_us = self._periods[begun - 1]
+        return self._before_within(self._periods[begun - 1], at_us, length_us)
+
+    def before_at_any_hour(self, at_us: int, length_us: int) -> int | None:
+        """Like ``before``, but the outage may also start while the market is closed."""
+        return self._before_within((0, self._latest_us + 1), at_us, length_us)
+
+    def _before_within(self, period: tuple[int, int], at_us: int, length_us: int) -> int | None:
+        from_us, until_us = period
         # Prefer to start strictly before ``at_us``, which is easier to understand in a report. But
         # start exactly then if the outage only just reaches the close from there.
         last_us = at_us if at_us + length_us in self.closes_us else at_us - 1
         last_us = min(last_us, until_us - 1)
-        start_us = max(opening_us, self._floor_to_second_us(last_us))
+        start_us = max(from_us, self._floor_to_second_us(last_us))
         return start_us if at_us < start_us + length_us else None
 
     def ending_before(self, deadline_us: int, length_us: int) -> int | None:

@@ -319,7 +319,8 @@ class _Search:
         order most, and only a full run shows what settles that the order should have blocked."""
         for party, due_us in self._orders:
             if party in unserved:
-                start_us = self._timing.before(due_us, max(unserved[party])[1])
+                # An order may be due while the market is closed, and be delayed past its opening.
+                start_us = self._timing.before_at_any_hour(due_us, max(unserved[party])[1])
                 if start_us is not None:
                     yield start_us
 
