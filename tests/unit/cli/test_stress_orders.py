@@ -89,6 +89,15 @@ def test_an_order_that_is_due_before_the_opening_is_delayed_too(chainsim, tmp_pa
 
 
 @pytest.mark.slow
+def test_a_blocked_payment_is_delayed_past_the_lifting_whatever_ranks_the_test(chainsim, tmp_path):
+    # The outage that holds up most is a later one, and no regular start covers the first payment.
+    steps = [(900, {"freeze": "alder"}), (2000, PAYMENT), (3000, {"unfreeze": "alder"})]
+    steps.append((4500, PAYMENT | {"pay": "9 EUR"}))
+    printed = stressed(chainsim, tmp_path, steps, "--targets", "alder")
+    assert "In the worst tested case, 5.00 EUR escaped an authority's order." in printed
+
+
+@pytest.mark.slow
 def test_a_maximum_is_an_estimate_if_any_of_its_outages_is_one(chainsim, tmp_path):
     # Birch's worst outage meets the order and runs in full, but its later ones are screened.
     back = {"pay": "2 EUR", "from": "birch", "to": "alder"}

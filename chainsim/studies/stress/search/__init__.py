@@ -16,8 +16,10 @@ the same first transaction, but ends sooner.
   market's business, all that a budget allows.
 - ``added_outages`` screens them, and adds the worst to the test.
 
-Neither a sketch nor screening sees what slips past a delayed order of an authority, such as a
-freeze. So the start just before such an order is always added.
+Neither a sketch nor screening can be trusted on what slips past a delayed order of an authority,
+such as a freeze. So the start just before such an order is always added, even outside opening
+hours. So is each target's start with the largest estimated escape, such as one that delays a
+blocked payment until the order is lifted.
 
 A target is *beyond the budget* if a start was not reliably tried, or could meet an order. The
 search can miss a target's worst start. ``make acceptance AREA=worst-starts`` measures by how much:

@@ -32,7 +32,7 @@ from chainsim.studies.stress.screening.rows import Screening, Screenings
 from chainsim.studies.stress.search.worst import Finalists, Pick, choose_finalists
 from chainsim.studies.stress.selection import group_by_target, quoted
 from scenarios.faults import Fault
-from scenarios.tables.metrics import MONEY_FIGURES
+from scenarios.tables.metrics import ESCAPED, MONEY_FIGURES
 
 
 class OutageSearch:
@@ -171,8 +171,12 @@ class OutageSearch:
         """Rank the screened finalists, keyed by index, and return the winners' picks."""
         pick_of = {_label(number): pick for number, pick in enumerate(shortlist.to_screen)}
         outages = {label: PlannedOutage(target=target) for label, (target, _) in pick_of.items()}
-        ranking = Ranking(self._figure, [rows[number] for number in sorted(rows)], outages=outages)
-        return [pick_of[row.point] for row in _winning_rows(ranking, shortlist.rivals)]
+        finalists = [rows[number] for number in sorted(rows)]
+        ranking = Ranking(self._figure, finalists, outages=outages)
+        winners = list(_winning_rows(ranking, shortlist.rivals))
+        # The report warns of the most value that escapes an order, whichever figure ranks it.
+        winners += _largest_escapes(Ranking(ESCAPED, finalists, outages=outages))
+        return [pick_of[row.point] for row in winners]
 
 
 def _label(number: int) -> Point:
@@ -193,3 +197,11 @@ def _winning_rows(ranking: Ranking, counts: Mapping[Target, int]) -> Iterator[Ru
             winners.append(quoted(ranking, worst_first, asset).failure)
         winners += quoted(ranking, ranking.rows, asset)
         yield from filter(None, winners)
+
+
+def _largest_escapes(by_escape: Ranking) -> Iterator[RunRow]:
+    """Yield the run of each target in which most value escapes an order, if any does."""
+    for asset in by_escape.assets[:MAX_ASSETS]:
+        for largest, *_ in group_by_target(by_escape, by_escape.orders[asset]):
+            if by_escape.value(largest, asset):
+                yield largest
