@@ -201,6 +201,11 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
         """Whether a step overtook a delayed order, or was made to wait for it and then blocked."""
         return bool(self.blocked) and not self.is_expected
 
+    @property
+    def overtook_order(self) -> bool:
+        """Whether a payment or a change of custodian took effect while an order was overdue."""
+        return self.blocked in ("overtook", "moved")
+
 
 class OpenRequest(msgspec.Struct, frozen=True):
     """A request that was sent, and how long it had waited for a result when the run ended."""

@@ -3,6 +3,7 @@
 import pytest
 
 import chainsim
+from chainsim.report.wording.summary.overview import overview_of
 
 pytestmark = pytest.mark.slow
 
@@ -41,7 +42,9 @@ def test_a_met_limit_names_what_escaped_outside_its_figure(frozen, step, left_ou
 
 
 def test_a_move_that_outruns_a_freeze_is_a_concern_of_the_verdict():
-    assert "untested-order" in run("gulf-fund/cash", MOVE).summary.outcome.concerns
+    summary = run("gulf-fund/cash", MOVE).summary
+    assert "untested-order" in summary.outcome.concerns
+    assert "overtook an authority's order: a move took holdings" in overview_of(summary).opening
 
 
 def test_a_payment_from_an_account_that_a_move_never_opened_names_its_owner():

@@ -128,6 +128,12 @@ def test_a_payment_ahead_of_a_delayed_freeze_is_told_without_a_comparison(payer,
         == is_ahead
     )
     assert ("undisturbed measures what escaped" in text_of(result)) == is_ahead
+    overtaken = "transaction overtook an authority's order"
+    assert opening_of(result).startswith(f"A {overtaken}: bob still paid when") == is_ahead
+    assert result_line(result.summary).startswith(f"no violation found, but a {overtaken}") == (
+        is_ahead
+    )
+    assert result.summary.exit_code == 0
 
 
 def test_licences_and_seats_are_told_in_order_of_time():

@@ -40,6 +40,8 @@ UNTESTED: Final = "met no request and caused no outage"
 UNTESTED_LIMIT: Final = "no fault put it to the test"
 """Describes a scenario's limit on outages that held only because all faults were untested."""
 
+OVERTAKEN: Final = "a transaction overtook an authority's order"
+
 MAX_REASONS: Final = 2
 """The summary's last line gives at most this many reasons why faults did nothing."""
 
@@ -47,7 +49,9 @@ MAX_REASONS: Final = 2
 class Phrase(NamedTuple):
     """The text on one concern. Callers use its ``topic`` to avoid reporting a concern twice."""
 
-    topic: Concern | Literal["alarm", "default", "blocked", "money", "stranded", "repair"]
+    topic: (
+        Concern | Literal["alarm", "default", "overtaken", "blocked", "money", "stranded", "repair"]
+    )
     text: str
     setbacks: Sequence[Setback] = ()
     """The groups of failed or late settlements whose cause the text already gives."""
@@ -109,6 +113,13 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             yield Phrase(concern, f"untested: {faults} ({kinds}) {UNTESTED}")
         elif concern == "stuck":
             yield Phrase(concern, "not every honest validator decided a new index after the steps")
+
+
+def has_unmeasured_overtaking(summary: RunSummary) -> bool:
+    """Whether a transaction overtook an order, but the run has no escaped value to report. The
+    overtaking is then as serious as an escape, whose amount only is unknown."""
+    step = summary.held_back
+    return step is not None and step.overtook_order and not summary.money.escapes
 
 
 def unmet(run: RunResult | RunSummary) -> Phrase:

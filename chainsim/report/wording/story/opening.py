@@ -20,7 +20,13 @@ from typing import Final
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import format_moment
 from chainsim.report.wording.network.permissions import stranded_by_faults
-from chainsim.report.wording.outcome.concerns import Phrase, business_wait, concerns
+from chainsim.report.wording.outcome.concerns import (
+    OVERTAKEN,
+    Phrase,
+    business_wait,
+    concerns,
+    has_unmeasured_overtaking,
+)
 from chainsim.report.wording.outcome.harms import with_branch_prefix
 from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.outcome.steps import step_clauses
@@ -38,7 +44,7 @@ from chainsim.support.text.prose import first_few, format_times, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 
 MAX_SENTENCES: Final = 2
-_FAILURES: Final = ("escaped", "failed", "late", "blocked", "open", "unmet")
+_FAILURES: Final = ("escaped", "overtaken", "failed", "late", "blocked", "open", "unmet")
 """The topics on which something failed, as opposed to mere warnings."""
 
 
@@ -62,7 +68,7 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
 
 
 def _worst_concerns(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
-    losses = _loss_phrases(summary, story)
+    losses = _loss_phrases(summary, story, names)
     candidates = [*losses, *_other_concerns(summary, story, names)]
     phrases = losses or candidates[:1]
     if losses and all(loss.topic != "failed" for loss in losses):
@@ -102,7 +108,7 @@ def _cut_to_size(required: list[Phrase], phrases: list[Phrase], story: Story) ->
     return required + phrases[:room]
 
 
-def _loss_phrases(summary: RunSummary, story: Story) -> list[Phrase]:
+def _loss_phrases(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
     """Returns a phrase for each kind of loss: value that escaped an authority's order (such as a
     freeze that a fault delayed), settlements that failed, and settlements that were late.
 
@@ -124,6 +130,9 @@ def _loss_phrases(summary: RunSummary, story: Story) -> list[Phrase]:
             else next(cost.escape_clauses(story))
         )
         add(Phrase("escaped", clause), money.escapes)
+    if has_unmeasured_overtaking(summary):
+        overtaking = next(cost.held_back_clauses(summary, names))
+        losses.append((False, False, Phrase("overtaken", f"{OVERTAKEN}: {overtaking}")))
     topics = story.outcome.concerns
     is_only_default = wording.defaulted_phrase(money) and wording.is_only_default(money)
     if ("unpaid" in topics or "failed" in topics) and not is_only_default:

@@ -6,11 +6,11 @@ An example is "no violation found, but 2 settlements came late". Such a reason t
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, get_args
 
 from chainsim.report.wording.network.quorum import quorum_verdict
 from chainsim.report.wording.outcome.alarms import violations
-from chainsim.report.wording.outcome.concerns import concerns
+from chainsim.report.wording.outcome.concerns import OVERTAKEN, concerns, has_unmeasured_overtaking
 from chainsim.report.wording.outcome.harms import issuer_default_phrases
 from chainsim.report.wording.outcome.recovery import interruptions
 from chainsim.report.wording.outcome.verdict import counted, failed_expectation, result_phrase
@@ -94,4 +94,9 @@ def _reasons(summary: RunSummary, topics: tuple[Concern, ...]) -> list[str]:
         "doubt": next(doubts, ""),
         "untested": plural(len(untested_faults(summary)), "fault"),
     }
-    return list(dict.fromkeys(REASONS[topic].format_map(values) for topic in topics))
+    reasons = {topic: REASONS[topic].format_map(values) for topic in topics}
+    if has_unmeasured_overtaking(summary):
+        # Say what the run did see, and rank it like an escape.
+        del reasons["untested-order"]
+        reasons["escaped"] = OVERTAKEN
+    return list(dict.fromkeys(reasons[topic] for topic in get_args(Concern) if topic in reasons))
