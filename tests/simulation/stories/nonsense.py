@@ -51,7 +51,7 @@ class Scrambler(ast.NodeTransformer):
                 return node
             case ast.AnnAssign(ast.Name(name)) if name.isupper() and name in self.kept:
                 return node
-            case ast.Call(ast.Name("types_with") | ast.Attribute(attr="types_with")):
+            case ast.Call(ast.Name("types_with_trait") | ast.Attribute(attr="types_with_trait")):
                 return node  # its argument is a member of a ``Literal`` of the ledger
             case ast.JoinedStr(parts):
                 words = [part for part in parts if isinstance(part, ast.Constant)]
