@@ -165,6 +165,8 @@ class RequestLog:
         """The steps that met an absent client, skipped or not, each with that client."""
         self.probes: Final[list[RequestRow]] = []
         """The central bank's tests of the network, which are not among ``rows``."""
+        self.clean_ups: Final[list[RequestRow]] = []
+        """The requests among ``rows`` that undo part of a failed verb."""
         self.batches: Final[dict[Digest, Agreement]] = {}
         self.copies: Final[set[Position]] = set()
         """The positions of surplus receipts, of requests that were decided more than once."""
@@ -215,6 +217,10 @@ class RequestLog:
         row = self._by_digest.get(request)
         return None if row is None else row.step
 
+    def stops(self) -> dict[int | None, str]:
+        """Step -> error code, where a verb ended for a reason other than the ledger's refusal."""
+        return {step: drop.code for step, drop in self.dropped.items() if drop.is_cause}
+
     def planned_us(self, request: Digest) -> int | None:
         """The time for which the scenario planned ``request``, if it did."""
         row = self._by_digest.get(request)
@@ -226,6 +232,7 @@ class RequestLog:
         row = RequestRow(client, ticket, due_us, record.at_us, waited_for=waited_for(record))
         if record.cleans_up is not msgspec.UNSET:
             row.cleans_up = record.cleans_up
+            self.clean_ups.append(row)
         if record.is_probe:
             self.probes.append(row)
         else:

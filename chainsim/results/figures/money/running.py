@@ -84,7 +84,14 @@ class RunningTable:
         set_starts(rows, (), self._log.seated_us, Spans(), self._settlements.tolerance_us)
         steps = {n: verbs.get(n) or self._step(n) for n in sorted(self._current)}
         planned = list(steps.values())
-        requests = replace(self._requests, rows=planned, planned=planned, end_us=now_us)
+        # Without its clean-up, the deal of a failed verb would look cancelled by choice.
+        requests = replace(
+            self._requests,
+            rows=[*planned, *self._log.clean_ups],
+            planned=planned,
+            stops=self._log.stops(),
+            end_us=now_us,
+        )
         table = self._settlements.read(requests, is_idle=False, ended=self._ended)
         # Move the payments that have just finished out of the table, and into the totals.
         finished = [row for row in table.rows if _is_finished(row)]

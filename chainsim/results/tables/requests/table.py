@@ -344,7 +344,7 @@ def read_requests(
         planned=planned,
         deferred=dict(log.deferred),
         absent=dict(log.absent),
-        stops={n: drop.code for n, drop in log.dropped.items() if drop.is_cause},
+        stops=log.stops(),
         stopped_us={n: drop.at_us for n, drop in log.dropped.items() if drop.is_cause},
         seats=dict(log.seats),
         leftovers={lane.step: lane.leftovers for lane in log.lanes},

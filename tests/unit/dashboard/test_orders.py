@@ -1,0 +1,42 @@
+"""The opening view tells what authorities' orders, such as a freeze, do to money."""
+
+import pytest
+
+from scenarios.loader import load_text
+from scenarios.schema import Scenario
+from tests.unit.dashboard.support import FAST, finish, paused
+
+pytestmark = pytest.mark.slow
+
+SECOND_US = 1_000_000
+ORDERS = """
+schema = 6
+name = "orders"
+extends = "programme"
+replace = ["workload", "expect"]
+duration = "3m"
+steps = [
+  { at = "5s", pay = "1m USD", from = "bank-b", to = "bank-a" },
+  { at = "20s", pay = "10m USD", from = "bank-a", to = "bank-b" },
+  { at = "30s", suspend = "exchange-a" },
+  { at = "40s", sell = "5m USD BOND", from = "bank-a", to = "gulf-fund", for = "5m USD", expect_code = "any" },
+  { at = "50s", freeze = "bank-b", by = "regulator" },
+  { at = "60s", pay = "20m USD", from = "bank-b", to = "bank-a", expect_code = "any" },
+  { at = "100s", license = "exchange-a" },
+  { at = "110s", unfreeze = "bank-b", by = "regulator" },
+  { at = "120s", pay = "2m USD", from = "bank-a", to = "bank-b" },
+]
+"""  # noqa: E501
+"""Without faults, a suspension blocks the sale of 5 million, and a freeze the payment of 20."""
+
+
+def with_crash(nodes: str, from_s: int, until_s: int, *overrides: str) -> Scenario:
+    fault = f'kind = "crash", nodes = {nodes.split()}, at = "{from_s}s", until = "{until_s}s"'
+    return load_text(f"{ORDERS}faults = [{{ {fault} }}]", overrides=(*FAST, *overrides))
+
+
+def test_sale_that_is_refused_and_then_cancelled_counts_as_failed_before_the_run_ends() -> None:
+    app = paused(with_crash("exchange-a exchange-b", 15, 70), 75 * SECOND_US)
+    (line,) = app.scene().market.money.totals
+    assert (line.failed.count, line.failed.value, line.due.value) == (2, 25e8, 36e8)
+    assert finish(app.run).money.totals[0].failed == line.failed
