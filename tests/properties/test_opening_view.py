@@ -23,7 +23,7 @@ TILES = {
     "network": r"(STARTING|HEALTHY|DEGRADED|STOPPED|FORKED); \S",
     "quorum": r"(\d+ SPARE|NO SPARE|LOST|NO LEADER); (\d+ [a-z ]+, need \d+|too few links)"
     r"|UNRELIABLE; (needs faulty votes|\d+ [a-z ]+, need \d+|too few links)",
-    "money": r"(SAFE|NOT SAFE|SHORTFALL); \S",
+    "money": r"(SAFE|NOT SAFE|SHORTFALL|ESCAPED); \S",
     "speed": r"(FLOWING|IDLE|WAITING|RESUMED|OVERLOADED|STALLED|ENDED); (wait \d|no request)",
 }
 TITLES = re.compile(

@@ -75,7 +75,7 @@ def _label(scene: Scene, item: Item) -> str:
     if item.is_under_way:
         return "due"
     if not item.rows:  # a step such as a bid is no settlement, so no total counts it
-        return "waiting"
+        return "overdue" if item.is_overdue else "waiting"
     return wording.LABELS[waiting_state(item, is_over=scene.mode == "OVER")]
 
 

@@ -86,7 +86,7 @@ def _harmed_obligation_rows(scene: Scene, limit: int) -> list[Row]:
         # While the run goes on, these may still settle. They are shown as overdue instead.
         harms -= {"unpaid", "unsold"}
         for item in market.held[:limit]:
-            if item.is_overdue:
+            if item.is_overdue and item.rows:
                 day = item.rows[0].due.date
                 due = span(f", due {day}" if day else "", "dim")
                 rows.append(row(span(f" ✗ {market_wording.subject(market, item)}", "bad"), due))

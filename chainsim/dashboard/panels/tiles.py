@@ -8,11 +8,13 @@ draws them. A *hue* is the name of a colour, such as ``warn``.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.dashboard.model import vitals
 from chainsim.dashboard.model.market.standing import State
+from chainsim.dashboard.model.market.wording import order_noun
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.model.vitals import Flow, Health
 from chainsim.dashboard.panels.lanes import LOOKS
@@ -20,6 +22,7 @@ from chainsim.dashboard.panels.rows import Row, fitting, row, rule, span, spread
 from chainsim.dashboard.sentences.health import causes, money_problems, result_reasons
 from chainsim.dashboard.sentences.situation import names_of, time_words, waited
 from chainsim.dashboard.sentences.wording import short_amount, short_wait, whole_amount
+from chainsim.results.values.money.totals import Sum
 from chainsim.results.values.window import may_hide_stop
 from chainsim.support.text.quantities import format_ppm_percent, plural
 
@@ -197,6 +200,12 @@ def _money_tile(scene: Scene) -> Tile:
         token = safety.short[0]
         backed = f"{format_ppm_percent(vitals.backed_ppm(token) or 0)} backed"
         return Tile("SHORTFALL", "fail", [f"{token.id} {backed}", backed], aside, "bad")
+    # Only a finished run that was compared with the run without faults has escapes.
+    if scene.info.has_assets and (escapes := scene.market.money.escapes):
+        sums = defaultdict[str, Sum](Sum)
+        for escape in escapes:
+            sums[escape.asset] += Sum(escape.count, escape.value)
+        return Tile("ESCAPED", "warn", _value_figures(scene, sums, "escaped"), aside, "warn")
     figures, style = _harm_figures(scene)
     if safety.halted and not style:
         halted = ", ".join(token.id for token in safety.halted)
@@ -205,27 +214,35 @@ def _money_tile(scene: Scene) -> Tile:
 
 
 def _harm_figures(scene: Scene) -> tuple[list[str], str]:
-    """Returns the money tile's figures and style, for overdue, waiting or failed settlements."""
+    """Returns the money tile's figures and style, for overdue orders of authorities, or for
+    overdue, waiting or failed settlements."""
     if not scene.info.has_assets:
         return ["no assets"], ""
     market, harms = scene.market, HARMS
+    # Overdue money comes first. The sentence below the tiles has room for both.
+    if (orders := market.overdue_orders) and not any(market.standing["overdue"].values()):
+        counted = f"{plural(len(orders), 'order')} overdue"
+        return [counted] if orders[1:] else [f"{order_noun(orders)} overdue", counted], "bad"
     if scene.mode == "OVER" and market.held:  # nothing can settle any more
         harms = {"failed": HARMS["failed"], "open": ("left open", "warn")}
     for state, (label, style) in harms.items():
         sums = {asset: part for asset, part in market.standing[state].items() if part}
         if sums:
-            count = sum(part.count for part in sums.values())
-            figures = [f"{plural(count, 'deal')} {label}"]
-            # Amounts are preferred to the count, unless the value of some settlement is unknown.
-            if not any(part.unknown for part in sums.values()):
-                units = scene.model.subjects.units
-                for format_amount in (whole_amount, short_amount):
-                    amounts = (
-                        format_amount(part.value, asset, units) for asset, part in sums.items()
-                    )
-                    figures.insert(0, f"{' + '.join(amounts)} {label}")
-            return figures, style
+            return _value_figures(scene, sums, label), style
     return ["nothing overdue"], ""
+
+
+def _value_figures(scene: Scene, sums: Mapping[str, Sum], label: str) -> list[str]:
+    """Returns ever shorter wordings of the value of some settlements, given for each asset."""
+    count = sum(part.count for part in sums.values())
+    figures = [f"{plural(count, 'deal')} {label}"]
+    # Amounts are preferred to the count, unless the value of some settlement is unknown.
+    if not any(part.unknown for part in sums.values()):
+        units = scene.model.subjects.units
+        for format_amount in (whole_amount, short_amount):
+            amounts = (format_amount(part.value, asset, units) for asset, part in sums.items())
+            figures.insert(0, f"{' + '.join(amounts)} {label}")
+    return figures
 
 
 def _speed_tile(scene: Scene) -> Tile:

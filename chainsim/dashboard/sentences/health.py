@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from chainsim.dashboard.model import vitals
 from chainsim.dashboard.model.lanes import LaneState, Waiter
 from chainsim.dashboard.model.market import parties
+from chainsim.dashboard.model.market.wording import order_noun
 from chainsim.dashboard.model.scene import Scene, Statement
 from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network_of, speed_health
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
@@ -118,6 +119,8 @@ def money_problems(scene: Scene) -> Iterator[str]:
     overdue = scene.market.standing["overdue"].values() if scene.info.has_assets else ()
     if count := sum(part.count for part in overdue):
         yield f"{plural(count, 'deal')} {'are' if count > 1 else 'is'} overdue"
+    if orders := scene.market.overdue_orders if scene.info.has_assets else ():
+        yield f"{plural(len(orders), order_noun(orders))} {'are' if orders[1:] else 'is'} overdue"
     yield from (f"{token.id} is halted" for token in safety.halted if token not in safety.short)
 
 

@@ -1,10 +1,22 @@
 """The opening view tells what authorities' orders, such as a freeze, do to money."""
 
+import re
+
 import pytest
 
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
-from tests.unit.dashboard.support import FAST, finish, paused
+from tests.unit.dashboard.support import (
+    FAST,
+    cause,
+    ended,
+    finish,
+    in_view,
+    paused,
+    screen,
+    tile,
+    until,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -40,3 +52,23 @@ def test_sale_that_is_refused_and_then_cancelled_counts_as_failed_before_the_run
     (line,) = app.scene().market.money.totals
     assert (line.failed.count, line.failed.value, line.due.value) == (2, 25e8, 36e8)
     assert finish(app.run).money.totals[0].failed == line.failed
+
+
+def test_money_tile_names_an_overdue_order_until_the_ledger_executes_it() -> None:
+    app = paused(with_crash("regulator.desk", 45, 115), 49 * SECOND_US)
+    assert "overdue" not in tile(screen(app, 80, 24), "money")
+    until(app.run, 65 * SECOND_US)
+    text = screen(app, 80, 24)
+    assert tile(text, "money") == "SAFE; freeze overdue"
+    assert cause(text).endswith("; 1 freeze is overdue.")
+    assert re.search(r"OVERDUE +Regulator.* freeze", screen(in_view(app, "market"), 80, 24))
+    assert "Money" in screen(in_view(app, "consensus"), 200, 60)  # it lists overdue settlements
+    until(app.run, 114 * SECOND_US)
+    assert tile(screen(app, 80, 24), "money") == "SAFE; 3 orders overdue"
+    until(app.run, 119 * SECOND_US)
+    assert "overdue" not in tile(screen(app, 80, 24), "money")
+
+
+def test_money_tile_gives_a_measured_escape() -> None:
+    app = ended(with_crash("regulator.desk", 25, 75, "expect.beside=undisturbed"))
+    assert tile(screen(app, 80, 24), "money") == "ESCAPED; 25.00m USD escaped"

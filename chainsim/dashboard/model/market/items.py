@@ -13,13 +13,19 @@ from typing import Final, NamedTuple
 
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.values.acts import RULINGS
 from chainsim.results.values.money.obligations import FAILURES
 from chainsim.results.values.money.totals import COLUMN_OF, Sum
 from chainsim.results.values.money.valuation import Valuation
+from nodes.ledger.transactions import RESTRAINTS
+from nodes.ledger.values.codes import OK
 from scenarios.plan.censoring import ROUTINE
+from scenarios.verbs.spec import ANY_CODE
 
 COLLECTIVE: Final = ("allotment", "buy-back", "refund", "coupon", "redemption")
 """The kinds of rows that are merged into one item if they share their series and result."""
+ORDERS: Final = RESTRAINTS.keys() | (RULINGS.keys() & {r.lifted_by for r in RESTRAINTS.values()})
+"""The types of an authority's orders: those that stop business, such as a freeze, or lift one."""
 
 
 class Item(NamedTuple):
@@ -36,10 +42,15 @@ class Item(NamedTuple):
     """The value in the chain's main currency, if there is an exchange rate; used for sorting."""
     is_under_way: bool = False
     """Whether the item is due, but has so far waited no longer than settling normally takes."""
+    overdue_order: str = ""
+    """The step's type, if it is an authority's order that has waited longer than is normal. An
+    order has no later deadline, because money can pass it from its planned time on."""
 
     @property
     def is_overdue(self) -> bool:
         """Whether the item's deadline has passed, but it has not ended."""
+        if self.overdue_order:
+            return True
         return self.ended_us is None and any(row.outcome in FAILURES for row in self.rows)
 
     @property
@@ -77,12 +88,27 @@ def items_of_rows(
         yield Item(group, step, planned_us, ended_us, first.asset, value, worth)
 
 
-def items_of_steps(steps: Mapping[int, RequestRow], listed: Iterable[Item]) -> Iterator[Item]:
-    """Yields an item for each step that no item in ``listed`` stands for."""
+def items_of_steps(
+    steps: Mapping[int, RequestRow], listed: Iterable[Item], overdue_before_us: int
+) -> Iterator[Item]:
+    """Yields an item for each step that no item in ``listed`` stands for. An order is overdue if it
+    has not ended, and its wait began before ``overdue_before_us``."""
     known = {item.step.step for item in listed if item.step}
     for position, step in steps.items():
         if position not in known:
-            yield Item((), step, step.due_us, step.executed_us or step.refused_us)
+            ended_us = step.executed_us or step.refused_us
+            is_overdue = ended_us is None and _is_order(step) and step.start_us < overdue_before_us
+            yield Item(
+                (), step, step.due_us, ended_us, overdue_order=step.type if is_overdue else ""
+            )
+
+
+def _is_order(step: RequestRow) -> bool:
+    """Whether a step is an authority's order that is meant to take effect."""
+    # An investor's change of custodian uses the same transaction as a seizure.
+    if step.type not in ORDERS or step.plan is None or step.plan.is_move:
+        return False
+    return step.plan.expect_code in ("", OK, ANY_CODE)
 
 
 def by_asset(items: Iterable[Item]) -> dict[str, Sum]:

@@ -72,6 +72,11 @@ class Market(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     subjects: Subjects
     """The units and terms of assets and sales, which descriptions of transactions need."""
 
+    @property
+    def overdue_orders(self) -> list[str]:
+        """The transaction type of each order of an authority that is overdue."""
+        return [item.overdue_order for item in self.held if item.overdue_order]
+
     def name(self, party: str) -> str:
         """A party's name as in the report."""
         return self.names.get(party, party)
@@ -133,7 +138,7 @@ class MarketReader:
         self._note_delays((*finished_rows, *table.rows))
         finished = list(items_of_rows(finished_rows, steps, self._valuation))
         items = list(items_of_rows(table.rows, steps, self._valuation))
-        items += items_of_steps(steps, (*finished, *items))
+        items += items_of_steps(steps, (*finished, *items), now_us - table.tolerance_us)
         # The current interval of the day's chart and the two before it count as recent.
         recent_us = max(0, now_us // self._days.interval_us - 2) * self._days.interval_us
         self._update_finished(finished, recent_us)

@@ -7,7 +7,7 @@ transaction. A ``Market`` is the state of the market at the moment that is shown
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from chainsim.dashboard.model.market.items import Item, by_asset
@@ -24,7 +24,7 @@ from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.refusals import REFUSALS
 from chainsim.support.text.scales import spoken
 from chainsim.support.text.transactions import transaction_line
-from nodes.ledger.transactions import ForcedTransfer, Transfer
+from nodes.ledger.transactions import NOUNS, ForcedTransfer, Transfer
 from nodes.ledger.values.codes import OK
 from scenarios.plan.order import body_of
 from scenarios.values.client_ids import party_of
@@ -51,6 +51,11 @@ def harm(market: Market) -> str:
     states: list[State] = ["overdue", "failed", "held"]
     amounts = {state: wording.in_assets(market.money, market.standing[state]) for state in states}
     return "; ".join(f"{amount} {LABELS[state]}" for state, amount in amounts.items() if amount)
+
+
+def order_noun(types: Sequence[str]) -> str:
+    """The word for orders of these types: a specific one, such as "freeze", for a single order."""
+    return NOUNS.get(types[0], "order") if len(types) == 1 else "order"
 
 
 def totals(market: Market, asset: str, *, is_exact: bool) -> Iterator[str]:
