@@ -17,7 +17,7 @@ from rich.cells import cell_len
 
 from chainsim.dashboard.model.notices import Notice
 from chainsim.dashboard.model.scene import Scene
-from chainsim.dashboard.model.vitals import Health, money_safety, network_of
+from chainsim.dashboard.model.vitals import money_safety
 from chainsim.dashboard.panels.headline import TONES
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrap_lines
@@ -72,6 +72,8 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
     entries += _result_entries(scene)
     entries.sort(key=lambda entry: (entry.rank, -entry.weight, -entry.at_us))
     pages: list[list[tuple[Entry, list[Row]]]] = [[]]
+    # By page: the start of the next page's first entry, which fills the rows that are left.
+    previews: dict[int, tuple[Entry, list[Row]]] = {}
     used = 0
     # Laying out text is slow, so the loop stops once the page that the user wants is full.
     for index, entry in enumerate(entries):
@@ -83,6 +85,9 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
         if entry.brief and not pages[1:] and used + len(rows) + important_later >= height:
             rows = min(rows, _rows(scene, entry, entry.brief, width, height - 1), key=len)
         if used + len(rows) >= height:
+            if rows_left := height - 1 - used:
+                start = _rows(scene, entry, entry.brief or entry.text, width, rows_left)
+                previews[len(pages) - 1] = entry, start
             if len(pages) > scene.history_page:
                 break
             pages.append([])
@@ -90,8 +95,11 @@ def history(scene: Scene, width: int, height: int) -> list[Row]:
         pages[-1].append((entry, rows))
         used += len(rows)
     # Beyond the last page, the first follows again.
-    page = pages[scene.history_page % len(pages)]
+    number = scene.history_page % len(pages)
+    page = pages[number]
     more = len(entries) - len(page)
+    if number in previews:
+        page.append(previews[number])
     hint = row(f" {more:,} more ", span("PgUp ", "key")) if more else ()
     page.sort(key=lambda item: (item[0].rank is Rank.PLANNED, item[0].at_us, item[0].rank))
     lines = [line for _, rows in page for line in rows]
@@ -226,11 +234,7 @@ def _change_entries(scene: Scene) -> Iterator[Entry]:
 def _result_entries(scene: Scene) -> Iterator[Entry]:
     """Yields the reasons why a finished run fails or warns."""
     for result in scene.verdict:
-        reasons = result.reasons
-        # The sentence below the tiles has the first warning, so the others get the scarce rows.
-        if result.tone == "warning" and network_of(scene).health is Health.HEALTHY:
-            reasons = reasons[1:] + reasons[:1]
-        for place, reason in enumerate(reasons):
+        for place, reason in enumerate(result.reasons):
             yield Entry(NEVER_US, Rank.RESULT, TONES[result.tone], reason, weight=-place)
 
 

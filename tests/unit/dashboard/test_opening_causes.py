@@ -100,6 +100,19 @@ def test_finished_run_says_what_it_warns_of() -> None:
     assert label(text, "DETAIL").startswith("no violation found, exit code 0")
 
 
+def test_history_fills_its_last_rows_with_the_start_of_the_warning_that_refers_to_it() -> None:
+    steps = '{ at = "11:40", freeze = "b" }, { at = "11:50", pay = "1m USD", from = "b", to = "a" }'
+    crash = '{{ kind = "crash", node = "{}", at = "{}", for = "30m" }}'.format
+    faults = crash("a", "08:00"), crash("a", "09:00"), crash("cb.desk", "11:30")
+    app = ended(day(steps, ", ".join(faults)))
+    text = screen(app, 80, 24)
+    assert cause(text).startswith("Warning: cb had no service")
+    assert box(text, "history")[4] == "result ! cb had no service, and its busi…"
+    assert f" {len(app.scene().verdict[0].reasons)} more PgUp " in text  # the cut one counts too
+    app.press("page-up")
+    assert box(screen(app, 80, 24), "history")[0] == "result ! cb had no service, and its"
+
+
 @pytest.mark.parametrize("size", [(80, 24), (200, 60)])
 def test_tokens_box_names_a_suspended_exchange_once(size: tuple[int, int]) -> None:
     app = paused(day(f'{{ at = "10:00", suspend = "ex" }}, {A_PAYS}'), at(10.5))

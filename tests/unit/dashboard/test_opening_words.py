@@ -46,6 +46,7 @@ def test_history_has_a_past_shortfall_and_the_result_explains_its_colour() -> No
         "backed 30 s",
         "00:00:20 • WHEAT halted",
         "00:00:42 • WHEAT resumed",
+        "result ! according to the vault's report…",
     ]
     assert "no violation found, but a warning, exit 0" in text
 
