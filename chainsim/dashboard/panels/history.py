@@ -27,6 +27,7 @@ from chainsim.dashboard.sentences.wording import short_amount
 from chainsim.report.wording.network.faults import EVENTS
 from chainsim.report.wording.summary.lanes import ABSENCES
 from chainsim.results.figures.highlights.fault_lines import cut_at_restarts
+from chainsim.results.values.money.totals import Sum
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.spans import NEVER_US
 from chainsim.support.text.quantities import format_ppm_percent, long_duration
@@ -239,7 +240,7 @@ def _result_entries(scene: Scene) -> Iterator[Entry]:
 
 
 def _money(scene: Scene) -> Iterator[Entry]:
-    """Yields, for each asset, the run's total value that failed, settled late or was delayed."""
+    """Yields, for each asset, the run's value that failed, was late, delayed or blocked."""
     if not scene.info.has_assets:
         return
     market, units = scene.market, scene.model.subjects.units
@@ -253,6 +254,7 @@ def _money(scene: Scene) -> Iterator[Entry]:
             # the longest wait for a single transaction.
             delay = f"; worst deal {long_duration(line.longest_delay_us)}"
             sums.append((" delayed", delay, line.delayed))
+        sums.append((" blocked", " by an authority", market.standing["blocked"].get(asset, Sum())))
         for label, detail, part in sums:
             if part:
                 value = short_amount(part.value, asset, units)

@@ -45,6 +45,7 @@ HARMS: Final[dict[State, tuple[str, str]]] = {
     "overdue": ("overdue", "bad"),
     "held": ("waiting", "warn"),
     "failed": ("failed", "warn"),
+    "blocked": ("blocked", ""),
 }
 """State of a settlement -> (label, style) on the money tile. The first state that occurs is
 shown."""
@@ -215,7 +216,7 @@ def _money_tile(scene: Scene) -> Tile:
 
 def _harm_figures(scene: Scene) -> tuple[list[str], str]:
     """Returns the money tile's figures and style, for overdue orders of authorities, or for
-    overdue, waiting or failed settlements."""
+    overdue, waiting, failed or blocked settlements."""
     if not scene.info.has_assets:
         return ["no assets"], ""
     market, harms = scene.market, HARMS
@@ -224,7 +225,11 @@ def _harm_figures(scene: Scene) -> tuple[list[str], str]:
         counted = f"{plural(len(orders), 'order')} overdue"
         return [counted] if orders[1:] else [f"{order_noun(orders)} overdue", counted], "bad"
     if scene.mode == "OVER" and market.held:  # nothing can settle any more
-        harms = {"failed": HARMS["failed"], "open": ("left open", "warn")}
+        harms = {
+            "failed": HARMS["failed"],
+            "open": ("left open", "warn"),
+            "blocked": HARMS["blocked"],
+        }
     for state, (label, style) in harms.items():
         sums = {asset: part for asset, part in market.standing[state].items() if part}
         if sums:

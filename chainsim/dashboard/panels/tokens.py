@@ -17,10 +17,11 @@ from chainsim.dashboard.model.vitals import backed_ppm
 from chainsim.dashboard.panels.lanes import SIDE_HUES
 from chainsim.dashboard.panels.palette import SHADES
 from chainsim.dashboard.panels.programme import figures_of, licences, limits
-from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrap_lines
+from chainsim.dashboard.panels.rows import Row, Span, cells, row, rule, span, spread, wrap_lines
 from chainsim.dashboard.sentences.situation import names_of
 from chainsim.dashboard.sentences.wording import in_whole_units, short_amount, short_number
 from chainsim.results.values.fork import Differences, Fork
+from chainsim.support.text.names import fit_names
 from chainsim.support.text.quantities import format_ppm_percent, percent
 
 WIDE: Final = 56
@@ -32,16 +33,14 @@ def tokens(scene: Scene, width: int, height: int) -> list[Row]:
     """Draws the title and the rows. If some rows don't fit, the title says how many."""
     title, note, extras = span(" tokens ", "title"), row(), []
     units = scene.model.subjects.units
+    orders: list[Row] = []
     if scene.fork:
         title, rows = span(" two ledgers ", "bad"), list(_fork_rows(scene, scene.fork, width))
         if scene.fork.ledgers != 2:
             title = span(" forked ledger ", "bad")
     elif scene.info.has_series and scene.register.groups:
         note, rows = _cap_note(scene, width), _table_rows(scene, width)
-        # A lost licence stays in sight, even if that hides the last tokens.
-        lost = licences(scene, width, lost=True)
-        place = max(1, height - 1 - len(lost))
-        rows[place:place] = lost
+        orders = licences(scene, width, lost=True)
         extras = limits(scene, width) + (
             licences(scene, width, lost=False) if width >= WIDE else []
         )
@@ -51,11 +50,28 @@ def tokens(scene: Scene, width: int, height: int) -> list[Row]:
             [(asset, "lead"), span(short_amount(minor, asset, units))] for asset, minor in issued
         ]
         rows = list(_aligned_rows(table, width)) or [row(span(" none is issued", "dim"))]
+    # A lost licence or a freeze stays in sight, even if that hides the last tokens.
+    if scene.info.has_assets and not scene.fork:
+        orders += _freeze_rows(scene, width)
+    place = max(1, height - 1 - len(orders))
+    rows[place:place] = orders
     if len(rows) >= height:
         note = row(f" {len(rows) - height + 1:,} more ", span("tab ", "key"))
     elif len(rows) + len(extras) < height:
         rows += extras
     return [rule(row(title), note, width), *rows]
+
+
+def _freeze_rows(scene: Scene, width: int) -> list[Row]:
+    """A row with the parties whose assets are frozen, wholly or in part; none without a freeze."""
+    books, owner = scene.market.books, scene.market.table.owner
+    ids = {party or owner(account) for account, party in books.full_freezes}
+    ids.update(owner(account) for (account, _), orders in books.orders.items() if orders)
+    if not ids:
+        return []
+    label = " under a freeze: "  # "frozen" alone is the word for a paused validator
+    names = fit_names([scene.info.party(id_) for id_ in sorted(ids)], width - len(label))
+    return [row(span(cells(label + names, width), "warn"))]
 
 
 def _cap_note(scene: Scene, width: int) -> Row:

@@ -8,6 +8,7 @@ from scenarios.loader import load_text
 from scenarios.schema import Scenario
 from tests.unit.dashboard.support import (
     FAST,
+    box,
     cause,
     ended,
     finish,
@@ -72,3 +73,31 @@ def test_money_tile_names_an_overdue_order_until_the_ledger_executes_it() -> Non
 def test_money_tile_gives_a_measured_escape() -> None:
     app = ended(with_crash("regulator.desk", 25, 75, "expect.beside=undisturbed"))
     assert tile(screen(app, 80, 24), "money") == "ESCAPED; 25.00m USD escaped"
+
+
+def test_value_that_orders_stop_is_blocked_and_not_failed() -> None:
+    app = paused(with_crash("bank-a", 15, 75), 90 * SECOND_US)
+    text = screen(app, 80, 24)
+    assert tile(text, "money") == "SAFE; 25.00m USD blocked"
+    assert "25.00m USD blocked so far by an authority" in " ".join(box(text, "history"))
+    assert "failed" not in text
+    assert "2 blocked (25.00 million USD)" in screen(in_view(app, "market"), 200, 60)
+    assert sum(setback.value for setback in finish(app.run).money.blocked) == 25e8
+    assert tile(screen(app, 80, 24), "money") == "SAFE; 25.00m USD blocked"
+
+
+def test_payment_that_only_a_fault_delays_into_a_freeze_has_failed_once_that_is_known() -> None:
+    payment = '{ at = "45s", pay = "7m USD", from = "bank-b", to = "bank-a" },\n  { at = "50s"'
+    fault = 'faults = [{ kind = "crash", node = "bank-b", at = "44s", until = "70s" }]'
+    text = ORDERS.replace('{ at = "50s"', payment) + fault
+    app = ended(load_text(text, overrides=(*FAST, "expect.beside=undisturbed")))
+    standing = app.scene().market.standing
+    assert (standing["failed"]["USD"].value, standing["blocked"]["USD"].value) == (7e8, 25e8)
+
+
+@pytest.mark.parametrize("size", [(80, 24), (200, 60)])
+def test_tokens_box_names_a_frozen_party_while_the_freeze_lasts(size: tuple[int, int]) -> None:
+    app = paused(load_text(ORDERS, overrides=FAST), 0)
+    for at_s, is_frozen in ((49, False), (51, True), (111, False)):
+        until(app.run, at_s * SECOND_US)
+        assert ("under a freeze: Bank B" in box(screen(app, *size), "tokens")) == is_frozen

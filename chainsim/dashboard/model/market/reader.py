@@ -18,14 +18,14 @@ from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.market.day import Day, Days
 from chainsim.dashboard.model.market.items import Item, items_of_rows, items_of_steps
 from chainsim.dashboard.model.market.parties import Party, read_parties
-from chainsim.dashboard.model.market.standing import Standing, value_by_state
+from chainsim.dashboard.model.market.standing import Standing, blocked_rows, value_by_state
 from chainsim.results.figures.money.running import RunningTable, Update
 from chainsim.results.figures.money.value_date import value_date
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
-from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.money.totals import Settlements, Sum
 from chainsim.results.values.money.valuation import Valuation
 from chainsim.support.text.subjects import DEFINING, Subjects
 from consensus.types import NodeId
@@ -109,6 +109,8 @@ class MarketReader:
             if step.plan and step.type in DEFINING:
                 self._subjects.learn(body_of(step.plan))
         self._finished: Final[deque[Item]] = deque()
+        self._blocked: Final[list[tuple[str, Sum]]] = []
+        """The asset and value of each finished payment that an authority's order stopped."""
         self._market: Market | None = None
         self._place: tuple[int, ...] = ()
         """The run's position when ``_market`` was read; it is read again once that changes."""
@@ -155,6 +157,9 @@ class MarketReader:
                 under_way.append(item._replace(is_under_way=True))
             else:
                 upcoming.append(item)
+        self._blocked.extend(blocked_rows(finished, table))
+        # A waiting item that an order blocks may still settle, unless the run is over.
+        blocked = [*self._blocked, *blocked_rows(items if run.over else ended, table)]
         shown = [*self._finished, *(item for item in ended if not item.is_routine)]
         return Market(
             ended=sorted(shown, key=_ended_us, reverse=True),
@@ -166,7 +171,7 @@ class MarketReader:
             currency=self._currency,
             day=self._days.today(min(now_us, run.scenario.duration - 1), ended + held + under_way),
             money=money,
-            standing=value_by_state(money, held, is_over=run.over),
+            standing=value_by_state(money, held, blocked, is_over=run.over),
             is_late=self._is_late,
             is_delayed=self._is_delayed,
             extended_until_us=None if run.over else _extended_until_us(table),
@@ -186,6 +191,7 @@ class MarketReader:
         # The run is over. The simulation may have gone on after its result was measured, so show
         # the result's own table, which agrees with the summary.
         self._finished.clear()
+        self._blocked.clear()
         self._days.clear()
         tables = result.measures.tables
         steps = dict(enumerate(tables.requests.planned))

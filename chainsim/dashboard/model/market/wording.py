@@ -33,6 +33,7 @@ from scenarios.verbs.spec import NEEDLESS
 LABELS: Final[dict[State, str]] = {
     "overdue": "overdue",
     "failed": "failed",
+    "blocked": "blocked",
     # "Held up" is avoided, because the report uses it only for delays that a fault caused.
     "held": "waiting",
     "late": "late",
@@ -47,8 +48,8 @@ def value(market: Market, items: Iterable[Item]) -> str:
 
 
 def harm(market: Market) -> str:
-    """Sums up the value that is overdue, has failed or is waiting; empty if there is none."""
-    states: list[State] = ["overdue", "failed", "held"]
+    """Sums up the value that is overdue, has failed, waits or was blocked; else empty."""
+    states: list[State] = ["overdue", "failed", "held", "blocked"]
     amounts = {state: wording.in_assets(market.money, market.standing[state]) for state in states}
     return "; ".join(f"{amount} {LABELS[state]}" for state, amount in amounts.items() if amount)
 
