@@ -38,8 +38,9 @@ class Variation(Outcome):
         ranking: Ranking | None = None,
         command: Callable[[RunRow], str | None] = lambda _row: None,
     ) -> None:
-        """``values`` maps the ``PATH=VALUE`` texts in ``rows`` to the caller's Python values.
-        With ``ranking``, the worst runs come first, each with the ``command`` that repeats it."""
+        """``values`` maps each setting of a row, a text such as ``"seed=3"``, to the Python value
+        that the caller gave for it. With ``ranking``, the worst runs come first, each with the
+        ``command`` that repeats it."""
 
         # Every row gets a column for each varied setting, which is None where its run lacks it.
         paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
@@ -54,7 +55,7 @@ class Variation(Outcome):
         rows, ranking_cells = rank_cells(ranking, command) if ranking else (rows, [{}] * len(rows))
         self.rows: Final = tuple(rows)
         self.ranked_by: Final = ranking and ranking.figure
-        """The figure by which the runs are ranked; None if they are in the order of the values."""
+        """The figure by which the runs are ranked; None if they are not ranked."""
         lines = []
         for row, usual, cells in zip(rows, csv_lines(rows), ranking_cells, strict=True):
             given, line = settings(row.point), usual | cells
@@ -73,6 +74,7 @@ class Variation(Outcome):
             self.verdict += f"; {screened} more are only screened"
         if missing := sum(row.verdict == "unmet" and not row.exit_code for row in rows):
             self.verdict += f"; an expectation is missed in {missing} more"
+        # Count the runs with each harm to payments, as in "money settled late in 3".
         harms = Counter(harm for row in rows for harm in row.money.harms)
         self.verdict += "".join(f"; {PHRASES[harm]} in {count}" for harm, count in harms.items())
         if ranking:
@@ -96,8 +98,8 @@ class VariationInterrupted(KeyboardInterrupt):
 
 
 def _medians(runs: Sequence[RunRow]) -> dict[str, object]:
-    """The median of each figure over ``runs``. The column ``rising`` names the figures that are
-    only lower bounds."""
+    """The median of each figure over ``runs``. The column ``rising`` names the figures whose true
+    median may be higher, because only a lower bound is known."""
     figures = {
         name: median_figure(name, runs) for name, metric in METRICS.items() if metric.is_listed
     }
@@ -122,6 +124,7 @@ class Sweep(Outcome):
         self.report: Final = report
         """The fields of ``explore --json``."""
         self.exit_code = ExitCode(report.exit_code)
+        # ``lost`` says why the executor of the runs stopped, if it did.
         aborted = [f"aborted: {report.lost}"] if report.lost else []
         self.verdict = "; ".join((headline(report), *aborted, *caveats(report)))
         self.failures = tuple(
@@ -144,7 +147,8 @@ class Sweep(Outcome):
                 for group in report.groups
             ),
         )
-        """One row per group of similar failures, with its first seed and that seed's run."""
+        """One row per group of similar failures, with its first seed and that seed's run.
+        ``shrunk`` is the file with the smallest scenario that fails in the same way."""
         self.attacks: Final = Table.of(
             ("figure", "attackers", "evidence", "view_changes", "description", "file"),
             (
@@ -159,7 +163,8 @@ class Sweep(Outcome):
                 for attack in (report.worst.attacks if report.worst else ())
             ),
         )
-        """With ``worst``: one row per attack, worst first. ``report.worst`` has exact values."""
+        """One row per attack, worst first; empty unless ``sweep`` was called with ``worst``.
+        ``report.worst`` has exact values."""
 
     def _details(self) -> Table:
         return self.attacks if self.report.worst and not self.failures else self.table

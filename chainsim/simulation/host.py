@@ -85,7 +85,7 @@ class SimHost(Processor):
         contents = self.disk.open()
         # ``forgotten`` describes any loss of data. A node may start afresh only if it is no
         # validator, or has a new key; under its old key it could contradict its earlier votes.
-        if contents.forgotten and not self._lost_its_key():
+        if contents.forgotten and not self._lacks_new_key():
             self.disk.format()  # start as a new node
             contents = self.disk.open()
             if self.keys is not None:
@@ -132,7 +132,8 @@ class SimHost(Processor):
             self.inbox.on_boot()
 
     def _resubmit(self, now_us: int) -> None:
-        """After a client restart, report lost signed requests and resubmit unsigned ones."""
+        """After a client's restart, report as refused the signed requests that its disk has lost,
+        and offer it again the transactions that it had not yet signed."""
         known = getattr(self.node, "open_numbers", self.user.signed_us)
         for number in [number for number in self.user.signed_us if number not in known]:
             self._world.emitter.answered(now_us, self, SubmissionRefused(0, number, "disk-lost"))
@@ -143,21 +144,25 @@ class SimHost(Processor):
         """Whether this client host has submitted transactions that still lack a result."""
         if self.node is None:
             return self.user.waits
+        # ``owns``: an event of its own, such as a submission, is waiting for the CPU.
         return self.ingress.owns or bool(self.node.outstanding)  # type: ignore[attr-defined]
 
     def is_barred_from_booting(self) -> bool:
         """Whether this is a stopped validator that would halt at boot, having lost its vote log."""
-        return self.node is None and self._lost_its_key() and bool(self.disk.peek().forgotten)
+        return self.node is None and self._lacks_new_key() and bool(self.disk.peek().forgotten)
 
-    def _lost_its_key(self) -> bool:
-        """Whether a validator that lost its disk has thereby lost its only voting key."""
+    def _lacks_new_key(self) -> bool:
+        """Whether this is a validator with no new key, that is, none that it has yet to store on
+        its disk. If it has one, the call also drops its older keys."""
         return self.kind == "validator" and (self.keys is None or not self.keys.survives_amnesia())
 
     def kill(self, now_us: int, survival: Survival) -> None:
         """End the process; ``survival`` selects which writes the disk keeps."""
         assert self.node is not None, f"{self.id} is down already"
         self.incarnation += 1
-        # Between steps, log the present commitments, even if a buggy step didn't store them.
+        # If no effect of the last event is pending (``released`` has those that wait for the CPU),
+        # log what the replica is committed to. The restart must restore it, even if a bug kept it
+        # off the disk.
         if self.released is None and not self.outbox.is_applying:
             self.promised.note()
         self.promised.crashed(survival)
@@ -248,12 +253,12 @@ class SimHost(Processor):
 
         def transcribed(event: Event) -> list[do.Effect]:
             at_us = event.now_us if self.clock is None else self.clock.read_at_us
-            # Invariants are normally checked when a timer expires, but this replica has none left.
+            # Invariants are checked when a timer fires. With no timer set, check at each message.
             if isinstance(event, Receive) and not self.timers.ids:
                 self.inspect(at_us)
-            shipped = replica.core.transcript = []
+            built_in = replica.core.transcript = []
             effects = handle(event) or []
-            self._world.recorder.detail(VariantHandled(at_us, self.id, event, effects, shipped))
+            self._world.recorder.detail(VariantHandled(at_us, self.id, event, effects, built_in))
             return effects
 
         return transcribed

@@ -106,10 +106,10 @@ class World:
         self.seats = 0
         """Size of the first committee."""
         self.latecomers: dict[str, NodeId] = {}
-        """Name -> node id, for the nodes that faults may refer to before they ``join``."""
+        """Name -> node id, for nodes that will ``join`` later, so that faults can name them now."""
         self.admissions: dict[NodeId, int] = {}
-        """Node that a verb will admit -> the time until which its party runs only a client; 0 if
-        the client starts together with the node."""
+        """Node that a verb will admit -> the time of that verb. Until then, the node's name means
+        the client of the party with that name. The time is 0 if there is no such earlier client."""
         self.entrants: set[NodeId] = set()
         """The nodes that verbs admit, whether they join during the run or boot at its start."""
         self.joined: set[NodeId] = set()
@@ -125,7 +125,8 @@ class World:
         self.last_proposal: Proposal | None = None
         """The proposal that was sent last, which an outsider overhears."""
         self.rejected: Counter[Rejection] = Counter()
-        """The forgeries that nodes have rejected, once per receiver; not part of the digest."""
+        """The forgeries that nodes have rejected, once per receiver. The count doesn't affect the
+        hash of the run's trace."""
         self.prosecutors: Final[list[Prosecutor]] = []
         """Callbacks that build parties' transactions with evidence of misbehaviour."""
         self.dispatch: Final = DispatchDriver(self)
@@ -144,7 +145,8 @@ class World:
     # Building
 
     def _network(self, declared: bool) -> Network:
-        """Build the network model. ``declared``: the protocol itself asks for ordered links."""
+        """Build the network model. ``declared``: the protocol itself asks for ordered links; its
+        validators are then told when a connection opens or closes."""
         scheduler, settings, recorder = self.scheduler, self.settings, self.recorder
         if self.MODELS_CONNECTIONS and settings.network.transport == "tcp":
             from chainsim.simulation.network.tcp import TcpNetwork
@@ -178,7 +180,7 @@ class World:
             self.faults.standbys.hosts.append(host)
         self.network.has_downlinks |= host.downlink is not None
         self.network.hosts[id_] = host
-        if namesake is not None:  # a party's new node takes over the name from its client
+        if namesake is not None:  # the name meant a party's client, and now means its node
             self.network.operator_clients[id_] = namesake.id
         # Replies are addressed to a party, so its name must lead to its client. If a node has that
         # name already, the client is noted separately.
@@ -262,7 +264,7 @@ class World:
         if len(self.validators) >= MIN_LOOK_AHEAD_NODES and not self.faults.awaited:
             for host in self.validators:
                 host.inbox = Inbox(self.scheduler, host)
-            self.faults.interpreter.set_reach()
+            self.faults.interpreter.set_reach()  # how far ahead each validator may work
 
     def run(
         self,
@@ -283,12 +285,13 @@ class World:
             self._check_later(scheduler.now_us)
         on_chunk = None if progress is None else lambda: progress(self.progress())
         if until_us >= scheduler.now_us:
-            self.skipper.arm()
+            self.skipper.arm()  # if idle time is being skipped, schedule the end of that skip
         try:
             scheduler.run(until_us, on_chunk)
         finally:  # an interrupted run is judged too
             self.skipper.retransmissions.count(scheduler.now_us)
-        # Bring the counters up to date with skipped time, or a reader would see too little.
+        # The run may stop in the middle of skipped idle time. Count the messages and CPU work of
+        # that time so far, and tell the checks why waiting clients have been silent.
         self.skipper.count(scheduler.now_us)
         self.skipper.report_pause(scheduler.now_us)
         self.skipper.empty_blocks.count()
@@ -304,7 +307,8 @@ class World:
 
     @property
     def events(self) -> int:
-        """The number of events run so far, excluding the checks whether the run may stop."""
+        """The number of events run so far, excluding those that only check whether the run may
+        stop, or watch for idle time."""
         return self.scheduler.events - self._stop_checks - self.skipper.looks
 
     def step(self) -> bool:

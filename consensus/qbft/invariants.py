@@ -30,9 +30,10 @@ def promises(core: Core) -> Promises:
     """Return the round, votes and prepared block that the replica must restore after a crash."""
     height, votes, locks, voted = Height(core.height), {}, {}, 0
     if core.options.remember_round:
+        # ``restored`` is a height read from the vote log, which waits for the blocks before it.
         height = core.agreement.restored or core.agreement.current
         votes = core.guard.signed_at((core.committee.epoch, height.sequence, height.view))
-        voted = core.guard.reached[1]
+        voted = core.guard.reached[1]  # of the highest (epoch, height, round) that it signed in
     if height.proposal is not None:
         votes["accepted PROPOSAL", height.sequence] = height.proposal.digest
     if height.own is not None and height.own.view == height.view:
@@ -41,10 +42,10 @@ def promises(core: Core) -> Promises:
         locks[height.sequence] = height.prepared.view, height.prepared.proposal.digest
     return common.promises(
         core,
-        turn=(height.sequence, height.view, True),
+        turn=(height.sequence, height.view, True),  # True: the round counts as entered
         votes=votes,
         locks=locks,
-        settled=max(core.passed, height.sequence - 1),
+        settled=max(core.passed, height.sequence - 1),  # ``passed``: the highest decided height
         voted=max(core.passed, voted),
     )
 
@@ -57,6 +58,8 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         yield f"holds the votes of round {current.view} at height {current.sequence}"
     # The next height is open for voting if the replica isn't behind, and its window has room.
     is_open = max(core.stable, core.decided) <= core.executed < core.high
+    # Timer -> whether it should be running. ``HELD`` ends the wait of a proposal whose block time
+    # is ahead of the local clock.
     awaited = {
         HELD: agreement._held is not None,
         BLOCK: core.proposer._armed,
@@ -75,6 +78,7 @@ def violations(core: Core, timers: Timers) -> Iterator[str]:
         yield from _votes(core, current)
         yield from _check_round(core, current, timers)
         yield from common.stranded_request_defects(core, [current.proposal])
+        # This check is costly, so it runs only at a sample of the opportunities.
         if current.own is not None and core.options.remember_round and common.is_sampled(core):
             yield from _check_false_evidence(core, current, current.own)
         # A peer that reports missing messages must get them again.
@@ -121,6 +125,7 @@ def _check_round(core: Core, current: Height, timers: Timers) -> Iterator[str]:
     is_empty_due = options.empty_block_interval_us is not None and (
         core.view > 0 or EMPTY not in timers
     )
+    # ``must_fill``: blocks are needed, even empty ones, until a scheduled validator set starts.
     has_work = core.pool.oldest() or core.membership.must_fill or is_empty_due
     if (has_work or current.proposal or current.prepared) and ROUND not in timers:
         yield "has something to decide, and no round timer (rule 10)"
@@ -152,6 +157,7 @@ def _own_messages(core: Core, current: Height) -> list[Message]:
     sent += (ballot.votes.get(core.position) for ballot in current.commits.values())
     if current.own is not None and current.own.view == core.view:
         sent.append(current.own)
+    # While the pacer limits the size of blocks, a proposal may still be under way.
     if core.leader == core.id and not core.pacer.is_limiting:
         sent.append(current.proposal)
     return list(filter(None, sent))

@@ -55,7 +55,7 @@ class Governance:
         """Add a planned transaction to the prediction. Ignore it if the ledger is sure to refuse
         its sender, such as a change of licence that doesn't come from the licensor."""
         at_us, sender, body = change.at_us, change.sender, change.body
-        if change.fault is None:
+        if change.fault is None:  # it comes from a workload or a verb, and not from a fault
             if isinstance(body, tx.LicenceSet) and self._names.roles.get(sender) != "pvara":
                 return
             if isinstance(body, tx.ValidatorUpdate) and sender not in self._predict(at_us).members:
@@ -73,7 +73,8 @@ class Governance:
         if verb.move:
             move = self.move(verb, at_us)
             # A `move` takes an investor to another custodian. An exchange without a licence can't
-            # open accounts, so the investor's name then keeps referring to its old ones.
+            # open accounts, so after a move to one, the investor's name still means its old
+            # accounts.
             is_bank = self._names.roles[move.to] == "dealer"
             if is_bank or self._predict(at_us).licence(move.to) == "LICENSED":
                 self._names.add_move(move)
@@ -84,7 +85,8 @@ class Governance:
         if verb.admit and verb.admit in self._predict(at_us).members:
             may_succeed = False
         for part in parts:
-            # Later verbs may name a party whose onboarding fails, and then fail too.
+            # Note new parties and accounts even if this verb should fail, so that later verbs can
+            # name them. Those verbs then fail during the run.
             if isinstance(part.body, tx.PartyRegister | tx.AccountOpen):
                 self.note(PlannedChange(max(at_us, part.at_us), part.sender, part.body))
             elif may_succeed:
@@ -133,7 +135,7 @@ class Governance:
             sender = names.with_role("pvara" if "pvara" in names.roles.values() else "sbp")
         cosigners: tuple[str, ...] = ()
         genesis = surroundings.genesis
-        # Under this rule, one authority can't register such a party alone.
+        # With ``joint_admission``, some roles can be registered only by two authorities together.
         if genesis.rules.joint_admission and needs_two_authorities(genesis, role):
             others = set(AUTHORITIES) - {names.roles[sender]}
             cosigners = (
@@ -150,6 +152,7 @@ class Governance:
     def move(self, verb: Verb, at_us: int) -> Move:
         """Returns the change of custodian that a ``move`` verb states."""
         subject, to = self.party(verb.subject, "move"), self.party(str(verb.to), "to")
+        # ``typed``: a user added the verb to a running network.
         return Move(at_us, self._names.move_count, subject, to, bool(verb.typed))
 
     # Licences
@@ -174,6 +177,7 @@ class Governance:
         that may have a seat. ``party`` proposes it if it is a validator."""
         register = self._predict(at_us)
         proposer = party if party in register.members else register.members[0]
+        # ``keys_used`` lists every node that has been a validator, or was proposed as one.
         return Part(proposer, tx.RulesUpgrade(version=version), tuple(register.keys_used))
 
     # Seats
@@ -214,7 +218,8 @@ def is_needless(register: Register, body: tx.Body, *, is_last: bool, is_begun: b
         case tx.LicenceSet(state="REVOKED"):
             return register.licence(body.party) == "LAPSED"
         case tx.LicenceSet(state="LICENSED"):
+            # Skip it for a licensed firm, unless the firm's cash account was opened during the run.
             account = next(opening_ids(body.party, body.party, "cash"), "")
-            lacks_account = account not in register.new_accounts
-            return register.licence(body.party) == "LICENSED" and lacks_account
+            has_no_new_account = account not in register.new_accounts
+            return register.licence(body.party) == "LICENSED" and has_no_new_account
     return register.has_passed(body)

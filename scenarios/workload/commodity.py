@@ -35,12 +35,14 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
 
     Each day the central bank fixes the price and, except on ``silent`` days, the vault attests its
     bars. Metal is minted a quarter of the way through the day, and redeemed halfway through. With
-    ``calendar.hours``, these fractions refer to the opening hours. After an ``attest`` of the
-    series, the vault only confirms each day what is left of the stock that it reported.
+    ``calendar.hours``, these fractions refer to the opening hours. Once the scenario reports the
+    vault's real stock with the verb ``attest``, the vault stops listing its bars, and each day only
+    confirms what remains of that stock.
     """
 
     NEEDS_DAYS = True
 
+    # The value here is the default for files whose format version (``schema``) is below 6.
     start: Time = 500_000
     """When the first business day begins. Use the same ``start`` as in the ``days`` workload. From
     schema 6, the default is ``"0s"``."""
@@ -82,6 +84,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
             (account.owner for account in genesis.accounts if account.id == self.account), ""
         )
         metal = context.definitions()[self.series].series.metal
+        # The reports of the vault's stock that any workload of the scenario plans.
         reports = planner_after(context, len(context.workloads)).reports
         left = self.bars * self.bar
         for number, (at_us, day) in enumerate(islice(context.days(self.start), self.count)):

@@ -32,13 +32,14 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
 
     brief = options.is_brief()
     if not options.is_verbose():
-        # An expectation is set aside if the user changed the scenario, for example with ``--set``.
-        # Hide those that the run met anyway: only they have an empty ``missed_keys``.
+        # After the user changes a scenario, as with ``--set``, some expectations no longer count.
+        # Their line lists in ``missed_keys`` those that the run missed; hide it if there are none.
+        # In other lines that field is unset, so they stay.
         lines = tuple(line for line in summary.expectations if line.missed_keys != ())
         summary = replace(summary, expectations=lines)
     steps = _suggested_commands(summary, MAX_COMMANDS if brief else 0)
     if has_only_short_certificates(summary):
-        # Validators decided with too few votes, but did not fork: suggest a run in which they do.
+        # The quorum was set too low for safety, but no fork happened: suggest a run that has one.
         steps.append(("see a fork", f"{output.invocation()} {FORKING_RUN}"))
     print_summary(output.console(), summary, steps, brief=brief, scenario=scenario)
 

@@ -1,7 +1,8 @@
 """Builds the cluster for short runs: a base scenario's validators, plain requests and no CPU costs.
 
-Plain requests move no assets. The search strategies ``stages``, ``aimed``, ``locks`` and ``stale``
-use this cluster, so that their runs spend all their time on the consensus protocol.
+Plain requests move no assets. Four ways of searching for failures (named ``stages``, ``aimed``,
+``locks`` and ``stale``) use this cluster, so that their runs spend all their time on the consensus
+protocol. A scenario's *cast* is its validators, protocol and time scales.
 """
 
 from __future__ import annotations
@@ -41,8 +42,8 @@ contents of messages, and "twins" runs two copies of a validator with one key.""
 FREE_CPU: Final = Cpu(sign=0, verify=0, execute=0)
 """CPU costs of zero. Otherwise messages would queue for the CPU, where faults can't drop them."""
 RECOVERY: Final = 64
-"""The number of time-outs from a run's last request to its end. While requests are open, the run
-goes on beyond that, until the liveness check has a verdict."""
+"""How long the searches let a run last after its last request, in consensus time-outs. While
+requests are open, the run goes on beyond that, until the liveness check has a verdict."""
 
 
 def plain_cluster(
@@ -74,6 +75,7 @@ def plain_cluster(
             safety=base.expect.safety, liveness=base.expect.liveness, checks=base.expect.checks
         ),
     )
+    # Clients' routes and the list of leaders may still name nodes that were dropped above.
     scenario = without_lost_nodes(scenario)
     if errors := problems(replace(scenario, duration=HOUR_US)):
         raise CantDraw(f"with plain requests, {errors[0].path}: {errors[0].message}")
@@ -84,6 +86,7 @@ def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> lis
     """Draw the faults that last for the whole run: Byzantine validators, and torn disk writes."""
     cast, kinds = cast_of(scenario), drawn_kinds(model)
     faults: list[Fault] = []
+    # The model's Byzantine behaviours that fit this protocol.
     known = possible(behaviours_of(model), cast.protocol)
     # Two draws nearly double the model's chance of Byzantine validators.
     is_byzantine = any(stream.chance(model.byzantine) for _ in range(2))
@@ -92,7 +95,8 @@ def lasting_faults(scenario: Scenario, model: FaultModel, stream: Stream) -> lis
         for id_ in stream.sample(cast.ids, budget):
             liked = [name for name in LIKED if name in known]
             faults.append(ByzantineFault(node=id_, behaviour=(name := stream.pick(liked or known))))
-            # In 3 of 4 cases it later falls silent; ``until_last_request`` sets the time.
+            # In 3 of 4 cases it later falls silent; ``until_last_request`` replaces ``at=1`` with
+            # the real time.
             if name == ALTER and "silent" in known and stream.chance(PPM * 3 // 4):
                 faults.append(ByzantineFault(node=id_, behaviour="silent", at=1))
     if "torn-write" in kinds and stream.chance(PPM // 4):

@@ -1,15 +1,17 @@
 """Forges the messages (*lies*) of Byzantine nodes, in a fuzzing run of a user's consensus protocol.
 
 Receivers refuse nearly all random values. So a lie is usually the liar's true message with some
-fields copied from an earlier one: for example, a new proposal with an old certificate. It mostly
-goes to all nodes including the liar, whose unmodified code then votes for it.
+fields copied from an earlier one: for example, a new proposal with an old certificate. Most lies go
+to all nodes. That includes the liar, which runs the honest code, and so may vote for its own lie.
 
 A correct receiver ignores an invalid message. Several lies can therefore precede the true message,
 and each tests another rule in the same state.
 
 A ``Change`` is (field name, the message to copy it from or the name of an operation). A *phase* is
-all messages of one kind in one round, and a *token* is a value to be decided. ``has_secret`` means
-that just one honest node has decided so far, which is when a lie is most likely to cause a fork.
+all messages of one kind in one round, an *index* is a position in the log, and a *token* is a value
+to be decided. ``Moves`` has the run's chances of each fault, and a ``Reading`` the fields of a
+message that a liar may change. ``has_secret`` means that just one honest node has decided so far,
+which is when a lie is most likely to cause a fork.
 """
 
 from __future__ import annotations
@@ -32,7 +34,8 @@ from scenarios.support.rng import Stream
 MAX_PHASES: Final = 3
 """For each kind of message, the maximum number of phases with lies, which are slow to build."""
 BUILDS: Final = ("own-repeated", "own-alone", "own-added", "own-first", "below-quorum")
-"""The names of the ways to build a false certificate."""
+"""The ways to build a false certificate: the liar's own vote repeated, alone, after true votes or
+before them; or one vote fewer than a quorum."""
 
 Told = tuple[Message, int]
 """A lie, and the bit mask of the processes that get it."""
@@ -89,7 +92,8 @@ class Liar:
         return not changes_part, min(ages, default=true.step)
 
     def _is_affected(self, kind: str) -> bool:
-        """Whether this run forges messages of this kind. The others let it make progress."""
+        """Whether this run forges messages of this kind. Some kinds are left true, so that the
+        protocol can still make progress."""
         if kind not in self._affected:
             self._affected[kind] = self._stream.chance(60 * PERCENT)
         return self._affected[kind]
@@ -122,7 +126,7 @@ class Liar:
         earlier = alike if alike and stream.chance(70 * PERCENT) else known
         if not earlier:
             return []
-        # The first message of a kind is the emptiest: it has no lock and the genesis certificate.
+        # Favour the first message of a kind: it dates from before any lock or real certificate.
         source = (
             earlier[0] if earlier is alike and stream.chance(40 * PERCENT) else stream.pick(earlier)
         )
@@ -177,6 +181,7 @@ class Liar:
         if not names:
             return []
         name = self._stream.pick(names)
+        # The protocol may declare a field's minimum and maximum.
         ends = ("min", "max") if name in self._kernel.program.greeting.ranges else ()
         return [(name, self._stream.pick(("next", "next", "next", "previous", "far", *ends)))]
 

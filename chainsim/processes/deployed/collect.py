@@ -16,17 +16,18 @@ and ``waits`` the unrecorded outages.
   If the traces prove a larger difference, the command fails and suggests a value.
 - A power cut took the end of a trace: the lost blocks come from ``archive/`` and ``data/``. Checks
   that need every record are not judged.
-- A validator's trace is missing or incomplete: that validator is not judged. While a quorum depends
-  on it, the service is unknown.
-- A party's trace lacks requests: the safety checks skip its results. Its requests in the chain are
-  dated by their numbers, which come from its clock.
+- A validator's trace is missing or incomplete: that validator is not judged. Whenever there is no
+  quorum without it, it is unknown whether the network could serve requests.
+- A party's trace lacks requests: the safety checks skip its results. A request's number is a
+  reading of the client's clock, so it tells when a request in the chain was sent.
 - A party's trace lacks a result: the request has the outcome ``executed`` and its receipt's code.
   Its payment is dated by its block.
 - No trace shows the links: ``participation`` and ``no-needless-view-change`` are not judged.
 
 A party's client runs only during a call of ``submit``, so the time between calls is no outage. A
 node whose connections the others reject counts as cut off (``admissions``). If the ledger's dates
-lie in the past, the wall clock makes no payment late; only the opening of the next day does.
+lie in the past, a payment is late only once the ledger opens the next business day, whatever the
+real date.
 """
 
 from __future__ import annotations
@@ -141,7 +142,7 @@ class Collection:
         complete = [history for history in validators if history.is_complete]
         survey = _survey(clients, complete, self.folder)
         self.cut: Final = _restore_traces(complete, survey, stored)
-        """Validators whose journals lost their ends; their blocks come from the archives."""
+        """Validators whose traces lost blocks, as in a power cut, which the archives supply."""
         if self.cut:
             survey = _survey(clients, complete, self.folder)
         self.clients: Final = [history for history in clients if history.node in survey.first_us]
@@ -162,6 +163,7 @@ class Collection:
         self._unrecorded: Final = {id_: survey.unrecorded_requests(id_) for id_ in self.unknown}
         """Client -> its requests that are in the chain, but not in its trace."""
         for client in self.clients:
+            # Mark the requests that have ended, although the trace has no result for them.
             client.close_settled(
                 survey.requests[client.node], self._unrecorded.get(client.node, ())
             )
@@ -194,7 +196,8 @@ class Collection:
         self.scenario: Final = replace(self.folder.scenario, calendar=calendar)
         """The deployed scenario in real time; its ``calendar.day`` applies only to simulations."""
         self.real_calendar: RealCalendar | None = None
-        """After ``play``: the calendar that lateness was measured by; None for the ledger's."""
+        """After ``play``: the real dates that decided which payments were late; None if the
+        ledger's business days did."""
 
     def play(self, scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         """Runs the checks on the nodes' merged trace and returns the run, timed from its start."""
@@ -204,8 +207,9 @@ class Collection:
         judge.measurement.settlements.calendar = RealCalendar(
             origin_us, first_real_day(self.folder)
         )
-        # Block times count from the deployment, but records from the start of the traces. Widen the
-        # allowed clock drift to cover that offset; the checks allow twice the drift.
+        # Block times count from the deployment, but records from the start of the traces, which is
+        # ``_origin_us`` later. The checks would take that for clock drift. They tolerate twice
+        # ``drift_us``, so adding half of it is enough.
         drift_us = judge.parameters.clock_drift_us + self._error_us + max(0, self._origin_us) // 2
         context = replace(
             judge.context,
@@ -224,6 +228,7 @@ class Collection:
         waits = Waits(judge.context, self.folder.spec.directory, self._unrecorded, self._origin_us)
         for record in _lenient(self._feed_checks(judge, admissions, waits), self._error_us + 1):
             lenient.take(record)
+        # If the chain has forked, both sets of checks follow its longest branch.
         judge.measurement.choose_branch()
         ordered.restart(judge.suite.chain.branch)
         last = self._final_state(judge, admissions)

@@ -6,9 +6,12 @@ explains why. For example, a payment failed because the payment that should have
 
 Steps are matched through *keys*, pairs of a kind and a name such as ``("account", "bank-a/cash")``.
 One step can explain another if it affects a key on which the other depends. The kinds "more" and
-"less" mean that a free balance rose or fell.
+"less" mean that a free balance rose or fell. A "name" is any id that a step mentions. "limits"
+stands for the restrictions on a series (a security), "holders" for who holds it, and "holding" for
+what one party has of it.
 
-A *deal* is a trade or queued payment. ``limited`` is the set of series with a limit on holders.
+A *deal* is a trade or queued payment. ``limited`` is the set of series that limit who may hold
+them. A step's ``place`` says which deal and accounts it concerns.
 """
 
 from __future__ import annotations
@@ -94,8 +97,8 @@ def funds_needed(pair: Pair) -> Needs:
 
 
 def named(pair: Pair) -> list[Key]:
-    """The keys of the things that a step refers to by name, and of whatever the ledger found
-    missing when it refused the step. Keys of the kind "account" come from ``accounts`` instead."""
+    """The keys of the ids that a step mentions, and of the steps that could have prevented its
+    refusal. Keys of the kind "account" are left to the function ``accounts`` below."""
     keys = [("name", account) for _, account in pair.accounts()]
     for outcome in (pair.undisturbed, pair.disturbed):
         keys += refusal_causes.lacked(pair.step, pair.place, outcome.code)
@@ -116,7 +119,7 @@ def accounts(pair: Pair) -> list[Key]:
 
 
 def affected_keys(pair: Pair) -> list[Key]:
-    """The keys of the deal, names and accounts that a step or deal changed in either run."""
+    """The keys of all that a step or deal really changed; none if the step failed in both runs."""
     has_effect = pair.is_deal or pair.undisturbed.succeeded or pair.disturbed.succeeded
     keys = [pair.deal, *provided_keys(pair.step, pair.place), *pair.accounts()]
     keys += (("holders", asset) for asset in _assets(pair))
@@ -165,13 +168,14 @@ def dependency_keys(pair: Pair, limited: set[str]) -> Iterator[list[Key]]:
 
 
 def shares(step: Submission, keys: list[Key]) -> list[Key]:
-    """For each account in ``keys``, a key for its order or bid in the step's offer or auction."""
+    """If the step belongs to an offer or auction, a key for the part that each account in ``keys``
+    has in that sale, such as ``("share", "auction-1 bank-a/bonds")``."""
     names = [name for kind, name in keys if kind == "account"]
     return [("share", f"{sale} {name}") for _, sale in sale_keys(step) for name in names]
 
 
 def provided_keys(step: Submission, place: StepPlace | None) -> list[Key]:
-    """The keys of the deal, names and accounts that a different outcome of a step can affect."""
+    """The keys of all that a step could change, judged by its plan and not by its outcome."""
     if step.type == "SERIES_RESTRICT" and isinstance(body := body_of(step), SeriesRestrict):
         return [("type", step.type), ("limits", body.series)]
     if step.type == "SERIES_HALT" and isinstance(body := body_of(step), SeriesHalt):

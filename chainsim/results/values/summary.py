@@ -170,8 +170,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     first_violation: FirstViolation | None = None
     """The earliest violation; None if all holds."""
     finality_stages_us: dict[str, int] = {}
-    """The median of each component of finality, in their order; the full summary's *median steps*.
-    Their sum can differ from the median finality."""
+    """The median time of each stage on a request's way to finality, in their order. The full
+    summary prints them in the row *median steps*. Their sum can differ from the median finality."""
     watchers: tuple[WatcherLine, ...] = ()
     """What each light observer verified."""
     beside: Baseline | None = None
@@ -183,7 +183,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """How long the run continued after ``duration``, so that open requests could finish. Only
     safety, money and liveness are checked in that time."""
     load: Load = Load()
-    """The rates of requests, their waits, and the steady loads."""
+    """The rates of requests, their waits, and the outcome of each workload that has a rate."""
     clients: tuple[ClientLine, ...] = ()
     """The ten clients that waited longest: ``id``, requests ``offered`` and still ``open``, and the
     longest wait, including the client's downtime (``longest_us``)."""
@@ -202,7 +202,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     give the busy share and longest delay for each interval of ``window_us``. The time after
     ``duration`` is included. Empty for real processes."""
     notes: tuple[str, ...] = ()
-    """Facts that the checks add to the closing line, such as a long outage."""
+    """Remarks of the checks that are printed with the verdict, such as a long outage."""
     service: Service = Service()
     """The service timeline. Up to release 0.2.0, it is empty."""
     view_changes_attempted: int = 0
@@ -236,15 +236,16 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     scripts."""
     highlights: Highlights | None = None
     """The events from which the summary's text is written. Among them are ``receipts`` by type and
-    code, ``acts`` (rulings, refusals, moves and lapses at a limit), the limits on holders that the
-    run ends above (``above_limits``), ``reconfigurations``, ``withdrawn_admissions``,
-    ``licence_changes``, the final ``custody`` of suspended and revoked exchanges, its part
-    ``stranded_by_faults``, what new custodians have ``taken_over``, site switches (``moves``),
+    code, ``acts`` (authorities' orders, refused transactions, changes of custodian, and allotments
+    cancelled at a limit), the limits on holders that the run ends above (``above_limits``),
+    ``reconfigurations``, ``withdrawn_admissions``, ``licence_changes``, the final ``custody`` of
+    suspended and revoked exchanges, the holdings that are stranded only because of faults
+    (``stranded_by_faults``), what new custodians have ``taken_over``, site switches (``moves``),
     ``unserved`` parties and ``divergences``. ``membership_votes`` has the changes that Byzantine
     validators opposed or had to sign, and ``shortfalls`` the periods in which a vault's stock
-    didn't cover its tokens. ``unplanned`` has the coupons and redemptions that fell due in the time
-    that ``--fault`` added. ``chainsim/results/values/highlights.py`` describes them all. Up to
-    release 0.7.0, it is None."""
+    didn't cover its tokens. ``unplanned`` has the coupons and redemptions that fell due only
+    because ``--fault`` lengthened the run. ``chainsim/results/values/highlights.py`` describes them
+    all. Up to release 0.7.0, it is None."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
     """Only in a run of the protocol alone, which has no transactions and stores no blocks.
     ``steps`` counts the schedule's steps, ``skipped`` counts the impossible ones, and
@@ -255,8 +256,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """None unless honest validators executed conflicting blocks; unset in a run of the protocol
     alone. In JSON, a fork is the first field. Up to release 0.9.0, it is unset."""
     code: dict[str, str] | msgspec.UnsetType = msgspec.UNSET
-    """The fingerprint of each user's class; unset without any. Up to release 0.11.0, it is
-    unset."""
+    """A hash of the code of each class that the user supplied; unset without any. Up to release
+    0.11.0, it is unset."""
     hash_seed: int | msgspec.UnsetType = msgspec.UNSET
     """``PYTHONHASHSEED``, if it was fixed in a run of a ``Node`` or an external process."""
     rejected: dict[Rejection, int] | msgspec.UnsetType = msgspec.UNSET
@@ -268,7 +269,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     ``needed`` for safety."""
     leaders: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
     """The ids that ``consensus.leaders`` stands for, in the order of their turns; unset without
-    that list. While none of them is among the validators of ``service.voters``, all may lead."""
+    that list. While none of them is a validator (see ``service.voters``), any validator may
+    lead."""
 
     @property
     def has_unrecorded_fork(self) -> bool:
@@ -303,8 +305,9 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @property
     def has_untested_order(self) -> bool:
-        """Whether a fault delayed an authority's order so that the run didn't test it as planned: a
-        step overtook the order, or was blocked by it only because the step was made to wait."""
+        """Whether a fault delayed an authority's order so that the run didn't test it as planned.
+        For example, a payment ran before a late freeze, or was refused only because the simulator
+        held it back until the freeze arrived."""
         return self.held_back is not None and self.held_back.leaves_order_untested
 
     @property
@@ -396,8 +399,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return figures
 
     def shown(self, place: Literal["is_listed", "row", "plain"]) -> list[Measured]:
-        """The figures to display in one part of the output. ``place`` names the field of ``Metric``
-        that a figure's metric must set to appear there."""
+        """The figures to display in one part of the output. ``place`` is "is_listed" for full
+        lists, "row" for the summary and dashboard, or "plain" for non-technical text."""
         return [figure for figure in worth_showing(self.measured) if getattr(figure.metric, place)]
 
     @property

@@ -28,7 +28,8 @@ class Patience:
     Time counts as service in two cases:
 
     - A quorum works, and no client has an open request, except impaired or censored ones.
-    - It lies between two results that are no further apart than the usual response time.
+    - Requests are open, but results keep coming. The stopwatch then stands, and each result adds
+      the time since it stopped or since the last result, if that is within the usual response time.
 
     A client *comes back* when it is no longer offline, or when its own impairment ends.
     """
@@ -91,7 +92,8 @@ class Patience:
         return self._grace_until_us.get(client, 0)
 
     def is_served(self, now_us: int, client: NodeId) -> bool:
-        """Whether the network serves, and a client is neither waiting, offline nor just back."""
+        """Whether nothing holds a client up now: the network serves, and the client is online,
+        awaits no result, and is past its grace period."""
         if not self.is_running or client in self._wait_starts or client in self._conditions.offline:
             return False
         return now_us >= self._grace_until_us.get(client, 0)
@@ -109,13 +111,13 @@ class Patience:
             self._update(answer.at_us, has_result=isinstance(answer, records.Final))
 
     def has_served(self, sent_us: int, answered_us: int) -> bool:
-        """Whether a request was answered in the usual time. One that was sent while the network was
-        still recovering from a fault doesn't count."""
+        """Whether one past request was answered in the usual time. One that was sent while the
+        network was still recovering from a fault doesn't count."""
         return sent_us >= self._recovered_us and answered_us - sent_us <= self._answer_us
 
     def _update(self, at_us: int, *, has_result: bool) -> None:
         """Update the total service time; ``has_result`` says that a request was just answered."""
-        at_us = max(at_us, self._since_us)  # real processes report out of order
+        at_us = max(at_us, self._since_us)  # real processes' records may arrive out of order
         excused = self.impaired | self.censored if self.censored else self.impaired
         is_ready = self._conditions.can_serve and self._open.keys() <= excused
         if has_result or is_ready != self.is_running:
@@ -129,8 +131,9 @@ class Patience:
             self._wait_starts[client] = self._stopwatch_us(now_us)
 
     def renew(self, now_us: int, client: NodeId) -> None:
-        """Restart the wait of a client that has come back. This is done only once before the client
-        is overdue, or a client that keeps coming and going would hold up the others for ever."""
+        """Restart the wait of a client that has come back. A second restart is granted only if the
+        client is overdue by then. Otherwise a client that keeps coming and going would hold up the
+        others for ever."""
         if client not in self._renewed or self.is_overdue(now_us, client):
             self.forget(client)
             self.expect(now_us, client)

@@ -7,8 +7,8 @@ first with the members' own keys, and then with all further keys that they can r
 over. A sequence that succeeds is reported as *evidence*.
 
 The trials are simplified. Parties outside the group send only ordinary business, such as a bid. One
-party stands for all that the rules treat alike. A two-day bill without any limits stands for the
-market's debt. So most sequences take only milliseconds.
+party stands for all that the rules treat alike. Where a trial needs a security, it uses a bill that
+matures in two days and has no limits. So most sequences take only milliseconds.
 
 ``tests/properties/test_powers.py`` sends random transactions instead, and fails on a harm that no
 reported power explains.
@@ -42,7 +42,7 @@ SAME_EFFECT: Final = {
     Aim.EXPEL: (Power.EXPEL_EXCHANGES, Power.CHOOSE_VALIDATORS),
     Aim.FORGE: (Power.REPLACE_KEYS, Power.FORCE_TRANSFER),
 }
-"""The powers that do the same harm as an attack on each goal."""
+"""``Aim`` (a goal of an attack by validators, such as a halt) -> the powers that do that harm."""
 
 
 class Powers:
@@ -57,8 +57,10 @@ class Powers:
     ) -> None:
         set_up = list(_rights_granting_steps(plan))
         self._opening: Final = Opening(genesis, group, set_up)
+        """The state of the ledger in which every trial begins."""
         self._names: Final = names or {}
         self._subjects: Final = Subjects.of(genesis)
+        """What ids stand for, such as each account's owner; used to describe transactions."""
         for step in set_up:
             self._subjects.learn(step.body)
         self._enlarged: Final = _with_more_keys(Misuse(self._opening))
@@ -85,6 +87,7 @@ class Powers:
         for start, way in product(starts, WAYS[power]):
             trial = start.copy()
             key_steps = len(trial.steps)
+            # A way that succeeds returns whom or what it harmed.
             if subject := way(trial):
                 return PowerEvidence(power, subject, self._evidence(trial, key_steps))
         return None
@@ -92,7 +95,7 @@ class Powers:
     def _evidence(self, trial: Misuse, key_steps: int) -> tuple[PowerStep, ...]:
         """Describes a trial whose first ``key_steps`` steps gave the group more keys."""
         steps = trial.steps[key_steps:]
-        # Of the keys that they gained, the evidence needs only those that sign a later step.
+        # Show how the group gained a key only if that key signs a later step.
         for gain in reversed(trial.steps[:key_steps]):
             party = getattr(gain.body, "party", "") or getattr(gain.body, "id", "")
             if not party or any(party in step.signers for step in steps if step.is_theirs):
@@ -122,7 +125,8 @@ def _with_more_keys(trial: Misuse) -> Misuse:
     # ``dealer`` is a bank, and a ``vasp`` an exchange.
     for role in ("sbp", "pvara", "mof"):
         trial.register(f"their-own-{plain_role(role)}", role)
-    for number in (1, 2):  # one firm's customers may fill only a share of the payment queue
+    # Two firms, because the ledger limits how much of the payment queue one firm's customers fill.
+    for number in (1, 2):
         if not trial.register(f"their-own-bank-{number}", "dealer"):
             trial.register(f"their-own-exchange-{number}", "vasp")
     for party in trial.keys:

@@ -3,8 +3,10 @@
 That command asks what a coalition of dishonest institutions could do to a network. "They" are the
 coalition's *members*, and their *seats* are the validators that they run. It tries a list of goals,
 such as halting the ledger: a ``row`` is the result for one goal, and ``seen`` is what the simulated
-attack showed. *Powers* are harms that need no validator, because the members' roles on the ledger
-permit them. An *entry node* is a node through which a party sends its requests.
+attack showed. A row *is open* if its goal applies and has not been ruled out. An *order* is a
+transaction against someone, such as a freeze or a removal. The *suspect* is the party to be frozen,
+which tries to pay first. *Powers* are harms that need no validator, because the members' roles on
+the ledger permit them. An *entry node* is a node through which a party sends its requests.
 """
 
 from __future__ import annotations
@@ -56,6 +58,7 @@ UNTRIED: Final = {
     Untried.QUORUM: "a quorum can certify any state",
     Untried.ROLE: "their roles permit it; see below",
     Untried.OTHER_SET: "their roles can change the validators",
+    # A member is the entry node of the party that opens the day or the auction.
     Untried.OPERATOR: "they could block a day's or auction's start",
     Untried.NO_TOLERANCE: "the protocol trusts every validator",
     Untried.FAILS_ANYWAY: "the request fails even without an attack",
@@ -374,7 +377,9 @@ class AttackWording:
             yield "A party that has a member among its entry nodes is assumed to use it."
         if findings.powers and findings.assumed_roles:
             nodes = names(list(map(self._name, findings.assumed_roles)))
+            # A node without a party on the ledger was tried as a party with that node's role.
             yield f"Nodes that are no parties get the rights of their roles: {nodes}."
+        # The trial of an auction creates money to bid with, and needs the rule ``settlement_days``.
         if Power.MINT in findings.powers and findings.rules_version < RuleSet.settlement_days.since:
             yield "These rules are too old to try the misuse of auctions; assume that it works."
         if findings.unapplied_checks:

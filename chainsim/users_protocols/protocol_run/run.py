@@ -15,9 +15,10 @@ The commands for runs accept a scenario with a ``[schedule]``, with these differ
   other run, and so does ``report --format perfetto``.
 - ``export``, charts and the ledger's tables of a ``Run`` are empty, with a note.
 - ``run --vary`` repeats the steps with each value.
-- ``when`` keeps the steps up to each moment, and the search generates the later ones.
-- ``explore``, ``costs`` and ``cluster(scenario=)`` use its network with the workload of
-  ``explore-protocol``, and leave out the steps.
+- ``chainsim when``, which estimates when a failure became likely, keeps the steps up to each moment
+  that it tests, and draws new steps from there.
+- ``explore``, ``costs`` and ``cluster(scenario=)`` ignore the steps. They simulate the scenario's
+  nodes and network under the workload that the command ``explore-protocol`` uses.
 - ``--live`` is refused.
 """
 
@@ -88,7 +89,7 @@ def run_steps(
                     account_length = entries
     except PROTOCOL_ERRORS as raised:
         error = raised
-        kernel.drop_records()
+        kernel.drop_records()  # frees the simulated disks, which the traceback would keep alive
     has_passed = error is None and not kernel.judge.has_failed
     return Finished(
         kernel,

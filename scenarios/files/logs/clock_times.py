@@ -4,8 +4,9 @@ The log is a user's table, such as a CSV file, whose times may be written in man
 ``timezone`` names the market's zone. A time's own zone may stand in its cell, in a column of zones
 or in the header; a *bare* time has none. ``log.py`` uses one ``ClockTimes`` for each file.
 
-A zone is *out of season* if its abbreviation doesn't fit the date, as with CET in July. Where an
-option of the file would repair an error, ``advised`` adds that option to the message.
+A zone is *out of season* if its abbreviation doesn't fit the date, as with CET in July. If an
+option of the import would repair an error, the message ends with it. So the text of an
+``OptionNeeded`` stops in mid-sentence.
 """
 
 from __future__ import annotations
@@ -58,10 +59,10 @@ _DAY: Final = re.compile(
 )
 """Matches the form of a date without a time, but not the French time "14 h 05"."""
 _WORDED_DAY: Final = re.compile(r"[^\d:]*\d{1,4}(?:[^\d:]+\d{1,4}){1,2}[^\d:]*")
-"""Matches the numbers of a date among any words, as in "10 de mar. de 2027"."""
+"""Matches two or three numbers with words around them, as in the date "10 de mar. de 2027"."""
 _DAY_NUMBER: Final = re.compile(r"[0-9]{1,3}")
 DATES_ALONE: Final = "dates"
-"""The unit with which the table marks its column "time" if that column really holds dates."""
+"""The value of ``table.units["time"]`` if a log has no times, and its dates stand in for them."""
 _DOTTED: Final = re.compile(r"\d\d?\.\d\d?\.\d\d")
 """Matches a cell such as "09.03.15", which may be a date or a time."""
 _TIMEDELTA: Final = re.compile(r"(-?[0-9]{1,18})us")
@@ -97,17 +98,17 @@ class ClockTimes:
         self._dates: Final[dict[tuple[object, int], date]] = {}
         self._has_parsed = False
         """Whether any cell so far had the form of a clock time."""
-        may_hold_dates = options.dates and not (
+        reads_dotted_as_date = options.dates and not (
             table.column("date") or table.column("settlement_date")
         )
-        holds_dates = table.units.get("time") == DATES_ALONE
-        self._days: Final = self._numbered_days("time" if holds_dates else "date")
+        is_date_column = table.units.get("time") == DATES_ALONE
+        self._days: Final = self._numbered_days("time" if is_date_column else "date")
         self.has_dates_only: Final = not self._format and all(
             isinstance(cell.value, date)
-            or (holds_dates and cell.text.isdecimal() and len(cell.text) <= len("YYYYMMDD"))
-            or (holds_dates and _WORDED_DAY.fullmatch(cell.text))
+            or (is_date_column and cell.text.isdecimal() and len(cell.text) <= len("YYYYMMDD"))
+            or (is_date_column and _WORDED_DAY.fullmatch(cell.text))
             or _DAY.fullmatch(str(cell.value))
-            or (may_hold_dates and _DOTTED.fullmatch(str(cell.value)))
+            or (reads_dotted_as_date and _DOTTED.fullmatch(str(cell.value)))
             for cell in table.column("time")
         )
         """Whether the column of times has dates without times."""
@@ -244,8 +245,8 @@ class ClockTimes:
     def _cell_error(self, error: NotATime) -> FileError:
         """Return the error for a cell that is not a time, with advice on writing it with a colon.
 
-        The advice is left out if the user has asked to skip unreadable rows, because a row whose
-        error offers a remedy would not be skipped.
+        The advice is left out if the user has asked to skip unreadable rows: only errors without a
+        remedy are skipped, so the advice would stop the import.
         """
         return error if self._options.unreadable else with_colon_advice(error)
 
@@ -255,7 +256,7 @@ class ClockTimes:
         """The date, time and zone of a row's time, before any conversion."""
         if self._format:
             own_day, clock, zone = self._parse_with_format(cell)
-        elif self.has_dates_only or isinstance(cell.value, date):  # or a workbook's midnight
+        elif self.has_dates_only or isinstance(cell.value, date):  # a date alone means midnight
             own_day, clock, zone = self.day(cell), time(), None
         else:
             own_day, clock, zone = self._parse_without_format(cell, day)
@@ -297,7 +298,8 @@ class ClockTimes:
                 raise FileError(message, cell.line, cell.column, Remedy.STATED)
         worded = _WORD_BEFORE_CLOCK.match(text)
         if worded and date_and_weekdays(worded[1], self._table.codes)[1]:
-            # The word that looks like a weekday may be another language's "p.m.".
+            # A word before the time reads as a weekday, but may be another language's "p.m.".
+            # ``codes`` are the scenario's currencies, whose countries' languages are tried.
             text = normalise_local_time(text, self._table.codes) or text
         try:
             return self._parse_clock_time(text, cell, day)
@@ -381,7 +383,7 @@ class ClockTimes:
                     day = trial.day(dated)
             zone_cell = record.cells.get("zone") if has_zones else None
             if deadline := deadline_of(record, options):
-                with suppress(FileError):  # only its season matters here
+                with suppress(FileError):  # read only to find a zone that is out of season
                     trial.deadline(deadline, day, zone_cell)
             try:
                 trial._read_unconverted(cell, day, zone_cell)

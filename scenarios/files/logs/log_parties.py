@@ -31,7 +31,8 @@ _OF_PAYMENTS: Final = {
 }
 _GIVES: Final = _OF_TRADES | _OF_PAYMENTS
 """These tables map the word for a side to True if the party in the column ``from`` pays or
-delivers. ``_OF_TRADES`` lacks "debit" and "credit", which there could mean cash or securities."""
+delivers. ``_OF_TRADES`` lacks "debit" and "credit", because in a trade they could refer to either
+the cash or the securities."""
 
 
 def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
@@ -39,9 +40,12 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
 
     An unknown name becomes a party with two empty accounts if the option ``defaults.role`` gives it
     a role; otherwise it leads to an error, here or when the workload is validated. The result maps
-    names to ids, but leaves out the names that the workload can look up in the genesis by itself.
+    names to ids, but omits a name that resembles just its own party's name on the ledger: the
+    workload that replays the log matches such names again.
     """
     directory, role = options.directory, options.defaults.get("role")
+    # ``equal`` finds the ids with a name, ``alike`` also those with a similar name, and ``nearest``
+    # also those with the same letters.
     before = directory.ledger_names()
     created, ids = [], {}
     _refuse_ambiguous_names(named, options)
@@ -57,6 +61,7 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
                 directory.add_account(account, owner=id_)
         elif not directory.is_complete:
             continue  # an earlier file was refused, and it may have declared this party
+        # ``is_trial``: a refused file is being read again, to find all the options that it needs.
         elif not before.alike(name) and (options.is_trial or before.nearest(name)):
             hint = typo_hint(name, directory.parties)
             text = f"unknown party {quoted(name)}" + (f"{hint} Otherwise, " if hint else "; ")
@@ -67,7 +72,7 @@ def resolve_parties(named: list[str], options: Reading) -> dict[str, str]:
     after = directory.ledger_names() if created else before
     for name in [name for name, id_ in ids.items() if after.alike(name) == [id_]]:
         del ids[name]
-        directory.matched.pop(name, None)  # the workload shows its own matches
+        directory.matched.pop(name, None)  # or both would report the match to the user
     return ids
 
 
@@ -139,15 +144,15 @@ class Sides:
             text += "with columns.quantity; only if no securities move, and it is a "
             text += "payment by "
             text += f'"{headers.get(taker, taker)}"'
-            sides = {"from": taker, "to": giver, giver: giver, taker: taker}
-            raise OptionNeeded(text, record.line, columns=self._suggested_columns(sides))
+            sources = {"from": taker, "to": giver, giver: giver, taker: taker}
+            raise OptionNeeded(text, record.line, columns=self._suggested_columns(sources))
         is_clear = giver not in headers or not has_securities or words(headers[giver]) in DELIVERS
         if giver == "from" and has_securities and not is_clear and not self.has_sides:
             text = f'"{headers["from"]}" may be the buyer or the seller of a trade; if it is the '
             text += "seller, swap buyer and seller in this mapping; if it is the buyer, who pays"
-            sides = {key: key for key in SIDES if key in self._options.columns}
-            sides |= {"buyer": giver, "seller": taker}
-            raise OptionNeeded(text, record.line, columns=self._suggested_columns(sides))
+            sources = {key: key for key in SIDES if key in self._options.columns}
+            sources |= {"buyer": giver, "seller": taker}
+            raise OptionNeeded(text, record.line, columns=self._suggested_columns(sources))
         if has_securities and not self.has_sides and giver in headers and taker in headers:
             self.direction = f'securities go from "{headers[giver]}" to "{headers[taker]}"'
         if giver == "from" and not self._is_from_paying(
@@ -211,7 +216,8 @@ class Sides:
         return question
 
     def _suggested_columns(self, sides: dict[str, str]) -> dict[str, str | int]:
-        """A suggested ``columns`` option that reassigns the party columns as ``sides`` says."""
+        """A suggested ``columns`` option that reassigns the party columns. For example,
+        ``sides={"buyer": "from"}`` reads the buyer from the column that is now "from"."""
         mapped, headers = self._options.columns, self._table.headers
         return {
             key: mapped.get(source, headers.get(source, source)) for key, source in sides.items()

@@ -5,7 +5,8 @@ them: a cap on the value of all issues, auction rules, and Pakistan as each part
 module builds a second, *neutral* genesis with the defaults of schema 3, and warns wherever the
 planned transactions would fare differently under the two.
 
-It also warns if a holder's coupons go to an account from which the holder never pays.
+It also warns if a holder's coupons go to an account from which the holder never pays, if the cap
+omits a series (a security) for lack of a dollar rate, and of unequal coupons.
 """
 
 from __future__ import annotations
@@ -45,12 +46,12 @@ from scenarios.workload.script import Script
 
 
 def market_warnings(scenario: Scenario) -> Iterator[str]:
-    """Yield the warnings of a valid scenario."""
+    """Yield all the warnings that the module's docstring lists, for a scenario without errors."""
     if not merged_genesis(scenario).series and not any(
         isinstance(load, Script) for load in scenario.workload
     ):
         return
-    context = cheap_context(scenario)
+    context = cheap_context(scenario)  # for reading the plan; its signing keys are only simulated
     if uncounted := series_without_usd_rate(scenario):
         yield (
             "genesis.policies.programme_cap doesn't count the opening holdings of "
@@ -59,9 +60,9 @@ def market_warnings(scenario: Scenario) -> Iterator[str]:
         )
     yield from _stranded_income_warnings(scenario, context)
     yield from unequal_coupon_warnings(scenario, context)
-    # Compare only if the genesis includes no preset and the scenario still has the old defaults.
+    # Compare only if the genesis starts empty (``include = "none"``) and has the old defaults.
     if scenario.genesis.include == NOTHING and not has_new_defaults(scenario):
-        # Version 5 of the ledger's rules is needed too, for a genesis without Pakistan's defaults.
+        # A genesis without Pakistan's defaults takes both schema 3 and version 5 of the rules.
         neutral = make_genesis(under_rules(replace(scenario, schema=3), RULES_V5), context.keys)
         for describe in (_cap_warnings, _auction_policy_warnings, _country_warnings):
             if text := next(describe(context, neutral), ""):
@@ -79,7 +80,8 @@ def _cap_warnings(context: Context, neutral: Genesis) -> Iterator[str]:
         cents[balance.asset] += locked_value_cents(balance.amount, balance.fx_rate_e4, scale)
     for issue in (issue for issue in issues_in_plan(context) if issue.series in known):
         series = known[issue.series].series
-        # Value the issue in US cents, at the exchange rate or metal price fixed for it.
+        # Value the issue in US cents, at the exchange rate or metal price fixed for it. ``fixings``
+        # has the latest of each, in ten-thousandths; ``UNIT_E4`` is a rate of 1.
         values = {name: value for name, (_, value) in issue.fixings.items()} | {USD: UNIT_E4}
         rate_e4 = values.get(genesis.currency if series.metal else series.currency)
         if rate_e4 and series.metal:
@@ -101,7 +103,7 @@ def _auction_policy_warnings(context: Context, neutral: Genesis) -> Iterator[str
     types, known = ("AUCTION_OPEN", "BID", "AUCTION_ALLOT"), context.definitions()
     # Auction id -> its ceiling for non-competitive bids, under the actual and the neutral genesis.
     ceilings: dict[str, list[int]] = {}
-    # ``outline`` yields the planned transactions of these types, each with its workload's index.
+    # Compare the planned transactions of these types under the two geneses, pair by pair.
     neutral_plan = outline(replace(context, genesis=neutral), types)
     for (index, body), (_, other) in zip(outline(context, types), neutral_plan, strict=False):
         entry = workload_name(context.workloads, index)
@@ -111,8 +113,8 @@ def _auction_policy_warnings(context: Context, neutral: Genesis) -> Iterator[str
                 ceilings[body.id] = [
                     non_competitive_ceiling(genesis, series).of(body.target) for genesis in both
                 ]
-            # A bid without price or rate is non-competitive. It matters if it is within the ceiling
-            # of one genesis, but not of the other.
+            # A bid without price or rate is non-competitive, and its amount has a ceiling. Warn if
+            # it is within the ceiling of one genesis, but not of the other.
             case tx.Bid(price_e4=None, rate_e4=None) if (
                 len({body.amount <= ceiling for ceiling in ceilings.get(body.auction, ())}) > 1
             ):
@@ -120,6 +122,7 @@ def _auction_policy_warnings(context: Context, neutral: Genesis) -> Iterator[str
                     f"{entry}: Pakistan's ceiling decides on a non-competitive bid in "
                     f"{body.auction}; state genesis.policies.ncb_share, ncb_floor and ncb_limit"
                 )
+            # The *step* is the multiple to which pro-rata allotments are rounded.
             case tx.AuctionAllot() if body != other:
                 yield (
                     f"{entry}: the allotments of {body.auction} are rounded to "

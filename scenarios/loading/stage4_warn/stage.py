@@ -5,9 +5,10 @@ of the rules in ``WARNINGS``. A *shipped* scenario is one that comes with chains
 holds the scenario and the results of earlier stages: ``read`` (the file and the command's
 overrides) and ``expanded`` (the document with its shorthands and data files expanded).
 
-Users may treat warnings (plain strings and ``Advisory``) as errors, so a new warning could break
-their programs. New rules must therefore yield ``AdviceText``, which never fails a program. Readers
-of data files use ``FileSummary.recommend`` for the same purpose.
+A rule yields one of three types of text. A plain string is a warning that users may turn into an
+error. So is an ``Advisory``, though a general filter for warnings spares it. ``AdviceText`` never
+fails a program, so new rules must yield that. Readers of data files use ``FileSummary.recommend``
+for the same purpose.
 """
 
 from __future__ import annotations
@@ -73,9 +74,9 @@ def report_scenario_warnings(valid: Valid, report: Report) -> None:
         for text in texts:
             report(valid.expanded.short.written_path(text))
 
-    for note in valid.read.by_hand.notes:
+    for note in valid.read.by_hand.notes:  # on options such as ``--validators`` and ``--fault``
         report(Note(note))
-    report_as_written(valid.read.lost_cities)
+    report_as_written(valid.read.lost_cities)  # overrides that discarded the validators' cities
     # Keep each warning about data files in its place between the files' summaries.
     report_as_written(data_files.warnings_after(0))
     for count, summary in enumerate(data_files.summaries, start=1):
@@ -97,7 +98,7 @@ def _complete_summaries(scenario: Scenario, summaries: list[FileSummary]) -> Non
         if isinstance(workload, Log) and (summary := by_field.get(f"workload[{index}].rows")):
             summary.notes += workload.remarks(cheap_context(scenario, index))
     warn_of_calendar_gaps(scenario, summaries)
-    timetable = timetable_of(scenario, drawn=False)
+    timetable = timetable_of(scenario, drawn=False)  # without randomly drawn holidays
     last_day = timetable.date_at(scenario.duration)
     for summary in summaries:
         summary.run_warnings = summary.warnings_between(timetable.first, last_day)
@@ -115,7 +116,8 @@ def _loose_match_warnings(valid: Valid) -> Iterator[str]:
 
 
 def _changed_amount_warnings(valid: Valid) -> Iterator[str]:
-    """Warn of amounts that an earlier release read in another way."""
+    """Warn of amounts, in the scenario or its data files, to which release 0.2.0 gave a different
+    value."""
     if warning := valid.expanded.earlier.warning():
         yield warning
 
@@ -152,6 +154,7 @@ def _idle_time_warnings(valid: Valid) -> Iterator[str]:
 
 
 def _missing_day_warnings(valid: Valid) -> Iterator[str]:
+    """Warn if a transaction needs an open business day, but the scenario never opens one."""
     if valid.needs_day:
         problem = f"{valid.needs_day} needs a business day, but none is opened"
         yield Advisory(f'{problem}; add a workload of kind = "days"')
@@ -171,8 +174,8 @@ def _holding_warnings(valid: Valid) -> Iterator[str]:
 
 
 def _short_days_warnings(valid: Valid) -> Iterable[str]:
-    """Warn if the user writes clock times, but leaves the length of a day at the default of older
-    schemas, which is less than 24 hours."""
+    """Warn if the user writes clock times, but doesn't set ``calendar.day``. In older versions of
+    the file format, a simulated day is then much shorter than 24 hours."""
     if valid.expanded.is_day_stated or valid.scenario.calendar.day != Calendar().day:
         return ()
     read = valid.read

@@ -4,8 +4,8 @@ A *feature* generates one kind of market activity, such as auctions. It declares
 types that it sends, and the parties that it needs in the genesis (the ledger's initial state).
 
 To generate a new type of transaction, send it from a generator and list it in the ``FEATURES`` of
-that module. ``near_misses`` then makes invalid variants of it too. A new instrument needs an entry
-in ``terms.TERMS``.
+that module. ``near_misses.py`` then makes invalid variants of it too. A new instrument needs an
+entry in ``terms.TERMS``.
 """
 
 from __future__ import annotations
@@ -51,8 +51,9 @@ NEEDS: Final[dict[str, Callable[[Participants], object]]] = {
 }
 """The conditions on the genesis that a feature can need, each with its test.
 
-Traders, dealers, custodians and the ministry must have an account. The roles ``mof``, ``pvara`` and
-``secp`` are the ministry of finance, the licensor of exchanges and the registrar of companies.
+Traders, dealers and custodians must have an account. So must "a ministry": ``p.treasury`` is its
+account, and ``p.mof`` the party. The roles ``mof``, ``pvara`` and ``secp`` are the ministry of
+finance, the licensor of exchanges and the registrar of companies.
 """
 
 FEATURES: Final[dict[str, Feature]] = {
@@ -82,13 +83,15 @@ _SKIPPED_WITHOUT: Final = {
     "credit": ("credit", _HOLDING),
     **{name: (name, _HOLDING) for name in ("transfers", "trades", "fails", "buybacks", "tenders")},
 }
-"""Feature -> (an optional part of it, the key in ``NEEDS`` without which that part is skipped)."""
+"""Feature -> (what is skipped, the key in ``NEEDS`` whose lack causes that). What is skipped is the
+whole feature, or a part such as the forced transfers of "freezes"."""
 
 
 def open_days(plan: Plan) -> None:
     """Generate the central bank's transactions that open each business day and fix its exchange
-    rates. Now and then (``cycle.misses``) a fixing is deliberately too early, missing or
-    invalid."""
+    rates. Now and then (``cycle.misses``) a fixing is deliberately too early, missing or invalid.
+    ``cycle.add`` plans just a transaction, ``put`` may add an invalid variant of it, and ``wrong``
+    plans a random few of the given invalid ones."""
     sbp = plan.participants.sbp  # the central bank
     for day in range(plan.days):
         cycle = Cycle(plan, day * ROUNDS_PER_DAY)
