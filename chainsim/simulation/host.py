@@ -89,6 +89,7 @@ class SimHost(Processor):
             self.disk.format()  # start as a new node
             contents = self.disk.open()
             if self.keys is not None:
+                self.keys.disk_lost()
                 public_key = self.keys.signer.public_key
                 self._world.recorder.detail(KeyReplaced(now_us, self.id, public_key))
         if contents.forgotten:
@@ -153,8 +154,8 @@ class SimHost(Processor):
 
     def _lacks_new_key(self) -> bool:
         """Whether this is a validator with no new key, that is, none that it has yet to store on
-        its disk. If it has one, the call also drops its older keys."""
-        return self.kind == "validator" and (self.keys is None or not self.keys.survives_amnesia())
+        its disk."""
+        return self.kind == "validator" and (self.keys is None or not self.keys.has_unstored_key)
 
     def kill(self, now_us: int, survival: Survival) -> None:
         """End the process; ``survival`` selects which writes the disk keeps."""

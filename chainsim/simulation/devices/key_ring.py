@@ -27,7 +27,7 @@ class KeyRing:
         self._served = set(self.generations)
         """The generations that may be erased once a newer key is in force: the initial keys, and
         those that have been in force."""
-        self._unstored = False
+        self.has_unstored_key = False
         """Whether the newest key is only with the operator and not on the disk yet."""
 
     def rotate(self, in_force: bytes | None) -> None:
@@ -50,7 +50,7 @@ class KeyRing:
             if generation >= current or generation not in self._served
         )
         self.generations = (*kept, generations[-1] + 1)
-        self._unstored = True
+        self.has_unstored_key = True
 
     def is_next(self, public_key: bytes | None) -> bool:
         """Whether this is the key that ``rotate`` would add."""
@@ -63,14 +63,12 @@ class KeyRing:
 
     def stored(self) -> None:
         """Note that the newest key is on the disk, now that a process has started."""
-        self._unstored = False
+        self.has_unstored_key = False
 
-    def survives_amnesia(self) -> bool:
-        """Handle the loss of the disk. Return whether the newest key survives because it was not
-        stored there yet; if so, drop the older keys."""
-        if self._unstored:
+    def disk_lost(self) -> None:
+        """Drop the older keys if the newest one survives, because it was not on the disk yet."""
+        if self.has_unstored_key:
             self.generations = self.generations[-1:]
-        return self._unstored
 
     @property
     def signer(self) -> Signer:

@@ -42,9 +42,11 @@ def test_rule_27_key_is_kept_when_a_later_rotation_overtakes_it() -> None:
 
 def test_rule_25_key_survives_disk_loss_only_if_it_was_not_yet_stored_on_the_disk() -> None:
     ring = KeyRing(KEYS.__getitem__)
-    assert not ring.survives_amnesia()
+    assert not ring.has_unstored_key
     ring.rotate(PUBLIC[0])
-    assert ring.survives_amnesia()
+    assert ring.has_unstored_key
+    assert _held(ring) == PUBLIC[:2]
+    ring.disk_lost()
     assert _held(ring) == PUBLIC[1:2]
     ring.stored()
-    assert not ring.survives_amnesia()
+    assert not ring.has_unstored_key
