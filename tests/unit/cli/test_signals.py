@@ -48,7 +48,7 @@ def exit_code(*arguments: object) -> object:
     ("command", "stage"),
     [
         ("run", "runs.folder_writing.recorded.build"),
-        ("run", "api.loading.keep_inputs"),
+        ("run", "api.loading.copy_input_files"),
         ("run --real", "processes.local.run.RealRun"),
         ("deploy", "processes.deployed.deploy.sync_tree"),
     ],

@@ -400,9 +400,9 @@ def test_changes_caused_by_faults_are_listed_and_totalled_for_each_party(tmp_pat
 def test_the_chart_of_a_market_with_opening_hours_can_be_serialised(market: Observed) -> None:
     pages = pytest.importorskip("chainsim.report.pages.page", reason="Bokeh draws the report")
     numpy = pytest.importorskip("numpy")
-    document, _ = pages._document({"waits": pages.charts.waits(market)})
-    assert "market closed" in pages.embedded(document)
-    assert pages.embedded([numpy.float64(0.5)]) == "[0.5]"
+    document, _ = pages._serialise_figures({"waits": pages.charts.waits(market)})
+    assert "market closed" in pages.script_safe_json(document)
+    assert pages.script_safe_json([numpy.float64(0.5)]) == "[0.5]"
 
 
 def test_a_changed_balance_leads_the_page_and_is_explained(market: Observed) -> None:

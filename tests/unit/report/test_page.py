@@ -112,7 +112,7 @@ def test_the_diagram_opens_at_the_first_fault_and_not_at_a_view_change(observed:
     spacetime = pytest.importorskip(
         "chainsim.report.pages.spacetime", reason="Bokeh draws the report"
     )
-    start, end = spacetime.diagram(observed).window
+    start, end = spacetime.draw_spacetime_diagram(observed).window
     assert 0.45 < start < observed.summary.faults[0].from_us / 1e6 < end
 
 
