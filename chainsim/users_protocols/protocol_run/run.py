@@ -18,7 +18,7 @@ The commands for runs accept a scenario with a ``[schedule]``, with these differ
 - ``chainsim when``, which estimates when a failure became likely, keeps the steps up to each moment
   that it tests, and draws new steps from there.
 - ``explore``, ``costs`` and ``cluster(scenario=)`` ignore the steps. They simulate the scenario's
-  nodes and network under the workload that the command ``explore-protocol`` uses.
+  nodes and network under the workload of the shipped scenario ``explore-protocol``.
 - ``--live`` is refused.
 """
 
