@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from datetime import datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 import rich_click as click
@@ -22,29 +22,26 @@ import rich_click as click
 from chainsim.cli.common import options, output
 from chainsim.cli.common.options import FOLDER, duration, refuse_file_errors
 from chainsim.cli.real_nodes import due, request_file
+from chainsim.cli.real_nodes.submit_text import (
+    describe_transaction,
+    earlier_use_text,
+    final_text,
+    queued_payment_text,
+    refusal_advice,
+    result_line,
+    result_text,
+    results_text,
+)
 from chainsim.support import standard_streams
 from chainsim.support.exit_codes import DISK_FULL, ExitCode, Refused
 from chainsim.support.text.amounts import genesis_units
-from chainsim.support.text.quantities import seconds
-from chainsim.support.text.receipts import readable
-from nodes.ledger.conventions.currencies import PKR, commodity_unit
-from nodes.ledger.outcomes.later_rules import upgrade_advice
-from nodes.ledger.transactions import decode
 from nodes.ledger.values.records import PARTITIONS
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.folder import Folder
     from chainsim.processes.deployed.intents import Intent
     from chainsim.processes.deployed.orders import Order
-    from chainsim.processes.deployed.queries import PaymentState
     from chainsim.processes.deployed.submit import OperatorClient, Result
-
-PAYMENT_STATES: Final = {
-    "QUEUED": "not paid so far. Ask again with --receipt, or withdraw it with PAYMENT_CANCEL",
-    "SETTLED": "the cash has moved",
-    "CANCELLED": "it was not paid, and never will be",
-    "EXPIRED": "it was not paid, and never will be",
-}
 
 
 @click.command("submit")
@@ -185,7 +182,7 @@ def command(
 
     def show(client: OperatorClient, intent: Intent) -> None:
         if not as_json and (file is not None or len(client.call) > 1):
-            output.line(_list_line(sender, client.result_of(intent)))
+            output.line(result_line(sender, client.result_of(intent)))
             shown.add(intent.ticket)
 
     with refuse_file_errors("Nothing was sent: free some space, and run the command again"):
@@ -290,12 +287,12 @@ def _report_results(
     elif not client.call and codes == [None]:
         output.write(f"{sender.quoted} has no record of a request.\n")
     elif is_list:
-        output.write(_list_text(client, results, shown))
+        output.write(results_text(client, results, shown))
     else:
-        text = f"{_result_text(client, results[0])}\n{_describe(sender, results[0])}"
-        output.write(text.rstrip() + _earlier_transaction_text(sender, results[0], "\n") + "\n")
+        text = f"{result_text(client, results[0])}\n{describe_transaction(sender, results[0])}"
+        output.write(text.rstrip() + earlier_use_text(sender, results[0], "\n") + "\n")
         paid = results[0].first or results[0]
-        output.write(_payment_text(paid, client.payments.get(paid.number)))
+        output.write(queued_payment_text(paid, client.payments.get(paid.number)))
     # If a result is missing, say why the client couldn't connect (its `obstacle`), unless the text
     # above has said so. `is_retired` means that a successor network has replaced this one.
     lacks_result = any(
@@ -309,167 +306,14 @@ def _report_results(
         and not is_obstacle_shown
     ):
         output.note(f"Not connected: {client.obstacle}")
-    for note in dict.fromkeys(filter(None, (_remedy(client, intent) for intent in client.call))):
+    advice = [refusal_advice(client, intent) for intent in client.call]
+    for note in dict.fromkeys(filter(None, advice)):
         output.note(note)
     return code
 
 
-def _remedy(client: OperatorClient, intent: Intent) -> str:
-    """Returns advice on how to proceed after a refused transaction, or "" if there is none.
-
-    A duplicate (E_DUP) gets no advice to send it again, since an earlier call may have paid."""
-    folder, result, sent = client.folder, client.result_of(intent), decode(intent.operation)
-    if sent is None or result.code in (None, "OK", "E_DUP"):
-        return ""
-    if (sent.type, result.code) == ("RULES_UPGRADE", "E_SCHEMA"):
-        return "RULES_UPGRADE gets E_SCHEMA unless a quorum of validators signs it."
-    if result.repeated or not client.is_new:  # an old refusal, whose cause may be gone
-        again = "a new reference" if result.reference else "a new call or request file"
-        return (
-            f"The refusal of {sent.type} is the result of an earlier call; {again} sends it again."
-        )
-    needed = upgrade_advice(folder.spec.genesis, folder.id, sent, result.detail)
-    return needed and f"{sent.type}: {needed}, signed by a quorum of validators."
-
-
-def _payment_text(result: Result, payment: PaymentState | None) -> str:
-    """A line that says whether a queued payment was paid; empty for any other result."""
-    if not result.is_queued:
-        return ""
-    text = "OK means accepted into the queue, not that it was paid."
-    if payment is None:
-        return f"{text} Its id and status are unknown: ask with --receipt.\n"
-    return f"{text} Payment {payment.id} is {payment.status}: {PAYMENT_STATES[payment.status]}.\n"
-
-
-def _list_line(folder: Folder, result: Result) -> str:
-    """The line for one of several results."""
-    if result.code:
-        text = _final_text(folder, result)
-    elif result.is_left_out:
-        text = f"No effect: request {result.number} was sent, but {result.detail}"
-    else:
-        text = "Not sent" if result.number is None else f"No result for request {result.number}"
-    return f"{text}; {_describe(folder, result)}{_earlier_transaction_text(folder, result, '. ')}"
-
-
-def _earlier_transaction_text(folder: Folder, result: Result, separator: str) -> str:
-    """Describes the earlier transaction that used the same reference; empty if there is none."""
-    if (first := result.first) is None:
-        return ""
-    unknown = "" if first.type else "; no validator supplied its fields, so it may be this one"
-    return f"{separator}The reference was used for: {_list_line(folder, first)}{unknown}"
-
-
 def _as_dict(result: Result) -> dict[str, Any]:
     return msgspec.structs.asdict(result) | {"first": result.first and _as_dict(result.first)}
-
-
-def _list_text(client: OperatorClient, results: list[Result], shown: set[int]) -> str:
-    """The lines of the results that are not yet ``shown``, and the totals of all."""
-    rest = (
-        result
-        for intent, result in zip(client.call, results, strict=True)
-        if intent.ticket not in shown
-    )
-    lines = [_list_line(client.folder, result) for result in rest]
-    ok = sum(result.ok for result in results)
-    final = sum(result.code is not None for result in results)
-    earlier = sum(result.repeated and result.code is not None for result in results)
-    lines.append(
-        f"{len(results):,} transactions: {ok:,} OK, {final - ok:,} refused, "
-        f"{len(results) - final:,} without a result; {earlier:,} were sent by an earlier call."
-    )
-    if any((result.first or result).is_queued for result in results):
-        lines.append("For PAYMENT_QUEUE, OK means queued: --receipt REFERENCE says if it was paid.")
-    if final < len(results):
-        lines.append("Submit the same file again to resume; nothing takes effect twice.")
-    return "\n".join(lines) + "\n"
-
-
-def _result_text(client: OperatorClient, result: Result) -> str:
-    """Says what became of a single transaction and, without a result, what the user can do."""
-    folder = client.folder
-    request = f"request {result.number} of {folder.id}"
-    if result.code is not None:
-        return _final_text(folder, result)
-    if result.number is None:
-        if not client.is_new:
-            return "The last call sent nothing, so this transaction had no effect. Submit it again:"
-        return f"Nothing was sent: {client.obstacle or 'the call ended first'}"
-    if result.is_left_out:
-        return f"No effect: {request} was sent, but {result.detail}. Submit it again:"
-    if client.is_retired:
-        return (
-            f"No result for {request}: only the successor network can tell whether it took effect."
-        )
-    if result.detail:
-        return f"No result for {request}: {result.detail}, and may have taken effect."
-    if not client.user.signed_us:
-        return f"No result for {request}: its file is lost. Check the chain, then use --abandon."
-    return (
-        f"No result yet for {request}; reached {', '.join(client.reached) or 'no validator'}.\n"
-        f"It may still take effect. Wait for it: {output.invocation()} submit {folder.quoted}"
-    )
-
-
-def _final_text(folder: Folder, result: Result) -> str:
-    """Describes a result that has a code."""
-    if result.number is None:
-        return f"{result.code}: nothing was sent: {result.detail}"
-    if result.height is None and result.first:
-        return f"{result.code}: request {result.number} had no effect: {result.detail}"
-    what = "is final" if result.ok else "was refused"
-    text = f"{result.code}: request {result.number} of {folder.id} {what} in block {result.height}"
-    if result.chain not in ("", folder.spec.genesis.hash.hex()):
-        text += " of an earlier chain"
-    if result.repeated:
-        text += " (sent by an earlier call)"
-    elif result.latency_us is not None:
-        text += f", after {seconds(result.latency_us)}"
-    units = genesis_units(folder.spec.genesis)
-    detail = readable(result.detail, units, _asset_of(result.body), result.type)
-    return text + f": {detail}".rstrip(": ")
-
-
-def _describe(folder: Folder, result: Result) -> str:
-    """Describes, on one line, the transaction that a result belongs to."""
-    reference = f" (reference {result.reference})" if result.reference else ""
-    fields = _fields_text(result.body, folder, _asset_of(result.body))
-    return f"{result.type} {fields}".strip() + reference
-
-
-def _asset_of(body: dict[str, Any]) -> str:
-    """Returns the asset that the plain numbers in a transaction ``body`` are amounts of, such as a
-    currency or a bond series. It is empty if the body names none."""
-    if "denomination" in body:  # the transaction defines a new series
-        return commodity_unit(body.get("metal", ""), body.get("unit")) or body.get("currency", PKR)
-    money = body.get("amount")
-    asset = money.get("asset") if isinstance(money, dict) else ""
-    return str(asset or body.get("series") or body.get("scope") or "")
-
-
-def _fields_text(fields: dict[str, Any], folder: Folder, subject: str) -> str:
-    from chainsim.processes.deployed.cosigning.request_text import AMOUNTS, block_time
-
-    def field(key: str, value: Any) -> str:
-        if key.endswith("_us") and isinstance(value, int):
-            return f"{key.removesuffix('_us')} = {block_time(folder, value)}"
-        if key in AMOUNTS and isinstance(value, int):
-            value = {"asset": subject, "amount": value}
-        return f"{key} = {_value_text(value, folder, subject)}"
-
-    return ", ".join(field(key, value) for key, value in fields.items())
-
-
-def _value_text(value: Any, folder: Folder, subject: str) -> str:
-    if isinstance(value, dict):
-        if value.keys() == {"asset", "amount"}:
-            return genesis_units(folder.spec.genesis).text(value["amount"], value["asset"])
-        return f"{{{_fields_text(value, folder, subject)}}}"
-    if isinstance(value, list):
-        return f"[{', '.join(_value_text(item, folder, subject) for item in value)}]"
-    return str(value) if str(value).isprintable() and value != "" else repr(value)
 
 
 def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) -> int:
@@ -515,8 +359,10 @@ def _show_receipt(folder: Path, key: str, timeout_us: int, as_json: bool) -> int
         output.write(f"At height {lookup.height}, no receipt of {party.id} was found for {key}.\n")
     else:
         source = "In this folder's record" if lookup.unanswered else f"At height {lookup.height}"
-        text = f"{source}: {_final_text(party, result)}\n{_describe(party, result).strip()}"
-        output.write(text.rstrip() + "\n" + _payment_text(result, lookup.payment))
+        text = (
+            f"{source}: {final_text(party, result)}\n{describe_transaction(party, result).strip()}"
+        )
+        output.write(text.rstrip() + "\n" + queued_payment_text(result, lookup.payment))
         if key.isdecimal():  # Digits could be a reference or a request number.
             kind = "a reference" if lookup.found_by == "reference" else "a request number"
             output.write(f"{key} was found as {kind}.\n")
