@@ -41,9 +41,10 @@ LIKED: Final = (ALTER, ALTER, ALTER, ALTER, "twins")
 contents of messages, and "twins" runs two copies of a validator with one key."""
 FREE_CPU: Final = Cpu(sign=0, verify=0, execute=0)
 """CPU costs of zero. Otherwise messages would queue for the CPU, where faults can't drop them."""
-RECOVERY: Final = 64
-"""How long the searches let a run last after its last request, in consensus time-outs. While
-requests are open, the run goes on beyond that, until the liveness check has a verdict."""
+RECOVERY_TIMEOUTS: Final = 64
+"""The time that a generated run leaves for recovery, as a multiple of the consensus time-out. With
+a time-out of 1 s, 64 s are added to the run's duration. If requests are still open at the end, the
+run continues until the liveness check has a verdict."""
 
 
 def plain_cluster(

@@ -60,7 +60,8 @@ class Powers:
         """The state of the ledger in which every trial begins."""
         self._names: Final = names or {}
         self._subjects: Final = Subjects.of(genesis)
-        """What ids stand for, such as each account's owner; used to describe transactions."""
+        """Looks up the owner of an account, and the asset of an auction or trade. A transaction has
+        only their ids, but its description names the party and the asset."""
         for step in set_up:
             self._subjects.learn(step.body)
         self._enlarged: Final = _with_more_keys(Misuse(self._opening))

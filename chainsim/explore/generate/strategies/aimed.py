@@ -27,7 +27,7 @@ from chainsim.explore.generate.environment import with_faults
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, cast_of
 from chainsim.explore.generate.plain import (
-    RECOVERY,
+    RECOVERY_TIMEOUTS,
     lasting_faults,
     plain_cluster,
     until_last_request,
@@ -77,7 +77,7 @@ def short_run(
     scenario = with_relative_fsync(with_relative_latency(scenario), model)
     [requests], cast = scenario.workload, cast_of(scenario)
     stop_us = (stream.pick(lengths) + QUIET) * cast.timeout_us
-    duration_us = stop_us + RECOVERY * cast.timeout_us
+    duration_us = stop_us + RECOVERY_TIMEOUTS * cast.timeout_us
     scenario = replace(scenario, duration=duration_us, workload=(replace(requests, stop=stop_us),))
     slowness: list[Fault] = []
     if stream.chance(SLOW_CHANCE) and "link" in drawn_kinds(model):

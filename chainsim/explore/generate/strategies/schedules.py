@@ -18,7 +18,7 @@ from chainsim.explore.generate.environment import with_faults
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.model import BYZANTINE, FaultModel
 from chainsim.explore.generate.plain import (
-    RECOVERY,
+    RECOVERY_TIMEOUTS,
     lasting_faults,
     plain_cluster,
     until_last_request,
@@ -72,7 +72,7 @@ def continued(scenario: Scenario, kept: int, model: FaultModel, stream: Stream) 
     longest_us = max(stop_us, sum(stage.for_ or 0 for stage in stages))
     faultless = replace(
         scenario,
-        duration=longest_us + RECOVERY * timeout_us,
+        duration=longest_us + RECOVERY_TIMEOUTS * timeout_us,
         workload=(replace(requests, stop=stop_us),),
         faults=(),
     )

@@ -32,7 +32,7 @@ from chainsim.explore.generate.faults.rotation import turn_of
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.market.ledger import has_market
 from chainsim.explore.generate.model import FaultModel, cast_of
-from chainsim.explore.generate.plain import RECOVERY, plain_cluster
+from chainsim.explore.generate.plain import RECOVERY_TIMEOUTS, plain_cluster
 from consensus.messages import CertifiedBatch, Checkpoint, Commit, NewView, Request
 from nodes.byzantine import behaviour_traits
 from scenarios.derived_facts import protocol_declaration
@@ -78,7 +78,7 @@ def scripted_runs(
         cast = cast_of(cluster)
         if not cast.f:
             return
-        cluster = replace(cluster, duration=RECOVERY * cast.timeout_us)
+        cluster = replace(cluster, duration=RECOVERY_TIMEOUTS * cast.timeout_us)
         scenario = script(Draw(stream, cast, model), cluster)
         if scenario.faults:  # otherwise the script doesn't fit the base
             yield scenario
