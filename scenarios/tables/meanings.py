@@ -39,7 +39,6 @@ class Meanings:
         )
 
     strict_files = Rule(2)  # An ambiguity in a data file is an error instead of a warning.
-    major_units = Rule(2)  # "100 EUR" is read as 100 euros, without a warning about cents.
     own_fault_model = Rule(2)  # A built-in scenario's name doesn't imply its [explore] table.
 
     strict_units = Rule(3)  # An ambiguous unit or scale of a number is an error too.
@@ -66,4 +65,5 @@ class Meanings:
     comma_thousands = Rule(6)  # "50,000 JPY" is fifty thousand, and not ambiguous.
     neutral_registrations = Rule(6)  # A party registered without a country is not Pakistani.
     sales_at_par = Rule(6)  # A sale of debt for which no price is stated is at face value.
+    doubtless_files = Rule(6)  # Whatever may have been misread in a data file is an error.
     rules_v9 = Rule(6)  # The ledger's rules default to version 9, those of release 0.13.0.

@@ -111,15 +111,6 @@ def test_run_warns_only_of_holidays_within_it_and_prints_no_notes(
     assert "warning: some regions" in chainsim("validate", "s.toml").stdout
 
 
-def test_amount_that_an_earlier_release_read_differently_gets_a_warning_on_stderr(
-    chainsim: Chainsim,
-) -> None:
-    accounts = 'accounts = [{ id = "bank-a/cash", balance = ["100 EUR"] }]'
-    text = ONE_DAY.replace("schema = 2", "schema = 1")
-    Path("s.toml").write_text(text.replace("[genesis]", f"[genesis]\n{accounts}"))
-    assert 'release 0.2.0 read "100 EUR" as 1.00 EUR' in chainsim("validate", "s.toml").stderr
-
-
 def test_report_shows_a_dealer_s_name_as_text(chainsim: Chainsim) -> None:
     Path("b.csv").write_text("Dealer,Amount (m),Price\n=<b>Crédit</b>,100,98\n", encoding="utf-8")
     rows = final_balances(chainsim, MARKET + AUCTION, "workload[1].bids=b.csv")

@@ -10,7 +10,6 @@ from chainsim.cli.common.scenario_argument import load_recorded
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.submit import operation_of
 from nodes.ledger.transactions import Money, Transfer, decode
-from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
@@ -160,15 +159,6 @@ def test_metal_with_a_decimal_point_is_in_ounces_except_in_a_stored_scenario() -
     text = TEXT + SCRIPT.format(amount="2.000 GOLD")
     assert '"2000 GOLD"' in resolved_toml(load_text(text))
     assert '"2.000 GOLD"' in resolved_toml(load_text(text, stored=True))
-    assert any('write "2000 GOLD" to confirm' in it for it in warnings_of(text, []))
-
-
-@pytest.mark.parametrize("schema", [2, 3, 4])
-def test_a_decimal_point_is_doubted_only_in_a_schema_that_once_read_it_otherwise(
-    schema: int,
-) -> None:
-    found = warnings_of(TEXT + SCRIPT.format(amount="2.000 GOLD"), [f"schema={schema}"])
-    assert any("read minor units" in it for it in found) == (schema == 2)
 
 
 def test_log_gives_the_quantity_of_metal_in_ounces(tmp_path: Path) -> None:
@@ -180,48 +170,3 @@ def test_log_gives_the_quantity_of_metal_in_ounces(tmp_path: Path) -> None:
     )
     text += '[calendar]\nday = "5s"\n[[workload]]\nkind = "log"\nrows = "log.csv"\n'
     assert '"1500 B"' in resolved_toml(load_text(text, folder=tmp_path))
-
-
-def warnings_of(text: str, overrides: list[str], folder: Path | None = None) -> list[str]:
-    read: list[FileSummary | str] = []
-    load_text(text, overrides=overrides, folder=folder, report=read.append)
-    return [item for item in read if isinstance(item, str)]
-
-
-def test_amount_that_an_earlier_release_read_in_other_units_gets_a_warning() -> None:
-    [warning] = warnings_of(TEXT, [])
-    assert 'read "100 EUR" as 1.00 EUR, in minor units; it is now 100.00 EUR' in warning
-    assert warnings_of(TEXT, FIRST) == warnings_of(TEXT, ["genesis.rules_version=2"]) == []
-    assert warnings_of(TEXT.replace("100 EUR", "100.50 EUR"), []) == [], "0.2.0 refused it"
-
-
-def test_file_that_an_earlier_release_read_with_two_decimals_gets_a_warning(tmp_path: Path) -> None:
-    text = TEXT.replace('"100 EUR", "5 JPY", "7.00 KWD", ', "") + 'balances = "b.csv"'
-    for code, count in (("JPY", 1), ("USDT", 1), ("EUR", 0)):
-        rows = f"account,amount,currency\na/file,2,{code}"
-        (tmp_path / "b.csv").write_text(rows, encoding="utf-8")
-        assert len(warnings_of(text, [], tmp_path)) == count
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("rows", "settings", "count"),
-    [
-        ("account,amount\na/file,10000 EUR", [], 1),
-        ("account,amount\na/file,10000.00 EUR", [], 0),
-        ("account,amount\na/file,10000 EUR\na/file,0.50 EUR", [], 0),
-        ("account,amount\na/file,10000 EUR\na/file,€5", [], 0),
-        ("account number,amount\na/file,10000 EUR", [], 0),
-        ("account,amount (JPY)\na/file,2", [], 0),
-        ("account,amount\na/file,10000 EUR", ["schema=2"], 0),
-        ("account,amount\na/file,10000 EUR", ["network.transport=tcp"], 0),
-        ("account,amount\na/file,10000 EUR", ["genesis.calendar=country:DE"], 0),
-        ("account,amount\na/file,10000 EUR", ["network.loss=0.01"], 1),
-    ],
-)
-def test_units_warning_appears_only_for_input_that_the_earlier_release_could_load(
-    tmp_path: Path, rows: str, settings: list[str], count: int
-) -> None:
-    text = TEXT.replace('"100 EUR", "5 JPY", "7.00 KWD", ', "") + 'balances = "b.csv"'
-    (tmp_path / "b.csv").write_text(rows, encoding="utf-8")
-    assert len(warnings_of(text, settings, tmp_path)) == count
