@@ -72,9 +72,6 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     if rewriter in sys.meta_path:
         importer = _PlainImporter()
         sys.meta_path.insert(sys.meta_path.index(rewriter), importer)
-        # If chainsim was used before pytest started, its hook for the module paths of earlier
-        # releases is installed already, and must stay first.
-        sys.meta_path.sort(key=lambda finder: not getattr(finder, "MUST_BE_FIRST", False))
         early_config.add_cleanup(lambda: sys.meta_path.remove(importer))
 
 

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from chainsim.benchmark import runner
 from chainsim.benchmark.measure import BenchRow
-from chainsim.checks import CHECKS, ELECTIONS
 from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.suite import CHECKS, ELECTIONS
 from chainsim.cli.write_and_run.list import _descriptions_by_heading
 from chainsim.studies.attack.values import Answer
 from chainsim.support.exit_codes import ExitCode

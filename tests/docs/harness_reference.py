@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from functools import cached_property
 
 from chainsim import Node, testing
-from chainsim.checks import CHECKS
+from chainsim.checks.suite import CHECKS
 from chainsim.testing import control
 from chainsim.testing.false_passes.unused_hooks import HOOKS
 from chainsim.testing.operations.queries import Readings

@@ -7,7 +7,7 @@ import re
 import pytest
 from msgspec.structs import fields
 
-from chainsim.checks import CHECKS
+from chainsim.checks.suite import CHECKS
 from chainsim.results.values.money.market import Settlement
 from chainsim.runs.build import build
 from nodes.ledger.genesis import Policies

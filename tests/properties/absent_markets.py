@@ -14,7 +14,7 @@ from datetime import date, datetime, time, timedelta
 from itertools import count
 from typing import NamedTuple
 
-from scenarios.rng import Stream  # the released path, so that releases can be tested too
+from scenarios.support.rng import Stream
 
 HOLDERS = ("bank", "ida", "joe")
 DEALERS = ("ministry", "cb", *HOLDERS)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from chainsim.checks import CheckContext
+from chainsim.checks.context import CheckContext
 from chainsim.results.figures.run_result import RunResult
 from nodes.ledger.execution import Ledger
 from tests.properties.fork_relations import Ledgers, conflict

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from chainsim.checks import SPECIFICATION, CheckResult
+from chainsim.checks.base import CheckResult
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.results.values.money.totals import Settlements
 from chainsim.runs.build import build
 from chainsim.simulation.patching import code_is_unpatched

@@ -29,10 +29,10 @@ TABLES = {
     "fault": ("scenarios.faults", "FAULTS"),
     "workload": ("scenarios.workload", "WORKLOADS"),
     "behaviour": ("nodes.byzantine", "BEHAVIOURS"),
-    "check": ("chainsim.checks", "CHECKS"),
+    "check": ("chainsim.checks.suite", "CHECKS"),
     "protocol": ("consensus.protocol", "PROTOCOLS"),
     "transaction": ("nodes.ledger.transactions", "BODIES"),
-    "metric": ("scenarios.metrics", "METRICS"),
+    "metric": ("scenarios.tables.metrics", "METRICS"),
 }
 
 
@@ -41,7 +41,7 @@ def names() -> Iterator[str]:
     yield from _commands()
     yield from _exit_codes()
     yield from _fields(
-        "summary", importlib.import_module("chainsim.results.summary").RunSummary, ()
+        "summary", importlib.import_module("chainsim.results.values.summary").RunSummary, ()
     )
     yield from _fields("scenario", importlib.import_module("scenarios.schema").Scenario, ())
     wire = importlib.import_module("chainsim.users_protocols.external.wire")

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from chainsim.agreed_chain import AgreedChain  # its released path
 
+from chainsim.results.storage.agreed_chain import AgreedChain
 from chainsim.runs.build import build
 from nodes.block import Block
 from scenarios.loader import load

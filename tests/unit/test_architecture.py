@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from chainsim.checks import CheckSuite
+from chainsim.checks.suite import CheckSuite
 from chainsim.runs import build
 from consensus.declaring.external import Packet
 from consensus.declaring.lookup import PROTOCOLS, declaration_of

@@ -1,4 +1,4 @@
-"""The place of ``tools/``: its released paths, its imports, and other packages of that name."""
+"""The place of ``tools/``: its programs, its imports, and other packages of that name."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ import re
 import subprocess
 import sys
 from functools import cache
-from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -18,8 +17,6 @@ from chainsim.support.exit_codes import Refused
 from tests.sources import ROOT
 
 PROGRAMS = ("acceptance.generated", "acceptance.published", "acceptance.scenarios", "mutation")
-"""The manual of a release runs each of these as ``python -m tests.NAME``."""
-MODULES = (*PROGRAMS, "acceptance.tcp", "campaigns", "goals", "growth.rows")
 IMPORT = re.compile(r"^ *(?:from|import) ((?:tests|tools)[\w.]*)(?: import (\([^)]*\)|.*))?", re.M)
 
 
@@ -50,15 +47,10 @@ def importers_of(package: str) -> set[str]:
     return {name for name, used in imports().items() if any(it.startswith(package) for it in used)}
 
 
-@pytest.mark.parametrize("name", MODULES)
-def test_released_path_of_a_tool_imports_the_same_module(name: str) -> None:
-    assert import_module(f"tests.{name}") is import_module(f"tools.{name}")
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PROGRAMS)
-def test_released_path_of_a_tool_runs_as_a_program(name: str) -> None:
-    done = python("-m", f"tests.{name}", "--help")
+def test_a_tool_runs_as_a_program(name: str) -> None:
+    done = python("-m", f"tools.{name}", "--help")
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout.startswith("usage: ")
 

@@ -16,7 +16,7 @@ import msgspec
 
 from chainsim._packages import ROOT
 from chainsim.benchmark.runner import measured
-from chainsim.checks import CHECKS, ON_REQUEST
+from chainsim.checks.suite import CHECKS, ON_REQUEST
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.explore.mutants import load as load_mutants

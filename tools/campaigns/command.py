@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from chainsim.api.sweep_plan import parse_known_names
-from chainsim.checks import CHECKS, ON_REQUEST
+from chainsim.checks.suite import CHECKS, ON_REQUEST
 from chainsim.cli.common import output
 from chainsim.cli.common.progress import interruptible
 from chainsim.cli.common.scenario_argument import load

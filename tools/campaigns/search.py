@@ -11,7 +11,7 @@ from math import inf
 
 import msgspec
 
-from chainsim.checks import SPECIFICATION
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.generate.market.ledger import as_script
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted, planted

@@ -111,12 +111,8 @@ def _write_html_page(compared: Comparison, folders: list[Path], target: Path) ->
 
 
 def _comparison_json(compared: Comparison) -> dict[str, object]:
-    """Returns the JSON output. A row that was renamed keeps its old name here, for scripts."""
     fields = ("section", "name", "values", "change", "equal")
-    rows = [
-        {field: getattr(row, field) for field in fields} | {"name": row.released_name or row.name}
-        for row in compared.rows
-    ]
+    rows = [{field: getattr(row, field) for field in fields} for row in compared.rows]
     return {
         "equal": compared.equal,
         "runs": compared.runs,

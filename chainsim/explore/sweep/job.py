@@ -32,7 +32,7 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     backwards: bool = False
     """Whether a chunk runs its last seed first. The result must not depend on this."""
     further: tuple[str, ...] = ()
-    """Optional checks to enable, from ``chainsim.checks.ON_REQUEST``."""
+    """Optional checks to enable, from ``chainsim.checks.suite.ON_REQUEST``."""
     fail_late: bool = False
     """Whether a miss of ``expect.within`` counts as a failure."""
     goal: Goal | None = None

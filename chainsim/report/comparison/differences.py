@@ -43,13 +43,6 @@ from scenarios.tables.metrics import METRICS
 ITEM_KEYS: Final = ("kind", "series", "reference", "debtor", "creditor", "bid")
 """The fields that identify an item (an obligation, auction, bid or log row) in the lists of
 ``summary.settlement``, so that the same item is compared across runs."""
-RELEASED_LABELS: Final = {
-    "transactions_failed": "transactions failed",
-    "finality_max": "finality max",
-    "main_offered_rate": "offered rate of the main workload",
-    "main_final_rate": "final rate of the main workload",
-}
-"""Figure name -> its label in earlier releases, which ``--json`` keeps for existing programs."""
 MONEY: Final = "money"
 """The name of the section that totals the settlements by asset and outcome."""
 
@@ -69,8 +62,6 @@ class ComparedRow(msgspec.Struct, frozen=True):
     summary."""
     is_in_all: bool = True
     """False for a figure that some run lacks."""
-    released_name: str = ""
-    """The row's name in earlier releases, if it differs. ``--json`` keeps using that name."""
 
     @property
     def shown(self) -> tuple[str, ...]:
@@ -221,12 +212,12 @@ def _money_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
                 f"{wording.value(money, part, asset)} ({part.count:,})" if part else "0"
                 for money, part in zip(runs, parts, strict=True)
             )
-            label, released = heading, ""
+            label = heading
             if column == "on_time" and not all(money.details.had_deadlines for money in runs):
-                label, released = "settled, not late", f"{asset} on time"
+                label = "settled, not late"
             elif column == "failed" and any(money.blocked for money in runs):
                 label = "failed or blocked"
-            yield ComparedRow(MONEY, f"{asset} {label}", texts, released_name=released)
+            yield ComparedRow(MONEY, f"{asset} {label}", texts)
     # Compare mean delays only if all runs have them; early releases didn't record them.
     if all(money.total_harm for money in runs):
         delays = [_delays(remedy.unblocked(harm)) for harm in comparable_harms(runs)]
@@ -280,7 +271,6 @@ def _figure_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
                 _format_change(exact, FORMATS[metric.unit]),
                 topic=name,
                 is_in_all=all(figures),
-                released_name=RELEASED_LABELS.get(name, ""),
             )
     yield from _numbers("of which", [run.finality_stages_us for run in summaries], seconds)
     yield from _numbers("code", [run.transactions.by_code for run in summaries], "{:,}".format)

@@ -68,11 +68,3 @@ class _Registry(UserDict[str, Any]):
 
 BEHAVIOURS: Final[MutableMapping[str, type[Behaviour]]] = _Registry(_CLASS_NAMES)
 """The shipped behaviours, by their name in scenarios."""
-
-
-def __getattr__(class_name: str) -> type[Behaviour]:
-    """Keeps the classes importable from this package, as in earlier releases."""
-    for name, listed in _CLASS_NAMES.items():
-        if listed == class_name:
-            return BEHAVIOURS[name]
-    raise AttributeError(f"module {__name__!r} has no attribute {class_name!r}")

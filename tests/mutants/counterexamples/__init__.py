@@ -13,7 +13,7 @@ from pathlib import Path
 
 import msgspec
 
-from chainsim.checks import SPECIFICATION
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.examples import tendermint
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import BROKEN, Found, Outcome, run_scenario

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import chainsim
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.dashboard.app import App
 from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.results.figures.run_result import RunResult

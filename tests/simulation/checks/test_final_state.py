@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.checks import NodeStatus
+from chainsim.checks.context import NodeStatus
 from chainsim.results.history.final_state import node_statuses
 from consensus.pbft.replica import Replica
 from tests.simulation.runs import Run

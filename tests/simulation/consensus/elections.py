@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.results.figures.run_result import RunResult
 from scenarios.loader import load_text
 from scenarios.schema import Scenario

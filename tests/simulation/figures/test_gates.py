@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckResult, Finding
+from chainsim.checks.base import CheckResult, Finding
 from chainsim.checks.money.dvp import HALF, STRANDED
 from chainsim.results.figures.formulas import measure_all
 from chainsim.results.figures.run_result import RunResult

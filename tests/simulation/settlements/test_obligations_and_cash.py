@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.checks.money import auctions
 from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.results.figures.run_result import RunResult

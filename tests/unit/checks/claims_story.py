@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.trace.records import Claimed, Record
 from consensus.effects import Claim
 from tests.unit.checks.story import Story, judge

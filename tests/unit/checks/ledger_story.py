@@ -8,8 +8,9 @@ from typing import Any
 
 import msgspec
 
-from chainsim.checks import CHECKS, CheckContext, CheckResult, CheckSuite, RunEnd
-from chainsim.checks.context import LedgerStatus
+from chainsim.checks.base import CheckResult
+from chainsim.checks.context import CheckContext, LedgerStatus, RunEnd
+from chainsim.checks.suite import CHECKS, CheckSuite
 from chainsim.trace.records import Executed
 from consensus.messages import Batch, Request
 from nodes.block import Block, Header

@@ -12,8 +12,9 @@ from typing import Any
 
 import msgspec
 
-from chainsim.checks import CheckContext, CheckResult, CheckSuite, LedgerStatus, NodeStatus, RunEnd
-from chainsim.checks.base import Text
+from chainsim.checks.base import CheckResult, Text
+from chainsim.checks.context import CheckContext, LedgerStatus, NodeStatus, RunEnd
+from chainsim.checks.suite import CheckSuite
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Final, Reached, Record, Signed, Submitted
 from consensus.crypto import FastScheme

@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.trace.records import NodeChanged
 from consensus.limits import MAX_OPERATION_BYTES
 from consensus.messages import Batch, CommitCertificate, CoSignature, signed

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from chainsim.checks import CheckSuite
 from chainsim.checks.safety import claims
+from chainsim.checks.suite import CheckSuite
 from chainsim.trace.records import VotesLost
 from consensus.effects import Claim
 from consensus.errors import IncomparableClaims, InvalidClaim

@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.checks import NodeStatus
+from chainsim.checks.context import NodeStatus
 from chainsim.trace.records import FaultChanged, Final, NodeChanged, Record
 from consensus.encoding import encode
 from tests.unit.checks.story import NAMES, Act, Story, executed, judge, tampered, values

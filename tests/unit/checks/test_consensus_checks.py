@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.trace.records import (
     Accused,
     CertificatesShown,

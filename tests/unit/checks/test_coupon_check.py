@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from nodes.ledger.values.market_records import Upcoming
 from nodes.ledger.values.receipts import Posting, Receipt
 from tests.unit.checks.ledger_story import TracedDesk, with_postings

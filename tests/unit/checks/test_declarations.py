@@ -8,7 +8,8 @@ from importlib import import_module
 import pytest
 
 from chainsim import checks
-from chainsim.checks import RANKS, Check
+from chainsim.checks.base import Check
+from chainsim.checks.suite import RANKS
 
 BY_CATEGORY = {"liveness", "participation", "no-needless-view-change", "sometimes"}
 """The checks whose failures the report describes by category, or as an unmet expectation."""

@@ -8,10 +8,11 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckSuite, base
+from chainsim.checks import base
 from chainsim.checks.money.audit_step import AuditStep
 from chainsim.checks.money.books import Books
 from chainsim.checks.money.eligibility import may_spend
+from chainsim.checks.suite import CheckSuite
 from chainsim.simulation.patching import swapped
 from nodes.ledger.compliance import conditions as compliance
 from nodes.ledger.genesis import Genesis

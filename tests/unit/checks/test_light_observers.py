@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.checks.safety.light_observers import LightObservers
 from chainsim.results.history.observers import Watchers
 from chainsim.trace.records import Executed, Proven, Record

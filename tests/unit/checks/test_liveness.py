@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckResult, NodeStatus
+from chainsim.checks.base import CheckResult
+from chainsim.checks.context import NodeStatus
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Diagnosis
 from chainsim.support.text.moments import Clock

@@ -7,7 +7,8 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.checks import CheckContext, CheckResult
+from chainsim.checks.base import CheckResult
+from chainsim.checks.context import CheckContext
 from nodes.ledger.transactions import (
     Body,
     CashMint,

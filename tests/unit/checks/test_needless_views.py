@@ -7,7 +7,8 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.checks import CheckResult, CheckSuite
+from chainsim.checks.base import CheckResult
+from chainsim.checks.suite import CheckSuite
 from chainsim.trace.records import (
     Accused,
     Delayed,

@@ -7,7 +7,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from chainsim.checks import CheckResult, CheckSuite, NodeStatus
+from chainsim.checks.base import CheckResult
+from chainsim.checks.context import NodeStatus
+from chainsim.checks.suite import CheckSuite
 from chainsim.testing import cluster
 from chainsim.trace.records import Hindered, NodeChanged, Reached, Record
 from consensus.declaration import Declaration

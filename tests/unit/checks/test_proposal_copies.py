@@ -7,7 +7,7 @@ from itertools import permutations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckSuite
+from chainsim.checks.suite import CheckSuite
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached, Sent
 from consensus.messages import Batch, signed

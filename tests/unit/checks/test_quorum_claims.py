@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckSuite
 from chainsim.checks.safety import claims
+from chainsim.checks.suite import CheckSuite
 from chainsim.trace.records import Claimed, NodeChanged, VotesLost
 from consensus.effects import Claim
 from consensus.errors import IncomparableClaims, InvalidClaim

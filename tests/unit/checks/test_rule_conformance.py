@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckSuite
+from chainsim.checks.suite import CheckSuite
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached, Recovered
 from consensus.causes import Cause

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.checks import CHECKS, COVERAGE, CheckSuite
+from chainsim.checks.sometimes import COVERAGE
+from chainsim.checks.suite import CHECKS, CheckSuite
 from chainsim.trace.records import (
     VIEW_CHANGE_REQUESTED,
     Accused,

@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from chainsim.checks import CHECKS, CheckContext, CheckSuite
+from chainsim.checks.context import CheckContext
+from chainsim.checks.suite import CHECKS, CheckSuite
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.runs import build

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text

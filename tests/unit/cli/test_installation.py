@@ -43,7 +43,7 @@ def python_in(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
     [
         ("consensus.py", "from chainsim import run"),
         ("nodes/__init__.py", "import chainsim.testing"),
-        ("scenarios.py", "import chainsim.runs.costs"),
+        ("scenarios.py", "import chainsim.studies.planning.costs"),
     ],
 )
 def test_api_and_command_line_name_a_module_that_hides_a_package(
@@ -66,12 +66,6 @@ def test_plugin_leaves_a_project_its_own_modules_with_the_names_of_packages(tmp_
     (tmp_path / "test_own.py").write_text(f"import consensus, nodes, scenarios\n{test}")
     done = python_in(tmp_path, "-P", "-m", "pytest", "-q", "-p", "chainsim.pytest_plugin")
     assert "1 passed" in done.stdout, done.stdout + done.stderr
-
-
-@pytest.mark.slow
-def test_released_path_of_a_moved_module_works_as_the_first_import(tmp_path: Path) -> None:
-    done = python_in(tmp_path, "-c", "import chainsim.cli.house as it; print(it.__name__)")
-    assert done.stdout == "chainsim.cli.common.installation\n", done.stderr
 
 
 @pytest.mark.slow

@@ -17,7 +17,9 @@ from tests.unit.cli.conftest import environment
 needs_full_device = pytest.mark.skipif(
     not Path("/dev/full").exists(), reason="Linux has a disk that is always full"
 )
-PROTECTED = "import os, sys\nfrom chainsim import standard_streams\nstandard_streams.protect()\n"
+PROTECTED = (
+    "import os, sys\nfrom chainsim.support import standard_streams\nstandard_streams.protect()\n"
+)
 
 
 def exit_code(redirections: str, *arguments: str, **options) -> int:

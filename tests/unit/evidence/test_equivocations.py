@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckContext
+from chainsim.checks.context import CheckContext
 from chainsim.results.history.equivocation import Equivocations
 from chainsim.results.history.evidence import evidence_file
 from chainsim.results.history.run_history import History

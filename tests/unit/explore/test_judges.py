@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.checks import SPECIFICATION
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.mutants import Planted, planted
 from chainsim.explore.sweep.outcome import judges, judges_of
 from consensus.pbft.replica import Replica

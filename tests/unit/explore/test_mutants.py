@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.checks import SPECIFICATION
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.mutants import NoMutants, Planted, load, planted
 from chainsim.explore.sweep.outcome import BROKEN, Outcome, run_scenario
 from tests.mutants import MUTANTS

@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from nodes.ledger.conventions.calendar import add_months
-from nodes.ledger.instruments import bills, bonds, pricing, sukuk
+from nodes.ledger.instruments import bonds, pricing
 from nodes.ledger.instruments.registry import term_problems
 from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.values.records import Series
@@ -158,7 +158,7 @@ def test_month_end_bond_has_two_regular_coupons_a_year(
     days_of_period = (first - issue).days
     assert day_before == Fraction(35_000 * (days_of_period - 1), days_of_period)
     rental = replace(series, instrument="sukuk", underlying="m-2")
-    assert sukuk.coupon_e4(rental, 1) == Fraction(70_000 * days_of_period, 365)
+    assert bonds.coupon_e4(rental, 1) == Fraction(70_000 * days_of_period, 365)
 
 
 @pytest.mark.parametrize("maturity", [date(2023, 8, 30), date(2023, 9, 1), date(2024, 2, 29)])
@@ -192,16 +192,16 @@ def test_sukuk_prices_and_yields_match_quantlib(terms: tuple[Series, date], yiel
         ql.Actual365Fixed(),
     )  # fmt: skip
     rentals = [flow.amount() for flow in oracle.cashflows()][:-1]
-    ours = [float(sukuk.coupon_e4(series, n)) / 1e4 for n in range(1, len(rentals) + 1)]
+    ours = [float(bonds.coupon_e4(series, n)) / 1e4 for n in range(1, len(rentals) + 1)]
     assert ours == pytest.approx(rentals, abs=EXACT)
-    accrued = sukuk.accrued_e4(series, settlement)
+    accrued = bonds.accrued_e4(series, settlement)
     assert float(accrued) / 1e4 == pytest.approx(oracle.accruedAmount(on), abs=EXACT)
     yield_pct = Decimal(yield_e4).scaleb(-4)
-    price = sukuk.clean_price(series, settlement, yield_pct)
+    price = bonds.clean_price(series, settlement, yield_pct)
     rate = ql.InterestRate(float(yield_pct) / 100, half_years, ql.Compounded, ql.Semiannual)
     dirty = ql.CashFlows.npv(oracle.cashflows(), rate, False, on, on)
     assert float(price) == pytest.approx(dirty - oracle.accruedAmount(on), abs=EXACT)
-    back = sukuk.yield_of(series, settlement, price)
+    back = bonds.yield_of(series, settlement, price)
     assert abs(back - yield_pct) < Decimal("1e-30")
     oracle_yield = ql.CashFlows.yieldRate(
         oracle.cashflows(),
@@ -227,16 +227,16 @@ def test_bill_prices_and_yields_match_quantlib(
     assert not term_problems(series)
     settlement = issue + timedelta(data.draw(st.integers(0, tenor - 1)))
     yield_pct = Decimal(yield_e4).scaleb(-4)
-    price = bills.clean_price(series, settlement, yield_pct)
+    price = bonds.clean_price(series, settlement, yield_pct)
     rate = ql.InterestRate(float(yield_pct) / 100, ql.Actual365Fixed(), ql.Simple, ql.Annual)
     start, end = quantlib_date(settlement), quantlib_date(series.maturity_date)
     assert float(price) == pytest.approx(100 * rate.discountFactor(start, end), abs=EXACT)
     implied = ql.InterestRate.impliedRate(
         100 / float(price), ql.Actual365Fixed(), ql.Simple, ql.Annual, start, end
     )
-    back = bills.yield_of(series, settlement, price)
+    back = bonds.yield_of(series, settlement, price)
     assert float(back) == pytest.approx(implied.rate() * 100, abs=EXACT)
-    assert bills.accrued_e4(series, settlement) == 0
+    assert bonds.accrued_e4(series, settlement) == 0
 
 
 @settings(max_examples=EXAMPLES)
@@ -301,10 +301,10 @@ def test_yield_of_an_impossible_price_or_date_raises() -> None:
         with pytest.raises(ValueError, match="no yield"):
             bonds.yield_of(PIB, last_day, price)
     with pytest.raises(ValueError, match="no yield"):
-        bills.yield_of(BILL, BILL.issue_date, Decimal(0))
-    for module, series in ((bonds, PIB), (bills, BILL)):
+        bonds.yield_of(BILL, BILL.issue_date, Decimal(0))
+    for series in (PIB, BILL):
         with pytest.raises(ValueError, match="can't settle"):
-            module.yield_of(series, series.maturity_date, Decimal(99))
+            bonds.yield_of(series, series.maturity_date, Decimal(99))
 
 
 @pytest.mark.parametrize(

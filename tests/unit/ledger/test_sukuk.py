@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from nodes.ledger.instruments import sukuk
+from nodes.ledger.instruments import bonds
 from nodes.ledger.issuance.auction_report import auction_reports
 from nodes.ledger.transactions import Bid
 from nodes.ledger.values.records import FederalAsset, Series
@@ -264,9 +264,9 @@ def test_a_reopened_sukuk_is_sold_at_the_cut_off_price_to_all() -> None:
 def test_sukuk_rental_accrues_by_actual_days_over_365() -> None:
     series = replace(SUKUK, coupon_e4=73_000)
     # 4 March to 4 September 2021 are 184 days, to 4 March 2022 another 181.
-    assert sukuk.coupon_e4(series, 1) == Fraction(73_000 * 184, 365)
-    assert sukuk.coupon_e4(series, 2) == Fraction(73_000 * 181, 365)
-    assert sukuk.accrued_e4(series, date(2021, 3, 14)) == 2_000
+    assert bonds.coupon_e4(series, 1) == Fraction(73_000 * 184, 365)
+    assert bonds.coupon_e4(series, 2) == Fraction(73_000 * 181, 365)
+    assert bonds.accrued_e4(series, date(2021, 3, 14)) == 2_000
 
 
 def test_sukuk_needs_an_asset_in_its_own_currency() -> None:

@@ -57,12 +57,6 @@ def test_each_module_of_the_folder_is_a_listed_behaviour_of_its_name():
     assert {ALTER, STALL, ONE_FIELD} <= set(BEHAVIOURS)
 
 
-def test_the_package_exports_each_behaviour_by_the_name_of_its_class():
-    for kind in BEHAVIOURS.values():
-        assert getattr(behaviours, kind.__name__) is kind
-    assert not hasattr(behaviours, "Missing")
-
-
 def test_a_behaviour_can_be_added_to_the_registry(monkeypatch):
     monkeypatch.setitem(BEHAVIOURS, "mine", BEHAVIOURS["silent"])
     assert BEHAVIOURS.get("mine") is dict(BEHAVIOURS)["silent"]

@@ -11,8 +11,8 @@ import pytest
 import trio
 from msgspec.structs import replace
 
-from chainsim.checks import CHECKS, CheckSuite
 from chainsim.checks.money.stored import state_differences
+from chainsim.checks.suite import CHECKS, CheckSuite
 from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Intents, Result

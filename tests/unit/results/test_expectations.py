@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.checks import CheckResult, Kind
+from chainsim.checks.base import CheckResult, Kind
 from chainsim.results.judging.expectations import Facts, evaluate, exit_code
 from chainsim.results.values.measured import Measured
 from scenarios import loader

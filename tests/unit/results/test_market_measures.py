@@ -7,7 +7,7 @@ from datetime import date
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckResult, Finding
+from chainsim.checks.base import CheckResult, Finding
 from chainsim.checks.money.dvp import STRANDED
 from chainsim.results.figures.measures import Measures
 from chainsim.results.figures.money.value_date import value_date

@@ -14,7 +14,7 @@ from typing import Final
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import CheckResult, Kind
+from chainsim.checks.base import CheckResult, Kind
 from chainsim.results.judging.expectations import Facts, evaluate
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.obligations import Obligations

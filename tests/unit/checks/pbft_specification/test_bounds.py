@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.checks.conformance.specification import FollowsSpecification
 from chainsim.checks.pbft_specification.votes import buffer_size_violation
 from tests.unit.checks.pbft_specification.scene import L, Scene

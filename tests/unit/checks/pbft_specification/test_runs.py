@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import SPECIFICATION, CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.checks.conformance.specification import FollowsSpecification
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.explore.sweep.strategies import STRATEGIES, WITH_NETWORK

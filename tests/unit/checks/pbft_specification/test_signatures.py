@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from chainsim.checks import SPECIFICATION
 from chainsim.checks.pbft_specification import Facts
 from chainsim.checks.pbft_specification.facts import Statement
 from chainsim.checks.pbft_specification.signatures import Signatures, signed
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.mutants import MODULE, Planted, planted
 from chainsim.explore.sweep.outcome import run_scenario
 from consensus.crypto import SCHEMES

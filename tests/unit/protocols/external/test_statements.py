@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from chainsim.checks import CheckResult
+from chainsim.checks.base import CheckResult
 from chainsim.dashboard.app import App
 from chainsim.report.replay.timeline import TimelineCollector
 from chainsim.results.history.run_history import History
