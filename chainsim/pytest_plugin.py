@@ -183,16 +183,6 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object
         outcome.force_exception(unwrap_exception_group(outcome.excinfo[1]))
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_setup() -> Generator[None, Result[None], None]:
-    """Keeps ``-W error`` from raising a warning of chainsim that ``pytest.warns`` passes on."""
-    from chainsim.support.advisories import exempt_from_blanket_errors
-
-    exempt_from_blanket_errors()
-    yield
-    exempt_from_blanket_errors()  # again, because a fixture may have added a filter
-
-
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_call(item: pytest.Item) -> None:
     """Warns of what a test has overlooked. pytest comes here only after the test has passed."""

@@ -14,8 +14,8 @@ from typing import Final
 from chainsim.api import loading
 from chainsim.api.loading import Source
 from chainsim.api.values import plain
-from chainsim.support.advisories import warn_of_scenario
 from chainsim.support.exit_codes import Refused
+from chainsim.support.user_warnings import warn_of_scenario
 from scenarios.files.summary import FileSummary
 from scenarios.schema import Scenario
 from scenarios.values.units import UnitError, parse_duration

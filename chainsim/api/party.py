@@ -24,9 +24,9 @@ from chainsim.processes.deployed.orders import Order, order_of, orders_of, read_
 from chainsim.processes.deployed.shared_client import SharedClient, connected
 from chainsim.processes.deployed.submit import OperatorClient, submit
 from chainsim.processes.deployed.turns import NoTurn, turns_of
-from chainsim.support.advisories import warn_at_user_line
 from chainsim.support.exit_codes import Refused, require_real_nodes
 from chainsim.support.text.hints import GivesHints, raise_unknown_attribute
+from chainsim.support.user_warnings import warn_at_user_line
 from scenarios.loading.user_notation.verb_amounts import amounts_of, plain_amount
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.units import UnitError, parse_duration
@@ -291,7 +291,7 @@ class AsyncParty(_DeployedParty):
 def _issue_order_warnings(orders: Iterable[Order]) -> None:
     for order in orders:
         for warning in order.warnings:
-            warn_at_user_line(warning)
+            warn_at_user_line(UserWarning(warning))
 
 
 def _is_inside_trio() -> bool:

@@ -26,8 +26,8 @@ from chainsim.api.seats import Seats
 from chainsim.api.values import Settings, as_text, settings_as_overrides
 from chainsim.studies.planning.trades import Kind
 from chainsim.studies.planning.variation import Point
-from chainsim.support.advisories import warn_at_user_line
 from chainsim.support.text.hints import with_keyword_hints
+from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.users_protocols.external import commands
 from scenarios.schema import Scenario
 
@@ -62,7 +62,7 @@ def seats(
         )
         result = Seats(loaded, *changes)
     for warning in result.warnings:
-        warn_at_user_line(warning)
+        warn_of_scenario(warning)
     return result
 
 
@@ -89,10 +89,10 @@ def costs(
     volume = None if trades is None else f"{trades}{unit}"
     with commands.temporary_permissions():
         loaded, _ = load_with_warnings(scenario, settings_as_overrides(settings), None, command)
-        loaded = loading.adapt_for_full_runs(loaded, warn_at_user_line)
+        loaded = loading.adapt_for_full_runs(loaded, warn_of_scenario)
         source = f"the scenario {loaded.name}"
         if loaded.expect.checks:
-            warn_at_user_line("expect.checks is not applied; chainsim.run applies it")
+            warn_of_scenario("expect.checks is not applied; chainsim.run applies it")
         return price(loaded, source, volume, kind, years, market_hours, business_days)
 
 

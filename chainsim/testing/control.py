@@ -32,9 +32,9 @@ from chainsim.results.judging.outcome import name_selects_check
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.assembly.settings import world_settings
 from chainsim.runs.live_business.recording import Recording
-from chainsim.support.advisories import warn_at_user_line
 from chainsim.support.output_files import write_file
 from chainsim.support.text.hints import raise_unknown_attribute
+from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.testing.arguments.durations import Duration, duration_us
 from chainsim.testing.arguments.faults import flatten_arguments
 from chainsim.testing.arguments.predicates import Predicates, name_of, require_function
@@ -212,7 +212,7 @@ class Cluster(MessageRules):
             self._stepper.rebuild()
         self._simulation.measurement.names = self._recording.live.planner.names
         if warning := self._recording.warning(self._recording.verbs[-1]):
-            warn_at_user_line(warning)
+            warn_of_scenario(warning)
         self._run(at_us)
 
     def _require_running(self) -> None:
@@ -322,9 +322,9 @@ class Cluster(MessageRules):
         as in ``check("safety", "longest outage <= 3s")``.
 
         Without names, all checks and the scenario's expectations apply. The run can continue
-        afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``, and
-        a claim of progress in an unfinished run with ``Inconclusive`` or ``Advice``. A message
-        that a variant holds back without harm gives ``Advice``.
+        afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``. A
+        claim of progress in an unfinished run warns with ``Inconclusive``, as does a message that
+        a variant holds back without harm.
         """
         result, base = self._judge(), self._recording.base
         for name in names or ("safety",):

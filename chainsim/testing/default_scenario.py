@@ -12,7 +12,7 @@ from typing import Final, SupportsIndex
 
 from chainsim.api.loading import Source, adapt_for_full_runs, load
 from chainsim.api.values import Settings, importable_name, settings_as_overrides
-from chainsim.support.advisories import warn_of_scenario
+from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
 from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.testing.false_passes.unused_hooks import HOOKS, unused_hook_warnings

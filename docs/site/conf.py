@@ -76,8 +76,6 @@ def api_reference() -> Iterator[str]:
     modules = page.split("\n## Modules\n")[1].split("\n## ")[0]
     for module in re.findall(r"^\| `([\w.]+)` \|", modules, re.MULTILINE):
         yield f"\n{module}\n{'-' * len(module)}\n\n.. automodule:: {module}\n"
-        if module == "chainsim.testing":  # It repeats a name of chainsim, which has the entry.
-            yield "   :exclude-members: Advice\n"
 
 
 def append_generated(app: Sphinx, page: str, source: list[str]) -> None:

@@ -9,7 +9,7 @@ from typing import Any, ClassVar, NamedTuple
 
 from chainsim.checks.base import Finding
 from chainsim.checks.liveness.diagnosis import Failure
-from chainsim.testing import Advice, CheckFailed, Cluster, Inconclusive, NotReached, cluster
+from chainsim.testing import CheckFailed, Cluster, Inconclusive, NotReached, cluster
 from consensus.effects import Broadcast, Send
 from consensus.events import Receive
 from consensus.pbft.replica import Replica as Pbft
@@ -138,7 +138,7 @@ def verdict(kit: Cluster) -> tuple[str, str]:
             kit.check()
         except CheckFailed as failure:
             return "fails", str(failure)
-    texts = [str(each.message) for each in caught if each.category in (Advice, Inconclusive)]
+    texts = [str(each.message) for each in caught if each.category is Inconclusive]
     for text in texts:
         if "not finished" in text:
             return "unfinished", text

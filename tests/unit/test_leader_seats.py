@@ -13,7 +13,7 @@ from scenarios.support.rng import Stream
 from scenarios.tables.standby_spec import Standby
 
 # The short lists are on purpose.
-pytestmark = pytest.mark.filterwarnings("ignore:consensus.leaders:chainsim.Advice")
+pytestmark = pytest.mark.filterwarnings("ignore:consensus.leaders:chainsim.ScenarioWarning")
 
 HOUR = 3_600_000_000
 YEAR = 8760
@@ -49,7 +49,6 @@ def test_a_changed_set_has_the_leaders_that_remain_or_else_all(removed, to_halt)
 @pytest.mark.slow
 @pytest.mark.parametrize(("leaders", "is_met"), [(["v0", "v1"], False), (["v0", "v2"], True)])
 @pytest.mark.parametrize("limit", [{"halt_alone_never": ["city"]}, {"max_downtime_per_year": "1h"}])
-@pytest.mark.filterwarnings("ignore::chainsim.support.advisories.Advice")
 def test_expectations_fail_if_one_city_has_all_leaders(leaders, is_met, limit):
     times = {"city": {"mtbf": "2y", "mttr": "6h"}}
     run = chainsim.run(network(leaders, expect=limit, reliability=times))

@@ -14,8 +14,8 @@ from typing import Final, NamedTuple
 import msgspec
 
 from chainsim.checks.results import outcome_of
-from chainsim.support.advisories import Inconclusive, issue_advisory
 from chainsim.support.text.prose import first_few, join_with_and
+from chainsim.support.user_warnings import Inconclusive, warn_at_user_line
 from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.trace import records
 from chainsim.trace.records import DIVERGED, STILL_DIVERGED, VIEW_CHANGE_REQUESTED, Record
@@ -108,7 +108,7 @@ def warn_if_never_reported(event: str, protocol: Declaration, trace: Iterable[Re
         f'this protocol neither declares "{event}" nor has reported it, so the time-out proves '
         "nothing: wait for a condition instead, such as a change of c.leader or c.views"
     )
-    issue_advisory(Inconclusive(text))
+    warn_at_user_line(Inconclusive(text))
 
 
 def _is_declared(event: str, protocol: Declaration) -> bool:
@@ -131,7 +131,7 @@ def warn_if_count_met_by_few(watch: Watch, validators: Collection[NodeId]) -> No
     if len(watch.met_by) == len(validators) and nodes < set(validators) and not watch.filters.node:
         missing = join_with_and(first_few(node for node in validators if node not in nodes))
         text = f'count={len(validators)} counts events, and no "{watch.event}" came from {missing}'
-        issue_advisory(
+        warn_at_user_line(
             Inconclusive(f"{text}: to wait for every validator, use a condition, or node=")
         )
 

@@ -14,8 +14,8 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.runs.build import Simulation
-from chainsim.support.advisories import Caller, caller
 from chainsim.support.text.quantities import seconds
+from chainsim.support.user_warnings import Caller, caller
 from chainsim.testing.fault_names import kit_name
 
 Oversight = tuple[Caller, str]

@@ -3,9 +3,9 @@ so that the test checks less than it seems to."""
 
 from __future__ import annotations
 
-from chainsim.support.advisories import Untested, issue_advisory
+from chainsim.support.user_warnings import Untested, warn_at_user_line
 
 
 def warn_untested(text: str) -> None:
     """Issue an ``Untested`` warning at the test's line. ``text`` should say how to fix the test."""
-    issue_advisory(Untested(text))
+    warn_at_user_line(Untested(text))

@@ -11,10 +11,11 @@ from __future__ import annotations
 
 import os
 import sys
+import warnings
 from typing import Final, Protocol
 from weakref import ReferenceType, ref
 
-from chainsim.support.advisories import Untested, issue_advisory_at
+from chainsim.support.user_warnings import Untested
 from chainsim.testing.failure_reports.kept_runs import Savable
 from chainsim.testing.false_passes.oversights import Oversight
 
@@ -98,4 +99,4 @@ def warn_of_oversights() -> None:
     for cluster in _test.kept:
         oversights += cluster._overlooked()
     for place, text in oversights:
-        issue_advisory_at(Untested(text), place.file, place.line)
+        warnings.warn_explicit(text, Untested, place.file, place.line)

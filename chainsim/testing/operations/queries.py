@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple, get_args
 from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import SimHost
-from chainsim.support.advisories import Inconclusive, issue_advisory
 from chainsim.support.text.hints import GivesHints
+from chainsim.support.user_warnings import Inconclusive, warn_at_user_line
 from chainsim.testing.arguments.transactions import Labels, Order
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.false_passes.counts import counts
@@ -201,7 +201,7 @@ class Readings(GivesHints):
             return
         self._lost_pools.add(stop)
         text = f"{host.id} is down, so waiting() is empty even if nothing was executed"
-        issue_advisory(Inconclusive(f"{text}: ask only the validators in c.heights, which run"))
+        warn_at_user_line(Inconclusive(f"{text}: ask only the validators in c.heights, which run"))
 
     def disk(self, node: str) -> Found:
         """The records that a node would find if it booted after a power cut now: its vote ``log``

@@ -28,8 +28,8 @@ from chainsim.api.party_methods import PARTY_GROUPS
 from chainsim.processes.deployed import orders, outcomes
 from chainsim.processes.deployed.intents import Intent, Result
 from chainsim.results.history.request_log import Ticket
-from chainsim.support.advisories import warn_at_user_line
 from chainsim.support.text.hints import GivesHints, raise_unknown_attribute
+from chainsim.support.user_warnings import warn_at_user_line
 from chainsim.testing.arguments.faults import read_table
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.false_passes.truth import guarded
@@ -177,7 +177,7 @@ class PartySession:
         self._check_reference(order.reference)
         self._check_registered()
         for warning in order.warnings:
-            warn_at_user_line(warning)
+            warn_at_user_line(UserWarning(warning))
         encoded = _bytes_to_sign(order)
         transaction = decode(encoded)
         assert transaction is not None

@@ -19,9 +19,9 @@ from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from typing import Final
 
 from chainsim.support import stopping
-from chainsim.support.advisories import Untested, issue_advisory
 from chainsim.support.guard import timeout_s
 from chainsim.support.system import own_python
+from chainsim.support.user_warnings import Untested, warn_at_user_line
 from chainsim.users_protocols.external.child import ChildFailure, difference
 from chainsim.users_protocols.external.hash_seed import fixed
 from chainsim.users_protocols.external.host import EVENT, ObjectHost
@@ -69,7 +69,7 @@ def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
         _compare_new_processes(host, transcript)
     except _NotRepeated as reason:
         text = f"{host.protocol} was not tested for determinism in a new process, because {reason}"
-        issue_advisory(Untested(text))
+        warn_at_user_line(Untested(text))
         return str(reason)
     return ""
 

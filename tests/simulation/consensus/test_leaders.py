@@ -6,13 +6,13 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from chainsim import load, run
+from chainsim import ScenarioWarning, load, run
 from chainsim.cli.find_failures.evidence import judged
 from chainsim.dashboard.app import App
 from chainsim.results.history.evidence import read_evidence
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import Refused
-from chainsim.testing import Advice, CheckFailed, cluster
+from chainsim.testing import CheckFailed, cluster
 from consensus.declaration import rotating
 from consensus.pbft.replica import Replica as Pbft
 from consensus.qbft.core import Core as QbftCore
@@ -217,7 +217,7 @@ def test_a_variant_of_qbft_that_leaves_the_field_out_keeps_its_leaders():
 
 @pytest.mark.parametrize(("base", "protocol"), [(Pbft, "pbft"), (Qbft, "qbft")])
 def test_an_order_that_is_only_declared_changes_no_leader_and_gets_advice(base, protocol):
-    with pytest.warns(Advice, match="follows_leader=True"):
+    with pytest.warns(ScenarioWarning, match="follows_leader=True"):
         c = cluster(4, protocol=variant(base, "OnlyDeclared", leader=backwards))
     assert leaders_through_crashes(c) == leaders_through_crashes(cluster(4, protocol=protocol))
 

@@ -14,9 +14,8 @@ from chainsim.runs.folder_writing.recorded import run_recorded
 from chainsim.studies.stress.screening.refusals import screening_obstacle
 from chainsim.support.exit_codes import Refused
 from consensus.pbft.replica import Replica
-from scenarios.errors import AdviceText
 from scenarios.loader import ScenarioErrors, load_text
-from scenarios.loading.stage4_warn.few_leaders import few_leaders_advice
+from scenarios.loading.stage4_warn.few_leaders import few_leaders_warnings
 from tests.simulation.consensus.leader_orders import backwards, two_views_each, variant
 from tests.simulation.runs import BASE, Run
 from tests.simulation.studies.screened_day import DAY
@@ -140,11 +139,10 @@ def test_the_summary_says_since_when_all_may_lead(tmp_path):
         (5, ("v1", "v2"), (REMOVAL,), "after a planned change of the validators, only v2 may"),
     ],
 )
-def test_loading_advises_if_f_or_fewer_may_lead(n, leaders, tables, start):
-    advice = list(few_leaders_advice(scenario_of(*tables, leaders=leaders, n=n)))
+def test_loading_warns_if_f_or_fewer_may_lead(n, leaders, tables, start):
+    advice = list(few_leaders_warnings(scenario_of(*tables, leaders=leaders, n=n)))
     assert len(advice) == bool(start)
     for text in advice:
-        assert isinstance(text, AdviceText)
         assert text.startswith(f"consensus.leaders: {start}")
 
 
@@ -176,7 +174,7 @@ def test_screening_an_outage_of_the_sole_leader_gives_the_amounts_of_full_runs(p
 def test_a_list_without_a_first_validator_is_told_as_not_in_force(tmp_path):
     text = DAY.replace("consensus.", 'consensus.leaders = ["a"]\nconsensus.', 1)
     scenario = load_text(text)
-    (advice,) = few_leaders_advice(scenario)
+    (advice,) = few_leaders_warnings(scenario)
     assert "names none of the first validators, so all may lead" in advice
     (row,) = leader_rows(run_recorded(scenario, tmp_path, "milestones"))
     assert row.text == "all could lead, as the first validators included none of the list (a)"

@@ -16,7 +16,7 @@ from tests.simulation.studies.attacked_markets import reached_in_full_run
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.filterwarnings("ignore::chainsim.support.advisories.Advice"),
+    pytest.mark.filterwarnings("ignore:consensus.leaders:chainsim.ScenarioWarning"),
 ]
 
 SMALL = {"consensus.signatures": "fast", "validators": 5, "faults": []}

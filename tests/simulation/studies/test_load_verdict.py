@@ -13,7 +13,6 @@ import chainsim
 from chainsim.report.wording.summary.rows import load_rows
 from chainsim.runs.replay import replay
 from chainsim.studies.planning.costs import measure
-from chainsim.support.advisories import Advice
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
@@ -155,7 +154,7 @@ def test_limit_that_covers_another_period_than_the_loads_gets_advice(loads, sett
     scenario = steady(*[(5, 1, 3), (9, 3, 5)][:loads])
     with warnings.catch_warnings(record=True, action="always") as caught:
         chainsim.load(scenario, settings)
-    advice = [str(warning.message) for warning in caught if warning.category is Advice]
+    advice = [str(warning.message) for warning in caught]
     assert [advised in text for text in advice] == ([True] if advised else [])
 
 

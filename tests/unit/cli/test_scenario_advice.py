@@ -1,4 +1,4 @@
-"""The way of new advice on a scenario to the command line, the Python API and the test kit."""
+"""The way of advice on a data file to the command line, the Python API and the test kit."""
 
 from __future__ import annotations
 
@@ -6,8 +6,7 @@ import warnings
 
 import pytest
 
-from chainsim import run
-from chainsim.support.advisories import Advice
+from chainsim import ScenarioWarning, run
 from chainsim.testing import cluster
 
 SCENARIO = """
@@ -33,17 +32,17 @@ def market(tmp_path, monkeypatch):
     return "market.toml"
 
 
-def test_a_run_gives_advice_once_under_a_blanket_error_filter_and_does_not_store_it(market):
-    with warnings.catch_warnings(record=True, action="error") as caught:
+def test_a_run_gives_advice_once_and_does_not_store_it(market):
+    with warnings.catch_warnings(record=True, action="always") as caught:
         result = run(market)
-    assert [(each.category, each.filename) for each in caught] == [(Advice, __file__)]
+    assert [(each.category, each.filename) for each in caught] == [(ScenarioWarning, __file__)]
     assert not result.warnings
 
 
-def test_a_cluster_gives_advice_under_a_blanket_error_filter(market):
-    with warnings.catch_warnings(record=True, action="error") as caught:
+def test_a_cluster_gives_advice(market):
+    with warnings.catch_warnings(record=True, action="always") as caught:
         cluster(scenario=market)
-    assert [each.category for each in caught] == [Advice]
+    assert [each.category for each in caught] == [ScenarioWarning]
 
 
 def test_the_command_line_prints_advice_once_and_passes_even_if_strict(market, chainsim):

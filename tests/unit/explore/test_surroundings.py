@@ -13,8 +13,8 @@ from chainsim.explore.sweep.pools import InProcessExecutor, WithoutMain, Workers
 from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import sweep
 from chainsim.explore.sweep.terminal import caveats
-from chainsim.support.advisories import Untested
 from chainsim.support.system import own_python
+from chainsim.support.user_warnings import Untested
 from chainsim.users_protocols.external import session
 from tests.unit.explore.support import a_job, job
 

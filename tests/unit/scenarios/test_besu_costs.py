@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.errors import AdviceText
 from scenarios.loader import load
 from scenarios.loading.stage4_warn.besu_costs import BESU_EXECUTE
 from scenarios.values.units import parse_duration
@@ -30,8 +29,7 @@ VALIDATION = Path(__file__).parents[3] / "docs/examples/validation"
 def test_only_a_load_test_of_besu_with_the_default_cost_gets_advice(overrides, is_advised) -> None:
     reported: list[object] = []
     load("sandbox", overrides, report=reported.append)
-    advice = [text for text in reported if isinstance(text, AdviceText)]
-    assert [f"cpu.execute={BESU_EXECUTE}" in text for text in advice] == [True] * is_advised
+    assert sum(f"cpu.execute={BESU_EXECUTE}" in str(text) for text in reported) == is_advised
 
 
 @pytest.mark.parametrize("name", ["besu-caliper", "besu-wiki-fitted"])

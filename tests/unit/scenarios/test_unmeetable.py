@@ -2,8 +2,8 @@
 
 import pytest
 
-from scenarios.errors import Advisory
 from scenarios.loader import load_text
+from scenarios.loading.stage1_read.by_hand import Note
 
 pytestmark = pytest.mark.slow
 
@@ -40,9 +40,9 @@ def assert_warns(override, ending, *options):
     """An empty ``ending`` stands for no warning."""
     said = []
     load_text(MARKET, overrides=[override, *options], report=said.append)
-    advisories = [text for text in said if isinstance(text, Advisory)]
-    assert len(advisories) == bool(ending), advisories
-    assert "".join(advisories).endswith(ending)
+    warnings = [text for text in said if not isinstance(text, Note)]
+    assert len(warnings) == bool(ending), warnings
+    assert "".join(warnings).endswith(ending)
 
 
 @pytest.mark.parametrize(

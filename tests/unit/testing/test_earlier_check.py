@@ -7,7 +7,7 @@ import pytest
 from chainsim.testing import CheckFailed, cluster
 from consensus.pbft.replica import Replica
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.Advice")]
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*held back or discarded")]
 
 
 class IgnoresCheckpoints(Replica):

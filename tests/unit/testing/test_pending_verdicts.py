@@ -2,7 +2,7 @@
 
 import pytest
 
-from chainsim.testing import Advice, CheckFailed, Inconclusive
+from chainsim.testing import CheckFailed, Inconclusive
 from tests.properties.pending import CATCHING_UP, Program, follow, played, verdict
 
 # Following advice calls heal(), whether or not a fault can be healed.
@@ -14,10 +14,10 @@ def after_one_request(flaw="", types=(), protocol="pbft"):
     return played(Program(1, protocol, {}, flaw, types, calls))[0]
 
 
-def advice(c, category, match):
-    with pytest.warns(category, match=match) as caught:
+def advice(c, match):
+    with pytest.warns(Inconclusive, match=match) as caught:
         c.check()
-    [warning] = [each for each in caught if each.category is category]
+    [warning] = [each for each in caught if each.category is Inconclusive]
     return str(warning.message)
 
 
@@ -25,7 +25,7 @@ def test_a_missing_quorum_is_pending_without_a_request():
     c = after_one_request()
     c.crash("r1", "r2")
     c.run_for("100s")
-    follow(c, advice(c, Advice, "lack a quorum"))
+    follow(c, advice(c, "lack a quorum"))
     assert verdict(c) == ("silent", "")
 
 
@@ -35,7 +35,7 @@ def test_a_laggard_is_pending_only_once_it_can_catch_up():
         c.submit("b")
         c.run_for("1s")
         assert verdict(c) == ("silent", "")
-    advice(c, Advice, "r3 must still catch up")
+    advice(c, "r3 must still catch up")
 
 
 def test_a_laggard_is_pending_while_a_repeating_fault_keeps_it_down():
@@ -44,7 +44,7 @@ def test_a_laggard_is_pending_while_a_repeating_fault_keeps_it_down():
     for label in "bcd":  # a single block would be repaired by resent votes
         c.submit(label)
         c.run_for("300ms")
-    follow(c, advice(c, Inconclusive, "a fault has yet to begin or end"), heals=False)
+    follow(c, advice(c, "a fault has yet to begin or end"), heals=False)
     assert c.heights["r3"] < c.heights["r0"]
     with pytest.raises(CheckFailed, match="r3"):
         c.check()
@@ -62,7 +62,7 @@ def test_a_flaw_that_settle_does_not_await_fails_after_the_advised_wait(flaw, ty
     c.change_view()
     c.submit("b")
     c.settle()
-    follow(c, advice(c, Advice, pending))
+    follow(c, advice(c, pending))
     with pytest.raises(CheckFailed, match="r3"):
         c.check()
 
@@ -80,7 +80,7 @@ def test_the_advice_works_where_a_plain_settle_would_time_out(cluster, fault):
     c.fault(fault)
     c.submit("a", client="dealer-b")
     c.submit("b", client="dealer-a")
-    words = advice(c, Inconclusive, "a request is open at dealer-a")
+    words = advice(c, "a request is open at dealer-a")
     follow(c, words, heals=False)
     assert verdict(c) == ("silent", "")
 
@@ -91,7 +91,7 @@ def test_view_changes_are_pending_while_a_fault_impairs_every_quorum(fault):
     getattr(c, fault)("new-view")
     c.change_view()
     c.run_for("2s")
-    follow(c, advice(c, Advice, "must still enter the newest view"))
+    follow(c, advice(c, "must still enter the newest view"))
     assert verdict(c) == ("silent", "")
 
 
@@ -106,7 +106,7 @@ def test_a_raft_laggard_is_pending_although_it_has_no_deadline(cluster, is_heale
     if is_healed:
         assert verdict(c) == ("silent", "")
         fault.heal()
-    follow(c, advice(c, Advice, "r3 must still catch up"))
+    follow(c, advice(c, "r3 must still catch up"))
     assert verdict(c) == ("silent", "")
 
 
@@ -116,29 +116,29 @@ def test_a_failing_check_gives_no_advice_to_ignore_a_discarded_message(recwarn):
         c.submit(label)
         c.settle()
     c.run_for("3s")
-    advice(c, Advice, "ignore this warning")
+    advice(c, "ignore this warning")
     with pytest.raises(CheckFailed):
         c.check("liveness", "longest outage < 0s")
-    assert [each for each in recwarn if each.category is Advice] == []
+    assert [each for each in recwarn if each.category is Inconclusive] == []
 
 
 def test_the_advice_names_heal_only_if_it_can_end_a_fault():
     c = after_one_request()
     c.fault("partition r0,r1 r2,r3 for=2s every=3s")
     c.run_for("500ms")
-    words = advice(c, Inconclusive, "lack a quorum")
+    words = advice(c, "lack a quorum")
     assert "heal" not in words
     follow(c, words, heals=False)
     assert verdict(c) == ("silent", "")
     c.crash("r1", "r2")
-    advice(c, Inconclusive, r"call heal\(\)")
+    advice(c, r"call heal\(\)")
 
 
 def test_the_first_period_of_a_repeating_fault_is_pending_until_it_ends():
     c = after_one_request()
     c.fault("crash node=r3 for=20s every=60s")
     c.run_for("5s")
-    follow(c, advice(c, Inconclusive, 'give that fault an "until"'), heals=False)
+    follow(c, advice(c, 'give that fault an "until"'), heals=False)
     assert verdict(c) == ("silent", "")
 
 
@@ -157,9 +157,9 @@ def test_a_quorum_whose_votes_cannot_arrive_is_missing(protocol, faults):
     for fault in faults:
         assert verdict(c) == ("silent", "")
         c.fault(fault)
-    advice(c, Advice, "lack a quorum")
+    advice(c, "lack a quorum")
     c.run_for("30s")
-    follow(c, advice(c, Advice, "lack a quorum"))
+    follow(c, advice(c, "lack a quorum"))
     assert verdict(c) == ("silent", "")
 
 
@@ -169,7 +169,7 @@ def test_a_round_change_is_pending_while_a_fault_stops_it(fault):
     getattr(c, fault)("round-change")
     c.change_view()
     c.run_for("30s")
-    follow(c, advice(c, Advice, "must still enter the newest view"))
+    follow(c, advice(c, "must still enter the newest view"))
     assert verdict(c) == ("silent", "")
 
 
@@ -186,7 +186,7 @@ def test_an_election_is_pending_while_a_fault_stops_it():
     c.hold("vote-reply")
     c.crash(c.leader)
     c.run_for("30s")
-    follow(c, advice(c, Advice, "lack a quorum or a leader"))
+    follow(c, advice(c, "lack a quorum or a leader"))
     assert verdict(c) == ("silent", "")
 
 
@@ -206,7 +206,7 @@ def test_a_laggard_that_a_rule_cuts_off_is_pending_and_not_to_blame(
     c.fault(f"mangle to=r3 {rule}")
     c.submit("a")
     c.run_for("60s")
-    follow(c, advice(c, Advice, "r3 must still catch up"))
+    follow(c, advice(c, "r3 must still catch up"))
     assert verdict(c) == ("silent", "")
 
 
@@ -226,7 +226,7 @@ def test_a_result_that_its_client_is_processing_after_settle_is_pending_only_for
     c.settle()
     assert c.final == ()
     assert verdict(c) == ("silent", "")
-    with pytest.warns(Advice, match=r'open at dealer-a. Call run_for\("1s"\)'):
+    with pytest.warns(Inconclusive, match=r'open at dealer-a. Call run_for\("1s"\)'):
         c.check("longest outage <= 60s")
     c.run_for("1s")
     assert c.final == ("a",)
@@ -243,12 +243,12 @@ def test_the_advice_names_no_call_if_the_quorum_is_lost_for_good(fault, reason):
     c = after_one_request()
     c.crash("r1", mode="amnesia")
     c.fault(fault)
-    words = advice(c, Advice, f"because r1 has lost its vote log and {reason}")
+    words = advice(c, f"because r1 has lost its vote log and {reason}")
     assert "Call" not in words
     c.heal()
     c.restart("r1", "r2")
     c.run_for("5s")
-    assert advice(c, Advice, "lack a quorum") == words
+    assert advice(c, "lack a quorum") == words
 
 
 @pytest.mark.parametrize("fields", [{}, {"mode": "amnesia", "rejoins": True}])
@@ -256,5 +256,5 @@ def test_the_advice_names_heal_if_enough_validators_can_return(fields):
     c = after_one_request()
     c.crash("r1", mode="amnesia")
     c.crash("r2", **fields)
-    follow(c, advice(c, Advice, r"call heal\(\)"))
+    follow(c, advice(c, r"call heal\(\)"))
     assert verdict(c) == ("silent", "")

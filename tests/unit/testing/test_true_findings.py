@@ -6,8 +6,8 @@ import warnings
 
 import pytest
 
-from chainsim import Advice
-from chainsim.testing import CheckFailed, NotReached, WrongUse, cluster
+from chainsim import ScenarioWarning
+from chainsim.testing import CheckFailed, NotReached, Untested, WrongUse, cluster
 from consensus.effects import SetTimer
 from consensus.errors import ConfigurationError
 from consensus.events import Boot, TimerFired
@@ -30,12 +30,12 @@ def on_links(protocol, transport):
 def test_drop_and_corrupt_warn_on_links_that_resend(protocol, transport):
     c = on_links(protocol, transport)
     remedy = "isolate the receiver" if protocol == "raft" else 'transport = "datagram"'
-    with pytest.warns(Advice, match=f"`drop` can't lose.*{remedy}") as warned:
+    with pytest.warns(Untested, match=f"`drop` can't lose.*{remedy}") as warned:
         c.drop("request")
     assert warned[0].filename == __file__
-    with pytest.warns(Advice, match="`corrupt` delivers no damaged message"):
+    with pytest.warns(Untested, match="`corrupt` delivers no damaged message"):
         c.mangle("request", corrupt="number")
-    with pytest.warns(Advice, match="`corrupt` delivers no damaged message"):
+    with pytest.warns(Untested, match="`corrupt` delivers no damaged message"):
         c.schedule("link to=r1 corrupt=10%")
 
 
@@ -53,7 +53,7 @@ def test_a_long_isolation_loses_messages_as_the_advice_says(protocol, transport)
 @pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 def test_faults_that_do_what_they_say_give_no_advice():
     with warnings.catch_warnings():
-        warnings.simplefilter("error", Advice)
+        warnings.simplefilter("error", Untested)
         on_links("pbft", "datagram").drop("commit")
         c = on_links("pbft", "tcp")
         c.hold("commit")
@@ -67,7 +67,7 @@ def test_a_scenario_file_gets_the_advice_on_drop(tmp_path):
         'schema = 6\nname = "lossy"\nextends = "quick"\nconsensus.protocol = "raft"\n'
         'faults = [{ kind = "mangle", at = "1s", for = "1s", drop = true }]\n'
     )
-    with pytest.warns(Advice, match=r"faults\[0\]: `drop` can't lose"):
+    with pytest.warns(ScenarioWarning, match=r"faults\[0\]: `drop` can't lose"):
         assert isinstance(cluster(scenario=path).scenario.faults[0], Mangle)
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import pickle
-import warnings
 from collections import Counter
 from collections.abc import Callable
 from typing import Any
@@ -13,7 +12,6 @@ import trio
 from msgspec.structs import asdict
 
 from chainsim.processes.deployed.intents import Result
-from chainsim.support import advisories
 from chainsim.testing import CheckFailed, Cluster, Order, Untested, WrongUse, cluster
 from chainsim.testing.failure_reports import kept_runs
 from chainsim.testing.false_passes import used_clusters
@@ -220,24 +218,18 @@ async def test_async(network):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("rule", "outcomes"),
-    [
-        # One warning is the ``Advice`` that no quorum forms while all COMMITs are dropped.
-        ("error", {"passed": 8, "warnings": 8}),
-        ("error::chainsim.testing.Untested", {"passed": 1, "failed": 7, "warnings": 1}),
-    ],
-    ids=["blanket", "named"],
-)
+@pytest.mark.parametrize("rule", ["error", "error::chainsim.testing.Untested"])
 def test_the_plugin_judges_a_test_that_passes(
-    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, rule: str, outcomes: dict[str, int]
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, rule: str
 ) -> None:
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     pytester.makepyfile(ENDINGS)
     plugins = "-p", "chainsim.pytest_plugin", "-p", "pytest_trio.plugin"
-    result = pytester.runpytest_subprocess(*plugins, "-W", rule, "--tb=line")
-    assert result.parseoutcomes() == outcomes
+    # One check() warns that no quorum forms while all COMMITs are dropped. Its test must go on.
+    filters = "-W", rule, "-W", "default::chainsim.testing.Inconclusive"
+    result = pytester.runpytest_subprocess(*plugins, *filters, "--tb=line")
+    assert result.parseoutcomes() == {"passed": 1, "failed": 7, "warnings": 1}
     texts = "safety (agreement", "drop did nothing", "byzantine did nothing", "never evaluated"
     result.stdout.fnmatch_lines([f"*Untested: *{text}*" for text in texts])
 
@@ -307,11 +299,3 @@ def test_a_saved_run_names_the_failed_invariant(tmp_path: Any, monkeypatch: Any)
     with pytest.raises(CheckFailed):
         c.settle()
     assert "breaks the invariant stays_empty (test_untested.py:" in kept_runs.kept(c)
-
-
-def test_a_filter_of_the_context_counts_under_python_3_14(monkeypatch: pytest.MonkeyPatch) -> None:
-    of_context = [("error", None, Warning, None, 0)]
-    with monkeypatch.context() as patched:
-        patched.setattr(warnings, "_get_filters", lambda: of_context, raising=False)
-        advisories.exempt_from_blanket_errors()
-    assert ("always", None, Untested, None, 0) in of_context

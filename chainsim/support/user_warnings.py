@@ -1,0 +1,65 @@
+"""Defines the classes of chainsim's warnings, and issues a warning at the user's line."""
+
+from __future__ import annotations
+
+import inspect
+import warnings
+from typing import Final, NamedTuple
+
+_LIBRARY_PREFIXES: Final = ("chainsim.", "scenarios.", "contextlib", "collections", "trio.")
+"""The prefixes of the modules whose stack frames are skipped in the search for the user's line."""
+
+
+class ScenarioWarning(UserWarning):
+    """A scenario is valid, but a part of it or of its data may not do what its author meant."""
+
+
+class NoVerdict(UserWarning):
+    """A check that a test named could judge nothing, so its passing proves nothing."""
+
+
+class MissedExpectation(UserWarning):
+    """``check()`` passes although an expectation is missed, because that one is only advisory."""
+
+
+class Untested(UserWarning):
+    """A test checks less than it says: a fault touched nothing, none of its late messages arrived,
+    or a cancellation left it in place; a call, argument or filter can't do what it says; no
+    ``check()`` saw a violation of safety; or no new process could repeat the run of a ``Node``."""
+
+
+class Inconclusive(UserWarning):
+    """A step of a test can't show what it seems to: ``check()`` claims progress in an unfinished
+    run, or passes although a variant held a message back; a wait is for a milestone that the
+    protocol doesn't report; fewer validators meet a ``count`` than it suggests; or ``waiting()``
+    asks a validator that is down."""
+
+
+class Caller(NamedTuple):
+    """The line of a test or script that called chainsim."""
+
+    file: str
+    line: int
+    stacklevel: int
+    """The ``stacklevel`` that makes ``warnings.warn`` name this line, if it is called from the same
+    function as ``caller()``."""
+
+
+def caller() -> Caller:
+    """Return the innermost line on the stack that belongs to the user's code."""
+    frame, level = inspect.currentframe(), 0
+    assert frame is not None
+    while frame.f_back and frame.f_globals.get("__name__", "").startswith(_LIBRARY_PREFIXES):
+        frame = frame.f_back
+        level += 1
+    return Caller(frame.f_code.co_filename, frame.f_lineno, level)
+
+
+def warn_at_user_line(warning: Warning) -> None:
+    """Issue a warning at the innermost line of the user's code."""
+    warnings.warn(warning, stacklevel=caller().stacklevel)
+
+
+def warn_of_scenario(text: str) -> None:
+    """Issue a ``ScenarioWarning`` at the user's line."""
+    warn_at_user_line(ScenarioWarning(text))
