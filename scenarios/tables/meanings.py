@@ -16,10 +16,6 @@ from typing import Any, Final, Literal, get_args
 
 from nodes.ledger.rules import Rule
 
-KeptRelease = Literal["0.13.0", "0.14.0", "0.15.0", "0.17.0"]
-"""Old releases whose behaviour changed without a new schema. A scenario that one of them saved can
-name it in ``as_release``, to get the old behaviour."""
-
 Schema = Literal[1, 2, 3, 4, 5, 6]
 SCHEMAS: Final[tuple[Schema, ...]] = get_args(Schema)
 """The schemas that this release reads, oldest first."""

@@ -21,9 +21,7 @@ USUAL_FIELDS = (
     *("seed", "calendar", "consensus", "network", "cpu", "disk", "clients"),
 )
 """The top-level fields with which the page begins. The others follow as they are declared."""
-SAVED_FIELDS = (
-    *("plan_until", "lengthened_from", "load_test", "ends_with_load", "as_release", "warnings"),
-)
+SAVED_FIELDS = (*("plan_until", "lengthened_from", "load_test", "ends_with_load", "warnings"),)
 """The top-level fields that only chainsim writes."""
 LOADER_FIELDS = {"steps": "list of tables", "extends": "text", "replace": "list of texts"}
 """The types of the fields that a file may have, but that loading turns into other fields."""

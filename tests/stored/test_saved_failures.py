@@ -92,24 +92,31 @@ def test_a_regression_that_an_older_release_saved_still_finds_its_bug():
         assert "one-signed-digest" in {it.check for it in run_scenario(saved).found}
 
 
+def warnings_of(text):
+    warned = []
+    load_text(text, report=warned.append)
+    return [text for text in warned if "may not repeat" in text]
+
+
 @pytest.mark.parametrize(
-    ("version", "kept"),
-    [
-        ("0.9.0", "0.13.0"),
-        ("0.13.0", "0.13.0"),
-        ("0.14.0", "0.14.0"),
-        ("0.15.0", "0.15.0"),
-        ("0.16.0", None),
-        ("0.17.0", "0.17.0"),
-    ],
+    ("version", "warns"),
+    [("0.9.0", True), ("0.15.0", True), ("0.16.0", False), ("0.17.0", True), ("0.18.0", False)],
 )
-def test_a_find_keeps_the_behaviour_of_its_release_when_it_is_saved_again(version, kept):
-    assert load_text(brief_toml(load_text(saved_by(version)))).as_release == kept
+def test_a_find_warns_if_its_release_ran_it_differently(version, warns):
+    assert bool(warnings_of(saved_by(version))) == warns
 
 
-def test_a_find_with_a_change_of_validators_repeats_exactly_and_passes_once_repaired():
-    path = str(STORED / "696ca9d/unstored-proof-find.toml")
-    flawed = build(load(path, ["consensus.protocol=tests.known_bugs.unstored_proofs:Qbft"])).run()
-    assert flawed.digest.startswith("d1735df563a32854")  # as in release 0.13.0
-    assert [check.name for check in flawed.checks if not check.ok] == ["one-signed-digest"]
-    assert not run_scenario(load(path, ["consensus.protocol=qbft"])).found
+def test_a_file_with_as_release_loads_as_without_it_and_warns():
+    text = 'as_release = "0.14.0"\n' + saved_by("")
+    assert load_text(text) == load_text(saved_by(""))
+    [warning] = warnings_of(text)
+    assert warning == (
+        'as_release = "0.14.0" has no effect, so a failure that it showed may not repeat; '
+        "confirm that it still fails with the flawed code"
+    )
+
+
+def test_a_find_of_0_13_0_that_no_longer_reaches_its_bug_does_not_pass_in_silence():
+    path, warned = str(STORED / "696ca9d/unstored-proof-find.toml"), []
+    load(path, ["consensus.protocol=tests.known_bugs.unstored_proofs:Qbft"], report=warned.append)
+    assert [text for text in warned if "may not repeat" in text]

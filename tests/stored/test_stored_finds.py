@@ -20,6 +20,8 @@ from tests.stored.releases import STORED
 from tests.stored.runs import flat
 from tests.unit.cli.conftest import Chainsim
 
+pytestmark = pytest.mark.filterwarnings("ignore:.*may not repeat")
+
 RELEASE = STORED / "e9ebb4c"
 HOTSTUFF_FORK = RELEASE / "explore-protocol-372562239-63addb35"
 PAXOS_FORK = RELEASE / "sweep/explore-protocol-3539611746-ca38bef8"

@@ -24,7 +24,7 @@ from tests.stored.runs import (
 )
 from tests.unit.cli.conftest import Chainsim
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*may not repeat")]
 
 MIX = "on a mix of branches A and B"
 

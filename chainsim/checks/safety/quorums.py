@@ -37,7 +37,7 @@ class Quorums(SafetyRules):
         super().listen(recorder)
         recorder.subscribe(NodeChanged, self._on_process)
         recorder.subscribe(Signed, self._on_vote, (Checkpoint.TYPE,))
-        subscribe_to_held_votes(recorder, self._context, self._on_vote, (Checkpoint.TYPE,))
+        subscribe_to_held_votes(recorder, self._on_vote, (Checkpoint.TYPE,))
         recorder.subscribe(Reached, self._on_stable, ("checkpoint-stable",))
         recorder.subscribe(Reached, self._on_transfer, ("state-transfer-started",))
 

@@ -200,7 +200,7 @@ class DurableRounds(DurableState):
         super().listen(recorder)
         recorder.subscribe(Sent, self._on_status, (Status.TYPE,))
         recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
-        subscribe_to_held_votes(recorder, self._context, self._on_held, self._check.names)
+        subscribe_to_held_votes(recorder, self._on_held, self._check.names)
 
     def signed(self, record: Signed) -> None:
         super().signed(record)

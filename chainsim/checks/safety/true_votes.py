@@ -56,7 +56,7 @@ class TrueVotes(Check):
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
-        subscribe_to_held_votes(recorder, self.context, self.on_record, self.names)
+        subscribe_to_held_votes(recorder, self.on_record, self.names)
         if self.context.lossless:
             self._quorums.listen(recorder)
 

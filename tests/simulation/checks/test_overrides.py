@@ -406,14 +406,13 @@ def test_state_proof_that_one_validator_withholds_is_only_advice(monkeypatch, pr
     assert ("r3", Failure.LAGGARD) in {(each.node, each.category) for each in findings}
 
 
-def test_find_of_release_0_17_0_fails_without_harm_until_the_message_is_passed_on(monkeypatch):
+def test_find_of_release_0_17_0_that_shows_no_harm_passes_with_a_warning(monkeypatch):
     """That release saved and shrank the file, for a variant that discards every STATUS."""
-    path = Path(__file__).with_name("discarded-status-find.toml")
-    find = load(str(path), (f"consensus.protocol={__name__}:PbftVariant",))
-    assert run_scenario(find).found == ()
+    path, warned = Path(__file__).with_name("discarded-status-find.toml"), []
+    find = load(str(path), (f"consensus.protocol={__name__}:PbftVariant",), report=warned.append)
     monkeypatch.setattr(Overriding, "PLAN", (discards, "status", "v2"))
-    assert [found.category for found in run_scenario(find).found] == [Failure.LAPSE]
-    assert run_scenario(replace(find, as_release=None)).found == ()
+    assert run_scenario(find).found == ()
+    assert [text for text in warned if "may not repeat" in text]
 
 
 @pytest.mark.parametrize("protocol", [PbftVariant, QbftVariant])
@@ -421,17 +420,12 @@ def test_find_of_release_0_17_0_fails_without_harm_until_the_message_is_passed_o
 def test_held_vote_that_travels_in_a_proof_is_a_true_vote(monkeypatch, protocol, kind):
     """Only r0 has a quorum, with its own vote. The others learn the result from its proof."""
     monkeypatch.setattr(Overriding, "PLAN", (withholds, kind, "r0"))
-
-    def is_true(settings):
-        c = cluster(4, protocol=protocol, settings={"consensus.checkpoint_interval": 1, **settings})
-        with c.isolate("r3"):
-            pay(c, "a")
-            c.change_view()
-            c.run_for("3s")
-        return next(check.ok for check in c.result().checks if check.name == "true-votes")
-
-    assert is_true({})
-    assert not is_true({"as_release": "0.17.0"})
+    c = cluster(4, protocol=protocol, settings={"consensus.checkpoint_interval": 1})
+    with c.isolate("r3"):
+        pay(c, "a")
+        c.change_view()
+        c.run_for("3s")
+    assert next(check.ok for check in c.result().checks if check.name == "true-votes")
 
 
 def holds_until_next_block(replica, event, shipped, kind):
@@ -448,14 +442,13 @@ def holds_until_next_block(replica, event, shipped, kind):
     return effects
 
 
-@pytest.mark.parametrize(("settings", "is_ok"), [({}, True), ({"as_release": "0.17.0"}, False)])
-def test_vote_that_leaves_late_was_not_signed_in_a_past_round(monkeypatch, settings, is_ok):
+def test_vote_that_leaves_late_was_not_signed_in_a_past_round(monkeypatch):
     monkeypatch.setattr(Overriding, "PLAN", (holds_until_next_block, "commit", "r3"))
-    c = cluster(4, protocol=QbftVariant, settings=settings)
+    c = cluster(4, protocol=QbftVariant)
     for label in "ab":
         pay(c, label)
     (check,) = (check for check in c.result().checks if check.name == "one-signed-digest")
-    assert check.ok == is_ok
+    assert check.ok
 
 
 class VotesTwice(Attack):

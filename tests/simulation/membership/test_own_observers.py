@@ -49,10 +49,6 @@ def admission(replica, style, **settings):
     )
 
 
-def test_a_saved_run_of_an_earlier_release_lists_no_candidate_ahead():
-    admission(KnowsOnlyItsCopy, {"expect_code": "E_DEADLINE"}, as_release="0.14.0").check()
-
-
 @pytest.mark.parametrize(
     ("replica", "style"),
     [(Extends, {}), (Extends, TYPED), (KnowsOnlyItsCopy, {}), (AsksEachTime, TYPED)],

@@ -53,11 +53,10 @@ def warnings_of(*steps, **settings):
 # Stated accounts
 
 
-@pytest.mark.parametrize("release", [{}, {"as_release": "0.14.0"}])
-def test_a_stated_account_overrules_every_other_rule(release):
+def test_a_stated_account_overrules_every_other_rule():
     deposit = {"at": "1s", "pay": "1600 USD", "from": "north", "to": "ida/safe"}
     sale = SALE | {"at": "5s", "for": "1501 USD", "proceeds_to": "ida/till"}
-    cash = cash_after(deposit, sale, PURCHASE | STATED, **release)
+    cash = cash_after(deposit, sale, PURCHASE | STATED)
     assert cash == {"cash": 1000, "safe": 1600, "till": 1}
 
 
@@ -182,18 +181,14 @@ def test_a_purchase_stays_with_the_usual_account_if_its_price_arrives_there(top_
 
 
 @pytest.mark.parametrize("faults", [[], [down("south")]])
-def test_a_purchase_that_only_the_usual_account_can_pay_runs_as_in_0_15_0(faults):
+def test_a_purchase_that_only_the_usual_account_can_pay_settles(faults):
     settings = {"workload": [logged("ida/cash", "south/cash")], "faults": faults}
     today = chainsim.run(chainsim.load(document(PURCHASE, **settings)))
-    saved = chainsim.run(chainsim.load(document(PURCHASE, as_release="0.15.0", **settings)))
     assert codes(today) == ["OK"]
-    assert today.digest == saved.digest
 
 
-@pytest.mark.parametrize(("code", "release"), [("E_FUNDS", {}), ("any", {"as_release": "0.15.0"})])
-def test_an_expected_or_a_saved_refusal_has_no_fallback(code, release):
-    purchase = PURCHASE | {"expect_code": code}
-    cash = cash_after(purchase, workload=[unordered("ida/safe")], **release)
+def test_an_expected_refusal_has_no_fallback():
+    cash = cash_after(PURCHASE | {"expect_code": "E_FUNDS"}, workload=[unordered("ida/safe")])
     assert cash == {"cash": 1000, "safe": 1600}
 
 

@@ -14,6 +14,7 @@ import pytest
 import chainsim
 from chainsim.testing import CheckFailed, cluster
 from scenarios.verbs import price_day
+from scenarios.verbs.surroundings import Surroundings
 
 pytestmark = pytest.mark.slow
 
@@ -88,7 +89,7 @@ def economics(run):
 
 @pytest.fixture
 def undated(monkeypatch):
-    """Sends sales without their date, as release 0.14.0 did."""
+    """Sends sales without their date."""
     monkeypatch.setattr(price_day, "spans_record_date", lambda *_: False)
 
 
@@ -200,9 +201,9 @@ def test_economics_knows_the_day_of_a_sale_from_the_test_kit():
         typed_sale().check("economics")
 
 
-def test_economics_claims_no_trade_whose_day_is_unknown():
-    document = market(SALE, down="buyer") | {"as_release": "0.14.0"}
-    run = chainsim.run(document)
+def test_economics_claims_no_trade_whose_day_is_unknown(monkeypatch):
+    monkeypatch.setattr(Surroundings, "knows_date", lambda *_: False)
+    run = chainsim.run(market(SALE, down="buyer"))
     assert cash(run) == after_gain(1_019_890_11)
     assert not economics(run).judged
 

@@ -118,8 +118,3 @@ def cash_after(script, **settings):
 )
 def test_a_deal_uses_a_securities_account_for_cash_only_if_the_plan_needs_it(script, usual, named):
     assert cash_after(script) == (usual, named)
-
-
-def test_a_saved_run_keeps_the_cash_accounts_of_its_release():
-    assert cash_after("mint sell", as_release="0.13.0") == (1090, 150)
-    assert cash_after("sell", as_release="0.14.0") == (1000, 90)

@@ -178,9 +178,8 @@ def test_an_expulsion_holds_up_business_only_with_wait(second, goes_ahead):
     assert sent_before_second_expulsion(pay("16s", "bank", "north"), expulsions) == goes_ahead
 
 
-def test_a_scripted_transaction_and_a_file_of_0_15_0_still_wait_for_an_expulsion():
+def test_a_scripted_transaction_waits_for_an_expulsion():
     assert not sent_before_second_expulsion({"from": "bank", "tx": "TRANSFER", "body": TRANSFER})
-    assert not sent_before_second_expulsion(pay("16s", "bank", "north"), as_release="0.15.0")
 
 
 def test_a_day_opens_without_waiting_for_an_expulsion():

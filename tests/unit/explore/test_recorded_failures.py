@@ -130,7 +130,8 @@ def test_a_run_folder_with_another_violation_does_not_supply_the_faults(runs):
     ("version", "toml", "stands"),
     [
         (__version__, "valid", False),
-        ("0.9.0", "valid", False),
+        ("0.18.0", "valid", False),
+        ("0.9.0", "valid", True),
         ("0.8.0", "valid", True),  # its scenarios may pass although the flaw remains
         ("0.16.0", "invalid", True),
         (__version__, "", True),
@@ -145,7 +146,7 @@ def test_a_failure_is_dropped_only_if_its_scenario_passes_as_in_its_release(vers
 
 def test_a_recorded_scenario_gets_the_behaviour_of_its_release():
     toml = resolved_toml(quick_base())
-    assert recorded_failures.load_recorded(toml, "0.14.0").as_release == "0.14.0"
+    assert recorded_failures.load_recorded(toml, "0.4.0").ordered is False
 
 
 def test_a_standing_stall_does_not_hide_a_new_fork_of_its_seed():

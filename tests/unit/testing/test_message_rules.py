@@ -7,7 +7,6 @@ from itertools import count
 
 import pytest
 import trio
-from msgspec.structs import replace
 
 from chainsim import run
 from chainsim.cli import main
@@ -84,18 +83,17 @@ def test_a_later_hold_takes_over_the_messages_that_it_selects(kit: Cluster) -> N
     assert set(fates(kit)) == {"sent"}
 
 
-@pytest.mark.parametrize(("release", "fate"), [(None, "sent"), ("0.14.0", "delivered")])
 @pytest.mark.parametrize("first", [{"kind": "clog"}, {"kind": "mangle", "hold_until": "new-view"}])
 @has_idle_fault
-def test_a_release_passes_hold_until_only_in_an_older_find(first, release, fate: str) -> None:
-    kit = Cluster(replace(cluster().scenario, as_release=release), messages=True)
+def test_a_released_message_stays_held_by_a_rule_with_hold_until(first) -> None:
+    kit = Cluster(cluster().scenario, messages=True)
     fault = kit.fault(to="r3", **first)
     kit.mangle("commit", to="r3", hold_until="new-view")
     kit.submit("a")
     kit.run_for("50ms")
     fault.heal()
     kit.run_for("50ms")
-    assert fates(kit)[:2] == [fate, fate]
+    assert fates(kit)[:2] == ["sent", "sent"]
 
 
 @has_idle_fault
