@@ -98,8 +98,6 @@ class FileSummary(msgspec.Struct, kw_only=True):
     date_doubt: str = ""
     """The warning that dates may have been misread, as by swapping day and month; else empty. It is
     repeated beside errors in the file's rows, which it may explain."""
-    encoding_doubt: str = ""
-    """The warning that the file's text encoding was guessed; else empty."""
     sheet: str = ""
     """The name of the worksheet that has the table; empty for a text file."""
     hidden_lines: set[int] = set()

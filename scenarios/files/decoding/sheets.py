@@ -14,7 +14,7 @@ import datetime
 import os
 import re
 import unicodedata
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from enum import StrEnum
 from functools import lru_cache
@@ -25,10 +25,9 @@ from typing import Final
 import msgspec
 
 from scenarios.errors import WithRemedy
-from scenarios.files.decoding.code_pages import guess_code_pages, warn_of_guessed_encoding
 from scenarios.files.decoding.extent import CURRENCY_SIGNS, Limits, Marks
 from scenarios.files.decoding.line_ends import normalise_line_ends
-from scenarios.support.unicode_files import by_zeros, encoding_from_bom, unicode_encoding
+from scenarios.support.unicode_files import encoding_from_bom, unicode_encoding
 
 MAX_BYTES: Final = 32_000_000
 """The maximum file size; a workbook may unpack to ``EXPANSION`` times as much."""
@@ -57,7 +56,10 @@ class Remedy(StrEnum):
     PATH = (
         "correct the path, which is relative to the scenario's folder and must name a readable file"
     )
-    ENCODING = 'set the file\'s encoding, like encoding = "cp1252"'
+    ENCODING = (
+        'save it as UTF-8, or add its encoding beside the file, like encoding = "cp1252" for '
+        "Windows in Western Europe and the Americas"
+    )
     EXPORT = "export or download the file again, or use another one"
     COLUMNS = "delete the columns that aren't needed"
     SIZE = (
@@ -157,14 +159,12 @@ _JSON: Final = re.compile(r'[\s\[]*+\{\s*("[^"\n]*"\s*:|\})|\s*+\[[\s\[]*+(["\]]
 _JSON_END: Final = re.compile(r'[]}],?$|" ?:')
 
 
-def sheets(
-    data: bytes, encoding: str | None = None, size: int = 1, warn: Callable[..., None] | None = None
-) -> list[Sheet]:
+def sheets(data: bytes, encoding: str | None = None, size: int = 1) -> list[Sheet]:
     """Parse a file into one candidate table per worksheet or separator. ``size`` multiplies the
     limits on a text file's rows and cells. Raises ``FileError``."""
     if data.startswith(WORKBOOK):
         return _read_workbook(data)
-    text = normalise_line_ends(decoded(data, encoding, warn).removesuffix(END_OF_FILE))
+    text = normalise_line_ends(decoded(data, encoding).removesuffix(END_OF_FILE))
     if text.lstrip()[:14].lower().startswith(("<!doctype", "<html", "<table", "<?xml")):
         raise FileError(
             "the file is a web page or XML; save it as CSV or as a workbook", remedy=Remedy.STATED
@@ -180,45 +180,21 @@ def sheets(
     return [Sheet("", tuple(_rows(text, mark, size)), mark) for mark in _separators(text)]
 
 
-def decode_unicode(data: bytes) -> str:
-    """Decode UTF-8, or UTF-16 or UTF-32 if the first bytes indicate it. Raises ``FileError``."""
-    return _decode_as(data, unicode_encoding(data))
+def decoded(data: bytes, stated: str | None = None) -> str:
+    """Decode Unicode, or text in the ``stated`` encoding. Raises ``FileError``.
 
-
-def decoded(
-    data: bytes, encoding: str | None = None, warn: Callable[..., None] | None = None
-) -> str:
-    """Decode text, and ``warn`` if its encoding is an ambiguous guess. Raises ``FileError``."""
-    # A byte order mark overrides the stated encoding. Zero bytes reveal UTF-16 or UTF-32.
-    known = encoding_from_bom(data) or encoding or by_zeros(data)
-    if known:
-        return _decode_as(data, known)
-    try:
-        return data.decode("utf-8")
-    except UnicodeDecodeError:
-        code_pages = guess_code_pages(data)
-    if not code_pages:
-        raise FileError(
-            'the file\'s encoding is unknown; set one, like encoding = "cp1252"',
-            remedy=Remedy.STATED,
-        )
-    if warn:
-        warn_of_guessed_encoding(data, code_pages, warn)
-    return data.decode(code_pages[0])
-
-
-def _decode_as(data: bytes, encoding: str) -> str:
+    No code page is guessed, because a wrong guess garbles names without any error.
+    """
+    encoding = encoding_from_bom(data) or stated or unicode_encoding(data)
     try:
         return data.decode(encoding)
-    except LookupError:
-        raise FileError(f'unknown encoding "{encoding}"', remedy=Remedy.ENCODING) from None
     except UnicodeDecodeError as error:
-        line = data.count(b"\n", 0, error.start) + 1
-        raise FileError(
-            f"the file is not {encoding.removesuffix('-sig').upper()} text",
-            line,
-            remedy=Remedy.ENCODING,
-        ) from None
+        before = error.object[: error.start].decode(encoding, "replace")
+        line = normalise_line_ends(before).count("\n") + 1
+        text = f"the file is not {encoding.removesuffix('-sig').upper()} text"
+        raise FileError(text, line, remedy=Remedy.ENCODING) from None
+    except (LookupError, ValueError):
+        raise FileError(f'unknown encoding "{encoding}"', remedy=Remedy.ENCODING) from None
 
 
 _SEPARATOR_LINE: Final = re.compile(r'\s*"?sep=(.)"?\s*', re.IGNORECASE)

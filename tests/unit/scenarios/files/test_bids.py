@@ -23,7 +23,7 @@ EUROPEAN = BID_FILE.replace(",", ";").replace(".", ",")
         "\ufeff" + BID_FILE,
         BID_FILE.encode("utf-16"),
         BID_FILE.encode("utf-16-le"),
-        BID_FILE.replace("first", "prémière").encode("cp1252"),
+        BID_FILE.replace("first", "prémière"),
         BID_FILE.replace("\n", "\r\n"),
         BID_FILE.replace(",", "\t"),
         BID_FILE.replace(",", " , "),

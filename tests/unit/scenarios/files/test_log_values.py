@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 import chainsim
-from scenarios.files.decoding.code_pages import warn_of_guessed_encoding
 from scenarios.files.summary import FileSummary
 from scenarios.loader import ScenarioErrors, load_text
 from tests.unit.scenarios.files.answers import followed
@@ -191,31 +190,6 @@ def test_advice_for_a_missing_balance_keeps_its_participant(tmp_path, text, cell
     assert "ash" in {party.id for party in scenario.genesis.parties}
 
 
-def test_a_name_that_a_guessed_encoding_has_changed_is_reported_with_that_guess(tmp_path):
-    banks = "Bank;By\nNordbank;København\nSydøst Bank;Odense\nÅrhus Sparekasse;Århus\n"
-    (tmp_path / "banks.csv").write_bytes(banks.encode("cp1252"))
-    text = """
-        schema = 4
-        name = "danish"
-        duration = "24h"
-        calendar = { start = 2027-05-03, day = "24h" }
-        validators = 4
-        genesis.include = "none"
-        genesis.currencies = ["DKK"]
-        [genesis.parties]
-        file = "banks.csv"
-        meanings = { Bank = "name", By = "ignore" }
-        defaults = { role = "bank" }
-        [[workload]]
-        kind = "log"
-        rows = [{ time = "09:00", from = "Nordbank", to = "Sydøst Bank", amount = "1.00 DKK" }]
-    """
-    with pytest.raises(ScenarioErrors) as raised:
-        load_text(text, folder=tmp_path)
-    assert 'set encoding = "cp1252"' in raised.value.errors[0].message
-    load_text(text.replace("defaults =", 'encoding = "cp1252"\ndefaults ='), folder=tmp_path)
-
-
 def in_berlin(header, cells, **options):
     """A log of one payment in winter, whose ``header`` has a time and perhaps a deadline."""
     meanings = dict(zip(header.split(","), ("time", "deadline"), strict=False))
@@ -303,12 +277,3 @@ def test_many_unreadable_deadlines_get_the_advice_to_ignore_their_column():
     text = timed(*(f"09:30,cycle {number}" for number in range(30)), header="Time,Deadline")
     with pytest.raises(ScenarioErrors, match='Deadline = "ignore"'):
         log(text, **DEADLINES)
-
-
-def test_a_doubtful_encoding_offers_each_other_spelling():
-    questions = []
-    pages = ["mac_roman", "cp1252", "cp1254", "cp1250"]
-    warn_of_guessed_encoding(
-        "Żubr".encode("cp1250"), pages, lambda _, text, *__, **___: questions.append(text)
-    )
-    assert re.findall(r'"(.*?)"', questions[0]) == ["¯ubr", "cp1252", "Żubr", "cp1250"]

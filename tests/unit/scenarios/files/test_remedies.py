@@ -123,7 +123,7 @@ PLAIN = [
     ("balances", register("A,1 B,3 Average,2"), f'{NEW}, lines.4 = "total"'),
     ("balances", register("Fund:A,9 Fund:B,2"), NEW),
     ("balances", HOLDERS + "de Volksbank,500", NEW),
-    ("balances", "Holder,Amount\nMüller,5".encode("cp1252"), NEW),
+    ("balances", "Holder,Amount\nMüller,5", NEW),
     ("calendar", "Date,Name\n2021-06-01,A\n2021-06-02,B", ""),
     ("calendar", "Date,Year\n2021-06-01,2021\n2021-06-02,2021\n2022-06-01,2022", ""),
     ("calendar", "Date,Holiday\n2021-05-03,Yes\n" + days(20, "{},No\n"), 'where.Holiday = "yes"'),

@@ -20,7 +20,7 @@ from tests.unit.scenarios.files.sovereign_market import (
     bids,
     sovereign,
 )
-from tests.unit.scenarios.registers import holdings, imported
+from tests.unit.scenarios.registers import imported
 from tests.unit.scenarios.workbook import write_workbook
 
 
@@ -59,37 +59,35 @@ def test_oversized_missing_or_special_file_is_refused(
             sovereign(AUCTION.replace("FILE", f'"{name}"'), tmp_path)
 
 
+@pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
 @pytest.mark.parametrize(
-    ("encoding", "text"),
-    [
-        ("cp1252", "Jour férié;Date\nFête;2021-03-04\nNoël;25 December 2021\n"),
-        ("cp1252", "Fecha;Día\n2021-03-04;Año nuevo\n"),
-        ("cp1252", "Datum;Grund\n2021-10-03;Tag der Einheit\n2021-03-04;Übung\n"),
-        ("cp1252", "amount €;price\n100;99.5\n"),
-        ("cp1250", "Data;Święto\n2021-03-04;Wielkanoc\n2021-05-03;Święto Konstytucji\n"),
-        ("mac_roman", "Date;Férié\n2021-03-04;Fête\n2021-12-25;Noël\n"),
-        ("cp1251", "Дата;Праздник\n2021-03-08;Женский день\n"),
-        ("cp932", "日付;祝日\n2021-05-03;憲法記念日\n"),
-        ("cp949", "날짜;공휴일\n2021-10-03;개천절\n"),
-    ],
+    ("encoding", "name"),
+    [("cp1252", "Côté"), ("mac_roman", "Noël"), ("cp1251", "Банк"), ("cp932", "銀行")],
 )
-def test_code_page_of_a_short_file_is_detected(encoding: str, text: str) -> None:
-    assert reading.decoded(text.encode(encoding)) == text
+def test_code_page_is_refused_at_its_line_until_it_is_stated(load, encoding, name, end):
+    content = f"Holder;Amount{end}Elm;4{end}{name};5{end}".encode(encoding)
+    with pytest.raises(ScenarioErrors, match=r'line 3: .* not UTF-8 .* encoding = "cp1252"'):
+        load("balances", content, NEW)
+    scenario = load("balances", content, NEW, f'encoding = "{encoding}"')
+    assert name in {party.name for party in scenario.genesis.parties}
 
 
-@pytest.mark.parametrize("encoding", ["cp1252", "mac_roman"])
-def test_german_text_in_a_legacy_encoding(encoding: str) -> None:
-    text = "Verständigung;Änderungsmitteilung gemäß Paragraph 29;Datenträger-Umsatz\n" * 3
+@pytest.mark.parametrize(
+    "encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"]
+)
+def test_unicode_needs_no_option(encoding: str) -> None:
+    text = "Holder;Amount\nCôté;5\n"
     assert decoded(text.encode(encoding)) == text
 
 
-def test_ambiguous_encoding_is_shown_with_both_spellings(load):
-    content = "Holder;Amount\nCaisse de Trois-Rivières;4\nHélène Côté;5".encode("cp1252")
-    (warning,) = load("balances", content, NEW).warnings
-    assert all(it in warning for it in ("line 2", "Rivières", "Rivičres", 'encoding = "cp1252"'))
-    stated = load("balances", content, NEW, 'encoding = "cp1252"')
-    assert ("helene-cote/cash", "PKR") in holdings(stated)
-    assert not stated.warnings
+def test_byte_order_mark_overrides_the_stated_encoding() -> None:
+    assert decoded("Côté".encode("utf-8-sig"), "cp1252") == "Côté"
+
+
+@pytest.mark.parametrize("encoding", ["cp0", "hex", "undefined"])
+def test_unknown_encoding_is_refused(encoding: str) -> None:
+    with pytest.raises(sheets.FileError, match="unknown encoding"):
+        decoded(b"a,b", encoding)
 
 
 @pytest.mark.slow
