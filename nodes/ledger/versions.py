@@ -31,5 +31,7 @@ RULES_V10: Final = 10
 """The rules of release 0.16.0."""
 RULES_V11: Final = 11
 """The rules of release 0.18.0."""
-LATEST_RULES: Final = RULES_V11
+RULES_V12: Final = 12
+"""The rules of release 0.19.0."""
+LATEST_RULES: Final = RULES_V12
 """The highest version that this release executes."""

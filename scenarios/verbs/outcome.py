@@ -176,8 +176,9 @@ def with_partial_changes(
 
 def is_harmless_refusal(type_: str, code: str) -> bool:
     """Whether a verb goes on despite this refusal. That is so if it tried to fix a commodity's
-    price for a day that has one already or is over; the verb then uses the latest price."""
-    return type_ == "PRICE_FIX" and code in (E_DUP, E_LATE)
+    price for a day that has one already or is over; the verb then uses the latest price. Likewise,
+    it uses the vault's later count if that has overtaken its own attestation."""
+    return (type_, code) in (("PRICE_FIX", E_DUP), ("PRICE_FIX", E_LATE), ("VAULT_ATTEST", E_LATE))
 
 
 def refuses_sale(type_: str, code: str) -> bool:

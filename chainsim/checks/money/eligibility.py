@@ -203,6 +203,9 @@ def _add_claim(step: AuditStep, body: ClaimAdd) -> Objections:
         books.party(body.buyer)  # raises Unknown if there is no such party
     if body.expires and books.today and body.expires < books.today:
         yield Objection(ELIGIBILITY, "the claim has expired already")
+    is_usable = body.scope in books.securities if body.topic == "approval" else not body.scope
+    if books.rules.known_subjects and not is_usable:
+        yield Objection(ELIGIBILITY, "no transaction could use a claim with this scope")
     if step.succeeded:
         key = (body.subject, body.topic, body.scope)
         # A new claim replaces the issuer's earlier ones, except for approvals that are still valid.

@@ -263,8 +263,12 @@ def _fix(step: AuditStep, body: FxFixing | PriceFixing) -> Objections:
         name, value = books.rate_name(currency), body.rate_e4
         if currency == "USD" or currency not in (*CURRENCIES, *books.genesis.currencies):
             yield Objection(REGISTERS, "{} has no rate against the dollar", currency)
+        is_used = currency in books.genesis.currencies
     else:
         name, value = body.metal, body.price_e4
+        is_used = any(security.terms.metal == name for security in books.securities.values())
+    if books.rules.known_subjects and not is_used:
+        yield Objection(REGISTERS, "fixes a rate or price of nothing that the ledger has")
     if body.date != books.day():
         yield Objection(REGISTERS, "fixes a rate for {} on {}", body.date, books.day())
     if (name, body.date) in books.fixings:

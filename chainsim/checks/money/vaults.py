@@ -51,6 +51,10 @@ def _attest(step: AuditStep, body: VaultAttest) -> Objections:
             yield Objection(SECURITIES, "lot {} backs {} already", bar.serial, backed_series)
         bars[bar.serial] = body.series
     weight = sum(bar.fine_units for bar in body.bars if not bar.encumbered)
+    counted_us = security.counted_us
+    if isinstance(body.redeemed, int):
+        yield from _count_objections(books, security, body)
+        weight, counted_us = _stock_left(security, body, weight), _time_of_count(books, body)
     yield from backed(books, replace(security, metal=weight), books.supply[body.series])
     if step.succeeded:
         for serial in security.bars:
@@ -58,7 +62,7 @@ def _attest(step: AuditStep, body: VaultAttest) -> Objections:
         books.bars.update(bars)
         security.bars = tuple(bars)
         security.vault, security.attested, security.metal = step.sender, today, weight
-        security.shortfall = 0
+        security.shortfall, security.counted_us = 0, counted_us
 
 
 def _report(step: AuditStep, body: VaultReport) -> Objections:
@@ -68,15 +72,8 @@ def _report(step: AuditStep, body: VaultReport) -> Objections:
         yield Objection(SECURITIES, "{} keeps the stock of {}", security.vault, body.series)
     stock, counted_us = security.metal, security.counted_us
     if body.amount is not None:
-        # ``body.redeemed`` is the total withdrawn at the time of the count. Deduct what has been
-        # withdrawn since, so that it doesn't matter when the report arrives.
-        stock = max(0, body.amount + (body.redeemed or 0) - security.withdrawn)
-        counted_us = books.now_us if body.counted_us is None else body.counted_us
-        if body.counted_us is not None and counted_us < security.counted_us:
-            yield Objection(SECURITIES, "replaces a later count of {}", body.series)
-        if (body.redeemed or 0) > security.withdrawn:
-            withdrawn = books.shown(security.withdrawn, body.series)
-            yield Objection(SECURITIES, "states more withdrawals than the {} so far", withdrawn)
+        yield from _count_objections(books, security, body)
+        stock, counted_us = _stock_left(security, body, body.amount), _time_of_count(books, body)
     if not step.succeeded:
         return
     supply = books.supply[body.series]
@@ -85,6 +82,26 @@ def _report(step: AuditStep, body: VaultReport) -> Objections:
     step.results["fine_units"] = Amount(stock, body.series)
     step.results["outstanding"] = Amount(supply, body.series)
     step.results["shortfall"] = Amount(security.shortfall, body.series)
+
+
+def _count_objections(
+    books: Books, security: Security, body: VaultAttest | VaultReport
+) -> Objections:
+    if isinstance(body.counted_us, int) and body.counted_us < security.counted_us:
+        yield Objection(SECURITIES, "replaces a later count of {}", body.series)
+    if (body.redeemed or 0) > security.withdrawn:
+        withdrawn = books.shown(security.withdrawn, body.series)
+        yield Objection(SECURITIES, "states more withdrawals than the {} so far", withdrawn)
+
+
+def _stock_left(security: Security, body: VaultAttest | VaultReport, counted: int) -> int:
+    """What is left of a ``counted`` stock. ``body.redeemed`` is the total withdrawn at the time of
+    the count. Later withdrawals are deducted, so it doesn't matter when the count arrives."""
+    return max(0, counted + (body.redeemed or 0) - security.withdrawn)
+
+
+def _time_of_count(books: Books, body: VaultAttest | VaultReport) -> int:
+    return body.counted_us if isinstance(body.counted_us, int) else books.now_us
 
 
 def _mint_metal(step: AuditStep, body: CommodityMint) -> Objections:

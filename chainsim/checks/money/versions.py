@@ -26,6 +26,7 @@ from nodes.ledger.transactions import (
     RulesUpgrade,
     SeriesDefine,
     Transaction,
+    VaultAttest,
     decode,
 )
 from nodes.ledger.versions import (
@@ -39,6 +40,7 @@ from nodes.ledger.versions import (
     RULES_V9,
     RULES_V10,
     RULES_V11,
+    RULES_V12,
 )
 
 MAX_PRICE_E4: Final = 10**9
@@ -82,6 +84,8 @@ class AuditRules:
 
         self.vault_reports: Final = version >= RULES_V11
 
+        self.known_subjects: Final = version >= RULES_V12
+
 
 rules_of: Final = cache(AuditRules)
 
@@ -113,6 +117,8 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
+        case VaultAttest(redeemed=int()):
+            return RULES_V12
         case SeriesDefine() if has_limits(body.rules):
             return RULES_V10
         case OfferOpen(direct=bool()) | SeriesDefine(unit=str()):

@@ -40,7 +40,7 @@ The order of steps:
 Transactions that depend on the ledger's state:
 
 - ``moves`` gives their amounts to the transfers that take customers to a new custodian.
-- ``purchases`` chooses the account that pays, and ``stock_counts`` completes a vault's report.
+- ``purchases`` chooses the account that pays, and ``stock_counts`` completes a vault's count.
 - ``closing`` decides when an auction or offer closes, and ``auctions`` on what terms.
 - ``day_end`` holds the repayments of credit until the payments of the day have ended, and
   ``arrears`` keeps banks from pledging the securities that they still owe.

@@ -98,7 +98,7 @@ class Dispatcher:
         self._day_end: Final = DayEnd()
         self._permissions: Final = permissions or Permissions(Register((), genesis))
         self._moves: Final = Moves(self._funds, self._permissions.register)
-        self._counts: Final = StockCounts()
+        self._counts: Final = StockCounts(self._permissions.register)
         self._newcomers: Final = Newcomers(self._permissions.register)
         self._auctions: Final = (
             Auctions(genesis, settings.answer_us) if genesis and self._senders else None

@@ -1,13 +1,15 @@
-"""Fills in the field ``redeemed`` of a vault's stock report, just before the report is sent.
+"""Completes a vault's statement of its stock, just before the statement is sent.
 
-A scenario's ``attest`` action has a vault report how much of a commodity, such as gold, backs its
-tokens. Holders *redeem* tokens for the commodity, which lowers the stock. If a report is delayed,
-the ledger must subtract whatever was redeemed after the vault counted its stock. So the report
-states the total that had been redeemed at the count. That total can't be planned before the run,
-because a redemption may fail or be late.
+In a VAULT_REPORT or VAULT_ATTEST, a vault states how much of a commodity, such as gold, backs its
+tokens. Holders *redeem* tokens for the commodity, which lowers the stock. If a statement is
+delayed, the ledger must subtract whatever was redeemed after the vault counted its stock. So the
+field ``redeemed`` has the total that had been redeemed at the count. That total can't be planned
+before the run, because a redemption may fail or be late. The field ``counted_us`` keeps a delayed
+statement from replacing a later one. Before rules version 12 an attestation has neither field, and
+only a report's ``redeemed`` is filled in. What a script states itself is kept.
 
-The vault counts when the report is due, even if its client is down. If the report then waits for an
-earlier redemption to finish, that redemption is included in the total.
+The vault counts when the statement is due, even if its client is down. If the statement then waits
+for an earlier redemption to finish, that redemption is included in the total.
 
 A *step* is one planned transaction. It has a ``place`` if it must keep its order with other steps.
 """
@@ -17,18 +19,23 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import Final, NamedTuple
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.simulation.dispatch.steps import DispatchStep
 from nodes.block import Block
 from nodes.ledger import transactions as tx
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.codes import OK
 from scenarios.plan.order import body_of
+from scenarios.plan.refusal_causes import VAULT_STATEMENTS
+from scenarios.verbs.register import Register
 
 
 class _Count(NamedTuple):
-    """The redemptions of a series at the moment when a report was due."""
+    """The redemptions of a series at the moment when a statement was due."""
 
+    at_us: int
     redeemed: int
     under_way: dict[DispatchStep, int]
     """The redemptions that were due but not yet in a block, with their amounts."""
@@ -37,25 +44,29 @@ class _Count(NamedTuple):
 class StockCounts:
     """Follows the redemptions of each commodity series."""
 
-    def __init__(self) -> None:
+    def __init__(self, register: Register) -> None:
+        self._register: Final = register
         self._redeemed: Final = Counter[str]()
         """Series -> the total redeemed, as the latest block shows it."""
         self._under_way: Final = defaultdict[str, dict[DispatchStep, int]](dict)
         self._counts: Final[dict[DispatchStep, _Count]] = {}
-        """The count for each report that has become due."""
+        """The count for each statement that has become due."""
+        self._sent: Final[dict[tuple[str, bytes], bytes]] = {}
+        """(vault, planned statement) -> how it was first completed, if it has a reference."""
 
     def __contains__(self, step: DispatchStep) -> bool:
         return step in self._counts
 
     def on_due(self, step: DispatchStep) -> None:
-        """Note a redemption, or take the count for a report."""
-        verb = step.plan.verb
+        """Note a redemption, or take the count for a statement."""
         if step.plan.type == "COMMODITY_REDEEM" and step.place is not None:
             if isinstance(body := body_of(step.plan), tx.CommodityRedeem):
                 self._under_way[body.series][step] = body.amount
-        elif step.plan.type == "VAULT_REPORT" and verb and verb.spec.attest:
-            under_way = dict(self._under_way[verb.series]) if step.place else {}
-            self._counts[step] = _Count(self._redeemed[verb.series], under_way)
+        elif step.plan.type in VAULT_STATEMENTS:
+            body = body_of(step.plan)
+            if isinstance(body, tx.VaultAttest | tx.VaultReport):
+                under_way = dict(self._under_way[body.series]) if step.place else {}
+                self._counts[step] = _Count(step.plan.at_us, self._redeemed[body.series], under_way)
 
     def on_block(self, block: Block) -> None:
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
@@ -72,15 +83,40 @@ class StockCounts:
                 del under_way[step]
 
     def operation(self, step: DispatchStep) -> bytes:
-        """Return the encoded report of ``step``, with ``redeemed`` filled in as of now."""
-        redeemed, under_way = self._counts[step]
+        """Return the encoded statement of ``step``, completed as of now."""
+        planned = tx.decode(step.plan.operation)
+        assert planned is not None
+        if planned.approvals:  # They were signed for the body as it is.
+            return step.plan.operation
+        operation = replace(planned, body=self._completed(step, planned.body)).encode()
+        if planned.reference:
+            # The ledger recognises a repeated transaction only if its content is the same.
+            return self._sent.setdefault((step.plan.party, step.plan.operation), operation)
+        return operation
+
+    def _completed(self, step: DispatchStep, body: tx.Body) -> tx.Body:
+        is_dated = RuleSet(self._register.rules_version).dated_attestations
+        counted_us = self._counts[step].at_us
+        if isinstance(body, tx.VaultAttest) and is_dated:
+            if body.redeemed is UNSET:
+                body = replace(body, redeemed=self._redeemed_at_count(step))
+            if body.counted_us is UNSET:
+                body = replace(body, counted_us=counted_us)
+        elif isinstance(body, tx.VaultReport) and body.amount is not None:
+            if step.plan.verb:
+                body = replace(body, redeemed=self._redeemed_at_count(step))
+            # An undated report counts as of its arrival, and so could shut out a later attestation.
+            if is_dated and body.counted_us is None:
+                body = replace(body, counted_us=counted_us)
+        return body
+
+    def _redeemed_at_count(self, step: DispatchStep) -> int:
+        _, redeemed, under_way = self._counts[step]
         for redemption, amount in under_way.items():
-            # A report normally doesn't wait for a holder whose client was down (``last_absent``),
-            # so that redemption comes after the count. With ``wait = true`` ("round"), it does
-            # wait.
+            # A statement normally doesn't wait for a holder whose client was down
+            # (``last_absent``), so that redemption comes after the count. With ``wait = true``
+            # ("round"), it does wait.
             was_awaited = step.plan.ordering == "round" or not redemption.last_absent
             if was_awaited and redemption.code == OK:
                 redeemed += amount
-        planned = tx.decode(step.plan.operation)
-        assert planned is not None
-        return replace(planned, body=replace(planned.body, redeemed=redeemed)).encode()
+        return redeemed

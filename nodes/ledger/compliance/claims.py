@@ -25,7 +25,15 @@ from msgspec.structs import replace
 from nodes.ledger.context import TxContext
 from nodes.ledger.store.kinds import BARRED, CLAIM, DAY, PARTY, KeyOf
 from nodes.ledger.values.bodies import Amount, Body, Name, Restraint
-from nodes.ledger.values.codes import E_DATE, E_ISSUER, E_ROLE, E_TOPIC, E_UNVERIFIED, Refused
+from nodes.ledger.values.codes import (
+    E_DATE,
+    E_ISSUER,
+    E_ROLE,
+    E_TERMS,
+    E_TOPIC,
+    E_UNVERIFIED,
+    Refused,
+)
 from nodes.ledger.values.records import Claim, Claims, Party
 
 __all__ = ["ClaimAdd", "ClaimRevoke"]
@@ -71,6 +79,8 @@ def add(ctx: TxContext, body: ClaimAdd) -> None:
         known_party(ctx, body.buyer)
     if body.expires is not None and _is_past_day(ctx, body.expires):
         raise Refused(E_DATE, f"{body.expires} has passed")
+    if ctx.rules.known_subjects:
+        _check_scope(ctx, body)
     key = _key(body.subject, body.topic, body.scope)
     for old in _stored_claims(ctx, key):
         # Replacing a claim with one that expires sooner is a delayed revocation.
@@ -85,6 +95,15 @@ def add(ctx: TxContext, body: ClaimAdd) -> None:
         issuer=ctx.sender.id, expires=body.expires, amount=body.amount or 0, buyer=body.buyer
     )
     ctx.put(key, Claims((*others, claim)))
+
+
+def _check_scope(ctx: TxContext, body: ClaimAdd) -> None:
+    """E_TERMS if the claim has a scope under which no transaction would ever look for it."""
+    if body.topic != APPROVAL:
+        if body.scope:
+            raise Refused(E_TERMS, "scope: only an approval has one")
+    elif ctx.series(body.scope) is None:
+        raise Refused(E_TERMS, "scope: an approval must name an existing series")
 
 
 class ClaimRevoke(Body, frozen=True, kw_only=True, tag="CLAIM_REVOKE"):

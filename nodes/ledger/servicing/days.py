@@ -104,6 +104,8 @@ def fix_fx(ctx: TxContext, body: FxFixing) -> None:
     currency = body.currency or ctx.genesis.currency
     if currency == USD or not (currency in CURRENCIES or currency in ctx.genesis.currencies):
         raise Refused(E_TERMS, f"currency: {currency} has no rate against {USD}")
+    if ctx.rules.known_subjects and currency not in ctx.genesis.currencies:
+        raise Refused(E_TERMS, f"currency: {currency} is not a currency of this chain")
     latest = latest_fx_key(ctx.genesis, currency)
     key = (*latest, _date_of_fixing(ctx, body.date))
     if ctx.get(key) is not None:
@@ -124,6 +126,7 @@ class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
 
     date: datetime.date
     metal: NewName
+    """The ``metal`` of an existing commodity series, such as gold; not the series' id."""
     price_e4: Annotated[int, msgspec.Meta(gt=0, le=10**13)]
 
 
@@ -132,6 +135,8 @@ def fix_price(ctx: TxContext, body: PriceFixing) -> None:
     key = (PRICE, body.metal, _date_of_fixing(ctx, body.date))
     if ctx.get(key) is not None:
         raise Refused(E_DUP, f"the price of {body.metal} on {body.date} is fixed")
+    if ctx.rules.known_subjects and not any(ctx.group("commodity", body.metal)):
+        raise Refused(E_TERMS, f"metal: no series has the metal {body.metal}")
     fix = PriceFix(date=body.date, metal=body.metal, price_e4=body.price_e4)
     ctx.put(key, fix)
     ctx.put((PRICE, body.metal), fix)

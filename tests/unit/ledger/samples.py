@@ -388,6 +388,7 @@ def reveal_bid(desk: Desk) -> Sample:
 
 def fix_price(desk: Desk) -> Sample:
     desk.open_day()
+    define_gold(desk)
     return "sbp", _body("PRICE_FIX", date=AUCTION_DAY, metal="gold", price_e4=GOLD_E4), ()
 
 

@@ -119,6 +119,12 @@ def mint_commodity_again() -> Any:
     return sender, body, *cosigners
 
 
+def define_silver(desk: Desk) -> None:
+    fields = {"id": "silver", "instrument": "commodity", "denomination": 1, "metal": "silver"}
+    fields |= {"issue_date": AUCTION_DAY, "issuer_account": "mof/proceeds"}
+    desk.ok("mof", "SERIES_DEFINE", "sbp", **fields)
+
+
 def test_metal_mint_needs_a_fresh_price_and_exchange_rate() -> None:
     desk = attested()
     for day in (SETTLEMENT_DAY, FRIDAY):
@@ -127,6 +133,7 @@ def test_metal_mint_needs_a_fresh_price_and_exchange_rate() -> None:
     assert mint(desk, 1) == "E_FX_STALE"
     desk.ok("sbp", "FX_FIX", date=FRIDAY, rate_e4=1_570_000)
     assert mint(desk, 1) == "E_FX_STALE", "the price too"
+    define_silver(desk)
     desk.ok("sbp", "PRICE_FIX", date=FRIDAY, metal="silver", price_e4=1)
     assert mint(desk, 1) == "E_FX_STALE", "of that metal"
     desk.ok("sbp", "PRICE_FIX", date=FRIDAY, metal="gold", price_e4=GOLD_E4)
@@ -143,6 +150,7 @@ def test_metal_price_can_be_fixed_only_once_and_only_for_the_current_day(
     fields = {"date": day, "metal": "gold", "price_e4": 1}
     assert desk.do("sbp", "PRICE_FIX", **fields).code == code
     if code == "E_DUP":
+        define_silver(desk)
         silver = fields | {"metal": "silver"}
         assert desk.do("sbp", "PRICE_FIX", **silver).code == "OK"
 

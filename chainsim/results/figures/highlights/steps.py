@@ -26,8 +26,8 @@ def is_incidental(row: RequestRow, requests: Requests) -> bool:
     """
     if not row.code.startswith("E_"):
         return False
-    is_price_fixed = verb_of(row) and is_harmless_refusal(row.type, row.code)
-    return bool(is_price_fixed) or row.cleans_up is not None or row.step in requests.stops
+    is_harmless = verb_of(row) and is_harmless_refusal(row.type, row.code)
+    return bool(is_harmless) or row.cleans_up is not None or row.step in requests.stops
 
 
 def step_tallies(requests: Requests) -> tuple[StepTally, ...]:
