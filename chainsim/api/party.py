@@ -19,8 +19,8 @@ import trio
 from chainsim.api.party_methods import PARTY_GROUPS
 from chainsim.processes.deployed import outcomes, reading
 from chainsim.processes.deployed.folder import Folder
-from chainsim.processes.deployed.intents import Result
-from chainsim.processes.deployed.orders import Order, order_of, orders_of, read_orders
+from chainsim.processes.deployed.intents import Order, Result
+from chainsim.processes.deployed.orders import order_of, orders_of, read_orders
 from chainsim.processes.deployed.shared_client import SharedClient, connected
 from chainsim.processes.deployed.submit import OperatorClient, submit
 from chainsim.processes.deployed.turns import NoTurn, turns_of
@@ -71,7 +71,7 @@ class _DeployedParty(GivesHints):
             raise Refused('pay: expected two texts, like pay("10.00 USD", to="alice")')
         otherwise = 'use submit("TRANSFER", ...)'
         try:
-            plain = plain_amount(amounts_of(self._names), amount, "pay")
+            plain = plain_amount(amounts_of(self._names, comma_thousands=True), amount, "pay")
             money = self._names.money(plain, "pay")
             source = self._names.account(self.id, money.asset, "from").id
             to = self._names.id_of(to, "to")

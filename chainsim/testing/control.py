@@ -120,6 +120,7 @@ class Cluster(MessageRules):
             self._stepper,
             self._send,
             self._send_verb,
+            lambda: self._recording.live.debts,
             self._entry_node,
             self._run_to_answer,
             lambda length_us: self._run(self.now_us + length_us),

@@ -1,23 +1,54 @@
-"""Recognises a price that is probably not meant per 100 of face value."""
+"""Recognises a price of debt that is probably not meant per 100 of face value.
+
+A price per unit of face value is near 1, and one per 1,000 is near 1,000. Taking 0.985 at its word
+would sell a million for 9,850, so such a price must be confirmed with a percent sign.
+"""
 
 from __future__ import annotations
 
-import re
-from decimal import Decimal
+from decimal import Decimal, InvalidOperation
 from typing import Final
 
-PRICE_FIELDS: Final = {"BID": ("price",), "OFFER_OPEN": ("price",), "COLLATERAL_SET": ("value",)}
-"""The fields of transactions that take a price per 100 of face value."""
+PRICE_FIELDS: Final = ("price_e4", "value_e4", "issue_price_e4")
+"""The fields of transactions that take a price per 100 of face value, if they concern debt."""
+
+_LOWEST_USUAL: Final = 2
+_HIGHEST_USUAL: Final = 300
+_LIMIT: Final = 10**20
+"""Larger numbers, and those below its inverse, are left to the field's own validation."""
 
 
-def price_basis_warning(value: object) -> str:
-    """A warning if a price per 100 looks like a price per unit or per 1,000; otherwise ""."""
-    if not re.fullmatch(r"[0-9]{1,20}(\.[0-9]+)?", str(value)):
+def is_price_field(type_name: str, field: str) -> bool:
+    """Whether a field, under the ledger's name, may hold a price of debt in a transaction of this
+    type. ``PRICE_FIX`` prices only commodities."""
+    return field in PRICE_FIELDS and type_name != "PRICE_FIX"
+
+
+def low_price_error(written: object) -> str:
+    """Why a price of debt is refused as it was written; "" if it isn't."""
+    price = _bare_number(written)
+    if price is None or price >= _LOWEST_USUAL:
         return ""
-    price = Decimal(str(value))
-    # A price per unit is near 1, and one per 1,000 near 1,000. Anything from 2 to 300 passes.
-    if not price or 2 <= price <= 300:
+    return (
+        f"{price:f} would be a price per 100 of face value; "
+        f'write "{price:f}%" for that, or {(price * 100).normalize():f}'
+    )
+
+
+def high_price_warning(written: object) -> str:
+    """A warning if a price of debt looks like a price per 1,000; otherwise ""."""
+    price = _bare_number(written)
+    if price is None or price <= _HIGHEST_USUAL:
         return ""
-    meant = price * 100 if price < 2 else price / 10
-    advice = f"did you mean {meant.normalize():f}?" if 2 <= meant <= 300 else "check its unit"
-    return f"{price} is read as a price per 100 of face value; {advice}"
+    meant = price / 10
+    advice = f"did you mean {meant.normalize():f}?" if meant <= _HIGHEST_USUAL else "check its unit"
+    return f"{price:f} is read as a price per 100 of face value; {advice}"
+
+
+def _bare_number(written: object) -> Decimal | None:
+    """The value of a positive number without a percent sign; None for anything else."""
+    try:
+        number = Decimal(str(written))
+    except InvalidOperation:
+        return None
+    return number if number.is_finite() and 1 / _LIMIT < number < _LIMIT else None

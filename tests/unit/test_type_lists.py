@@ -44,7 +44,6 @@ KNOWN = {
     "plan/order": 2,
     "plan/unordered": 2,
     "cross_field_rules/planned_issues": 1,
-    "values/price_doubts": 1,
     "verbs/cash_accounts": 1,
     "verbs/planner": 2,
     "verbs/register": 1,

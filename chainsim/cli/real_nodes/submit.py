@@ -39,8 +39,7 @@ from nodes.ledger.values.records import PARTITIONS
 
 if TYPE_CHECKING:
     from chainsim.processes.deployed.folder import Folder
-    from chainsim.processes.deployed.intents import Intent
-    from chainsim.processes.deployed.orders import Order
+    from chainsim.processes.deployed.intents import Intent, Order
     from chainsim.processes.deployed.submit import OperatorClient, Result
 
 
@@ -133,7 +132,8 @@ def command(
     a date     2026-01-05, in JSON as a string
     a price    price = 95.0711, or price_e4 = 950711 as in exports
     a rate     like a price
-    an amount  of a series: "100.00 USD BOND", or in minor units, "10000 BOND"
+    an amount  as in a scenario, "100.00 USD BOND" or "5 oz GOLD", or in minor
+               units as in exports, { asset = "BOND", amount = 10000 }
 
     --receipt also takes the number of a recent request. If validators don't answer, it shows the
     result that the folder has stored, and says why.
@@ -145,7 +145,8 @@ def command(
 
     from chainsim.processes.deployed.cosigning.request_file import RequestFile
     from chainsim.processes.deployed.folder import Folder
-    from chainsim.processes.deployed.orders import Order, read_orders
+    from chainsim.processes.deployed.intents import Order
+    from chainsim.processes.deployed.orders import read_orders
     from chainsim.processes.deployed.submit import OperatorClient, client_role, submit
 
     # Refuse options that contradict each other.

@@ -6,6 +6,7 @@ as ``pay 10 USD from a to b``. It becomes the same ``Verb`` as a step in a scena
 
 from __future__ import annotations
 
+from collections.abc import Container
 from itertools import chain
 from typing import Any, Final
 
@@ -15,6 +16,7 @@ from scenarios.errors import lines_by_group, quoted, typo_hint
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.loading.stage2_convert.stage import FAMILIES
+from scenarios.loading.user_notation.verb_amounts import require_clear_price
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
@@ -61,8 +63,9 @@ def unknown_command_error(word: str) -> Refused:
     return Refused("\n".join((f"unknown command {quoted(word)}{hint}", *COMMAND_LIST)))
 
 
-def read_verb(kind: str, words: list[str]) -> Verb:
-    """Reads the words after a verb, such as ``10 USD from a to=b``. Raises ``Refused``."""
+def read_verb(kind: str, words: list[str], debts: Container[str] = ()) -> Verb:
+    """Reads the words after a verb, such as ``10 USD from a to=b``. ``debts`` are the series that
+    are priced per 100 of face value. Raises ``Refused`` and ``VerbError``."""
     # Each word is a key, or adds to the value of the latest key. The first key is the verb's name,
     # so the example gives {"pay": "10 USD", "from": "a", "to": "b"}.
     field = kind
@@ -90,6 +93,7 @@ def read_verb(kind: str, words: list[str]) -> Verb:
             raise Refused(f"expected one value after `{field}`")
         if not is_text(FIELD_OF_KEY[field]):
             table[field] = parse_value(value)
+    require_clear_price(table, debts)
     return verb_from_fields(table)
 
 

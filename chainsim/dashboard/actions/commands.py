@@ -65,7 +65,8 @@ def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
     if run.REAL and run.over:
         raise Refused("the run is over")
     if kind in VERBS:
-        return _start_verb(run, read_verb(kind, words[1:]), leader)
+        debts = () if run.REAL else run.recording.live.debts
+        return _start_verb(run, read_verb(kind, words[1:], debts), leader)
     if kind in VERB_OF:
         return _start_verb(run, _verb_of_fault(run, f"{kind} {rest}", leader), leader)
     if kind in FAULTS or kind in BEHAVIOURS:

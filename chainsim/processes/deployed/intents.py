@@ -3,7 +3,7 @@
 With this file, ``chainsim submit`` can be repeated after a crash without paying twice.
 
 - A *call* is one submission, of one or more transactions.
-- An *intent* is one transaction of a call. Its *ticket* identifies it in this file.
+- An *order* is one transaction of a call, and an *intent* its record, which a *ticket* identifies.
 - A *request* is an intent that was signed and sent. It has a request number.
 - A *reference* is an idempotency key that the operator chose, such as ``invoice-17``.
 
@@ -19,12 +19,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
 from chainsim.processes.deployed.folder import Unusable
-from chainsim.processes.deployed.orders import Order
 from chainsim.processes.files import replace_file, sync_path
 from chainsim.support.text.hints import GivesHints
 from nodes.ledger.genesis import Predecessor
@@ -38,6 +37,20 @@ FORGOTTEN: Final = "it is forgotten"
 LEFT_OUT: Final = "recovery left it out"
 """The prefix of the result detail for a request that was lost in a recovery, in which a successor
 chain replaces (*retires*) a chain that has lost its quorum."""
+
+
+class Order(NamedTuple):
+    """A transaction as the operator entered it, before it is signed."""
+
+    operation: bytes
+    """The encoded transaction, without the reference."""
+    reference: str = ""
+    written: bytes = b""
+    """Digest of the fields as they were typed. It identifies a repeated order even if its encoding
+    differs, because a time such as "+20s" has a new value at each call."""
+    warnings: tuple[str, ...] = ()
+    relative: tuple[str, ...] = ()
+    """The fields that were written as times from now."""
 
 
 class Result(msgspec.Struct, GivesHints, kw_only=True, omit_defaults=True):

@@ -6,7 +6,7 @@ optionally a *reference* (an idempotency key). A TRANSFER might have this body::
     source = "a/cash", target = "b/cash", amount = "10.00 PKR"
 
 The ledger counts in *minor units*, such as cents, and in microseconds since the deployment, so
-amounts and times are converted. A *series* is an issued asset, such as a bond or a gold token.
+amounts and times are converted.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ import datetime
 import json
 import re
 import tomllib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from decimal import Decimal
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -27,8 +27,10 @@ import msgspec
 from msgspec import inspect
 
 from chainsim.processes.deployed.folder import Folder, Unusable
+from chainsim.processes.deployed.intents import Intent, Intents, Order
+from chainsim.processes.deployed.order_amounts import with_plain_amounts
 from chainsim.support import wall_clock
-from chainsim.support.text.amounts import genesis_units, token_decimals
+from chainsim.support.text.amounts import token_decimals
 from consensus.crypto import Signer
 from consensus.encoding import digest_of
 from consensus.limits import MAX_OPERATION_BYTES
@@ -36,22 +38,14 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, Transaction
 from nodes.ledger.versions import RULES_V1
-from scenarios.files.quantities.typed_amounts import TypedAmounts
 from scenarios.support.keys import Keys
 from scenarios.support.unicode_files import read_unicode
 from scenarios.syntax.minor_units import LATER_CODES, from_minor
 from scenarios.values.money import (
-    CURRENCIES,
     NO_DECIMALS,
     Decimals,
-    asset_if_decimal,
-    decimal_places_of,
-    parse_face,
-    plain_words,
-    show_amount,
     tokens_in_minor_units,
 )
-from scenarios.values.price_doubts import PRICE_FIELDS, price_basis_warning
 from scenarios.values.units import UnitError, parse_duration
 from scenarios.workload.bodies import convert_amounts, convert_fields, read_body, stated_units
 
@@ -61,24 +55,8 @@ MAX_REFERENCE: Final = 128
 """The maximum length of a reference, in characters."""
 _REFERENCE_BYTES: Final = 4 * MAX_REFERENCE + 16
 """The space kept for a reference: up to four bytes per character, plus the field's encoding."""
-_UNKNOWN: Final = "?"
-"""Stands for the currency of a series that was defined after the genesis."""
 _RELATIVE: Final = re.compile(r"(?:now\s*)?\+\s*(.+)|in\s+(.+)|now")
 _TIMES: Final = 'a time from now like "+20s", or one with its zone like "2026-01-05T14:00:00+05:00"'
-
-
-class Order(NamedTuple):
-    """A transaction as the operator entered it, before it is signed."""
-
-    operation: bytes
-    """The encoded transaction, without the reference."""
-    reference: str = ""
-    written: bytes = b""
-    """Digest of the fields as they were typed. It identifies a repeated order even if its encoding
-    differs, because a time such as "+20s" has a new value at each call."""
-    warnings: tuple[str, ...] = ()
-    relative: tuple[str, ...] = ()
-    """The fields that were written as times from now."""
 
 
 class ChainNow(NamedTuple):
@@ -88,6 +66,18 @@ class ChainNow(NamedTuple):
     now_us: int
     began_us: int | None = None
     """The chain's time 0, in microseconds since 1970; None for a simulation."""
+    earlier_use: Callable[[str], Intent | None] = lambda _reference: None
+    """Finds the transaction that the party has already signed under a reference."""
+
+
+def _chain_now(folder: Folder | ChainNow) -> ChainNow:
+    if isinstance(folder, ChainNow):
+        return folder
+    intents = cache(partial(Intents, folder.path))  # the file is long, and seldom needed
+    now_us = wall_clock.calendar_us() - folder.began_us
+    return ChainNow(
+        folder.spec.genesis, now_us, folder.began_us, lambda name: intents().holder(name)
+    )
 
 
 class _NoKeys(Keys):
@@ -111,6 +101,7 @@ def operation_of(
 
 def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: Any = None) -> Order:
     """Builds an order from a body in text or as a dict. Raises ``Unusable``."""
+    chain = _chain_now(folder)
     if reference is not None and not (
         isinstance(reference, str)
         and 0 < len(reference) <= MAX_REFERENCE
@@ -130,72 +121,22 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
         for key, value in fields.items()
         if isinstance(value, str) and _RELATIVE.fullmatch(value.strip())
     )
-    if isinstance(folder, ChainNow):
-        chain = folder
-    else:
-        now_us = wall_clock.calendar_us() - folder.began_us
-        chain = ChainNow(folder.spec.genesis, now_us, folder.began_us)
-    version, tokens = chain.genesis.rules_version, token_decimals(chain.genesis)
-    if type_name in BODIES:
-        try:
-            plain = partial(_plain_amount, chain.genesis, warnings)
-            fields = convert_amounts(type_name, fields, plain, tokens)
-        except UnitError as error:
+    genesis = chain.genesis
+    try:
+        fields = with_plain_amounts(genesis, type_name, fields, warnings)
+    except UnitError as error:
+        # An earlier release may have signed this very order. Repeating it is the way to get its
+        # result, and sends nothing but the transaction that was signed then.
+        signed = chain.earlier_use(reference) if reference else None
+        if signed is None or signed.written != written:
             raise Unusable(str(error)) from None
-    for key in PRICE_FIELDS.get(type_name, ()):
-        if doubt := price_basis_warning(fields.get(key)):
-            warnings.append(f"body.{key}: {doubt}")
-    operation = _encode(type_name, fields, version, tokens, chain, warnings)
+        return Order(signed.operation, reference, written, (), relative)
+    tokens = token_decimals(genesis)
+    operation = _encode(type_name, fields, genesis.rules_version, tokens, chain, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:
         size = f"{len(operation):,} bytes (at most {MAX_OPERATION_BYTES - _REFERENCE_BYTES:,})"
         raise Unusable(f"--body is too large to add a reference: it has {size}")
     return Order(operation, reference or "", written, tuple(warnings), relative)
-
-
-def _plain_amount(genesis: Genesis, warnings: list[str], typed: str, tokens: Decimals) -> str:
-    """Rewrites an amount that the operator typed in any notation as "NUMBER ASSET".
-
-    An amount of a series comes out in minor units: "100.00 USD BOND" becomes "10000 BOND". Only the
-    series of the genesis are known here, so an amount of a later series must name its currency, as
-    in that example. ``tokens`` has the decimal places of the currencies that the genesis defines
-    itself. If the amount is ambiguous, a warning is appended to ``warnings``."""
-    from scenarios.files.quantities.money_words import is_unit
-
-    series = genesis_units(genesis).series
-    # The last word may name a series that was defined after the genesis.
-    last_word = typed.strip().rpartition(" ")[2]
-    is_unit_word = last_word in genesis.currencies or is_unit(
-        last_word, frozenset(genesis.currencies)
-    )
-    later = {last_word: _UNKNOWN} if last_word[:1].isalpha() and not is_unit_word else {}
-    is_plain = len(plain_words(typed)) == 2
-    amounts = TypedAmounts(genesis.currencies, tokens, {**later, **series})
-    text = typed if is_plain else amounts.plain(typed)
-    if doubt := TypedAmounts(genesis.currencies, tokens, {}).doubt(text):
-        warnings.append(f'in "{typed}", {doubt}')
-    has_decimals = RuleSet(genesis.rules_version).currency_decimals
-    if not is_plain and not has_decimals and LATER_CODES.intersection(text.split()):
-        raise UnitError("expected whole minor units, because the chain began under rules version 1")
-    # ``face`` is set if the text is a face value with its currency, such as "100.00 USD BOND".
-    face = parse_face(text, tokens)
-    if last_word in series and (face or not is_plain):  # such as "1.500 fine ounces of GOLD"
-        return show_amount(amounts.amount(text)) if face or asset_if_decimal(text) else text
-    if face:
-        amount, currency = face
-        unknown = f"{amount.asset} is not in the genesis, so its currency can't be checked"
-        # A wrong currency would change the amount only if the decimal places differ.
-        if len({decimal_places_of(code, tokens) for code in (currency, *genesis.currencies)}) > 1:
-            raise UnitError(f'{unknown}; if it is {currency}, write "{show_amount(amount)}"')
-        if {*genesis.currencies} != {currency}:
-            warnings.append(unknown)
-        return show_amount(amount)
-    if (asset := asset_if_decimal(text)) and asset not in CURRENCIES and asset not in tokens:
-        raise UnitError(
-            "expected a series in minor units, such as cents of face value or thousandths of a "
-            "commodity's unit, without a decimal point, or with its currency, like "
-            '"100.00 USD BOND"'
-        )
-    return text
 
 
 def orders_of(folder: Folder | ChainNow, items: list[tuple[str, Any]]) -> list[Order]:
@@ -205,6 +146,7 @@ def orders_of(folder: Folder | ChainNow, items: list[tuple[str, Any]]) -> list[O
         raise Unusable(
             f"{len(items):,} transactions exceed the limit of {MAX_ORDERS:,}: split them"
         )
+    chain = _chain_now(folder)
     orders, places = [], dict[str, str]()
     for place, item in items:
         if (
@@ -217,7 +159,7 @@ def orders_of(folder: Folder | ChainNow, items: list[tuple[str, Any]]) -> list[O
             why = "the reference lets you repeat the call without paying twice"
             raise Unusable(f"{place}: expected {example}; {why}")
         try:
-            order = order_of(folder, item["type"], item.get("body", {}), item["reference"])
+            order = order_of(chain, item["type"], item.get("body", {}), item["reference"])
         except Unusable as error:
             raise Unusable(f"{place}: {error}") from None
         if (first := places.setdefault(order.reference, place)) != place:

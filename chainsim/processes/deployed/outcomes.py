@@ -21,8 +21,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.checks.results import Outcome
-from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Result, is_conflict
-from chainsim.processes.deployed.orders import Order
+from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Order, Result, is_conflict
 from nodes.ledger.request_checks import references
 from nodes.ledger.transactions import RulesUpgrade, SeriesRestrict, Transaction, decode
 from nodes.ledger.values.codes import E_DUP

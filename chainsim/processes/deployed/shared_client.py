@@ -21,8 +21,7 @@ from msgspec.structs import replace
 from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.cosigning.signers_needed import check_new_validator
 from chainsim.processes.deployed.folder import Folder, Unusable
-from chainsim.processes.deployed.intents import Intent, Result
-from chainsim.processes.deployed.orders import Order
+from chainsim.processes.deployed.intents import Intent, Order, Result
 from chainsim.processes.deployed.submit import OperatorClient, client_role, cosigning_keys
 from chainsim.processes.driver import Role
 from chainsim.processes.journal import Journal

@@ -27,9 +27,8 @@ from chainsim.processes.deployed.cosigning.signers_needed import check_new_valid
 from chainsim.processes.deployed.driver import DeployedDriver
 from chainsim.processes.deployed.folder import PARTY_KEY, Folder, Unusable, later_release_hint
 from chainsim.processes.deployed.history import History
-from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Intents, is_conflict
+from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Intents, Order, is_conflict
 from chainsim.processes.deployed.intents import Result as Result  # noqa: PLC0414
-from chainsim.processes.deployed.orders import Order
 from chainsim.processes.deployed.orders import operation_of as operation_of  # noqa: PLC0414
 from chainsim.processes.deployed.queries import Answer, Inquiry, PaymentState, until
 from chainsim.processes.driver import Role

@@ -156,12 +156,12 @@ def install(definition: Definition, path: Path, id_: str, metrics: Address | Non
         for name, peer in definition.peers.items()
     )
     settings = loader.stored_chain_overrides(definition.genesis.rules_version)
-    protocol = loader.load_text(definition.scenario, overrides=settings).consensus.protocol
+    scenario = loader.load_text(definition.scenario, overrides=settings, stored=True)
     replace_file(path / PEERS, "\n".join(peers).encode())
     replace_file(path / SCENARIO, definition.scenario.encode())
     peer = definition.peers.get(id_)
     if peer is not None:  # an empty vote log is safe: the keys have signed nothing for this chain
-        Files(path / DATA / id_, id_, formats(declaration_of(protocol))).format()
+        Files(path / DATA / id_, id_, formats(declaration_of(scenario.consensus.protocol))).format()
         sync_path(path / DATA)
     replace_file(path / GENESIS, msgspec.json.format(msgspec.json.encode(definition.genesis)))
     if not is_folder(path):

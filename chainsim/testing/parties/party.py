@@ -17,7 +17,7 @@ subclass ``Sender`` doesn't wait. Both leave the actual sending and querying to 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, TypeVar
@@ -45,6 +45,7 @@ from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.store.kinds import PARTY, PAYMENT, SERIES
 from nodes.ledger.transactions import TRANSFERS, Transaction, decode, operation_type_name
 from nodes.validator import Validator
+from scenarios.loading.user_notation.verb_amounts import require_clear_price
 from scenarios.verbs.spec import Verb
 from scenarios.workload import Submission
 
@@ -71,6 +72,8 @@ class Controls(NamedTuple):
     node to send through ("" for the usual route). The returned ticket identifies the request."""
     send_verb: Callable[[Verb], None]
     """Sends all transactions of a verb, beginning now."""
+    debts: Callable[[], Container[str]]
+    """Returns the series that are priced per 100 of face value."""
     entry_node: Callable[[str | None], str]
     """Checks a call's ``via`` argument, which names a node that is to relay the requests. Returns
     that node's id, or "" if ``via`` is None."""
@@ -104,6 +107,7 @@ class PartySession:
         fields["via"] = self.cluster.entry_node(via) or None
         self._check_reference(fields.get("reference"))
         with as_wrong_use():
+            require_clear_price(fields, self.cluster.debts())
             self.cluster.send_verb(read_table(Verb, fields, ""))
         self.last = [PendingVerb(self._stepper)]  # a handle on the verb that was just sent
         return self.last[0]
@@ -378,7 +382,7 @@ class Business(GivesHints, Generic[R]):
         amount: str,
         *,
         to: str,
-        price: float | None = None,
+        price: float | str | None = None,
         rate: str | None = None,
         reference: str | None = None,
         pay_from: str | None = None,

@@ -14,6 +14,7 @@ from chainsim.explore.shrink.passes import drop_workload, spelt_out
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.receipts import readable
+from chainsim.testing import WrongUse
 from nodes.ledger.store.kinds import DVP
 from scenarios.plan.submissions import plan_of
 from tests.cases import sized
@@ -415,11 +416,21 @@ def test_price_of_a_verb_gives_way_to_the_fixing_of_a_workload(workload):
     assert (codes(run), "PRICE_FIX E_DUP" in executed(run)) == (["OK"], False)
 
 
-def test_implausible_price_of_debt_gets_the_warning_of_a_bid():
-    with pytest.warns(Warning, match=r"steps\[0\].price: 0.995 .* did you mean 99.5\?"):
-        net = started('steps = [{ issue = "100 USD BOND", to = "north", price = 0.995 }]')
+def test_price_of_debt_far_above_100_gets_a_warning():
+    with pytest.warns(Warning, match=r"steps\[0\].price: 995 .* did you mean 99.5\?"):
+        net = started('steps = [{ issue = "100 USD BOND", to = "north", price = 995 }]')
     with pytest.warns(UserWarning, match=r"did you mean 99.5\?"):
         net.party("ministry").issue("100 USD BOND", to="north", price=995)
+
+
+def test_party_issues_debt_below_2_per_100_only_with_a_percent_sign():
+    net = started("")
+    ministry, north = net.party("ministry"), net.party("north")
+    before = north.balance().free("USD")
+    with pytest.raises(WrongUse, match=r'write "0.995%" for that, or 99.5'):
+        ministry.issue("1000 USD BOND", to="north", price=0.995)
+    assert ministry.issue("1000 USD BOND", to="north", price="0.995%").ok
+    assert before - north.balance().free("USD") == 995
 
 
 # Other commands

@@ -65,7 +65,9 @@ class Network:
         monkeypatch.setattr(wall_clock, "calendar_us", lambda: 18 * 10**14 + now_ns() // 1000)
         monkeypatch.setattr(
             "scenarios.loader.load",
-            lambda path, settings=(): parsed(Path(path).read_text(), overrides=tuple(settings)),
+            lambda path, settings=(), **options: parsed(
+                Path(path).read_text(), overrides=tuple(settings), **options
+            ),
         )
         if not root.exists():
             deploy(parsed(scenario), root, (), 7000)

@@ -16,7 +16,7 @@ import trio.testing
 from chainsim.processes.deployed.collect import ORDERED, Collection
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.history import History
-from chainsim.processes.deployed.orders import Order
+from chainsim.processes.deployed.intents import Order
 from chainsim.processes.deployed.submit import operation_of
 from chainsim.processes.journal import Journal, Reader
 from chainsim.trace.records import Executed, Final, Signed, Submitted

@@ -15,8 +15,8 @@ from chainsim.checks.money.stored import state_differences
 from chainsim.checks.suite import CHECKS, CheckSuite
 from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Folder, Unusable
-from chainsim.processes.deployed.intents import Intents, Result
-from chainsim.processes.deployed.orders import Order, operation_of
+from chainsim.processes.deployed.intents import Intents, Order, Result
+from chainsim.processes.deployed.orders import operation_of
 from chainsim.processes.recovery.definition import recover
 from chainsim.processes.recovery.move import apply
 from chainsim.processes.recovery.rehearsal import rehearse

@@ -158,12 +158,6 @@ async def test_times_in_a_request_may_be_relative_to_now_or_timestamps_with_a_zo
         auction("2040-01-05T14:00:00")
 
 
-async def test_series_amount_with_a_decimal_point_is_refused(network, autojump_clock) -> None:
-    body = {"source": "a", "target": "b", "amount": "100.00 B"}
-    with pytest.raises(Unusable, match=r"body\.amount: expected a series in minor units"):
-        order_of(network.folders["dealer-a"], "TRANSFER", body)
-
-
 def test_json_bodies_carry_dates_and_scaled_fields() -> None:
     exported = '{"type": "FX_FIX", "date": "2026-01-05", "rate_e4": 2805000, "currency": null}'
     script = "date = 2026-01-05, rate = 280.5"

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Unusable
-from chainsim.processes.deployed.orders import Order
+from chainsim.processes.deployed.intents import Order
 from chainsim.processes.deployed.service import Service, validator_role
 from chainsim.processes.deployed.submit import OperatorClient, client_role, operation_of
 from chainsim.processes.gate import Release

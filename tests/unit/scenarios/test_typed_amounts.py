@@ -3,15 +3,11 @@
 from __future__ import annotations
 
 import re
-from types import SimpleNamespace
 
 import pytest
 
-from chainsim.processes.deployed.folder import Unusable
-from chainsim.processes.deployed.orders import order_of
 from chainsim.support.text.amounts import scenario_units
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
-from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.values.money import Amount, parse_amount
 from scenarios.values.units import UNITS, parse_moment
 
@@ -140,8 +136,8 @@ def test_cell_is_refused_for_its_notation_but_not_for_what_it_is_converted_to():
         load_text(text % "7 TB")
 
 
-@pytest.mark.parametrize(("price", "meant"), [(0.976, ["97.6?"]), (985, ["98.5?"]), (97.6, [])])
-def test_price_far_from_100_gets_a_warning(price, meant):
+@pytest.mark.parametrize(("price", "meant"), [(985, ["98.5?"]), (97.6, [])])
+def test_price_far_above_100_gets_a_warning(price, meant):
     row = f'time = "9:30", from = "a/x", to = "b/x", quantity = "$5 TB", clean_price = {price}'
     _, warnings = loaded(MARKET % (5, "1 PKR") + LOG % f"[{{ {row} }}]")
     assert [warning.split()[-1] for warning in warnings] == meant
@@ -152,23 +148,6 @@ def test_times_rates_and_bandwidths_take_their_usual_spellings():
     assert UNITS["rate"].parse("2/minute") == 120
     assert UNITS["bandwidth"].parse("100Mbps") == 10**8
     assert parse_moment("2027-03-15 9:30") == parse_moment("2027-03-15T09:30:00")
-
-
-def test_deployed_party_keeps_integers_and_accepts_face_values():
-    scenario = load_text(MARKET % (5, "1 PKR"))
-    genesis = make_genesis(scenario, cheap_keys(scenario))
-    folder = SimpleNamespace(spec=SimpleNamespace(genesis=genesis), began_us=0)
-
-    def sent(amount):
-        body = {"source": "a/x", "target": "b/x", "amount": amount}
-        return order_of(folder, "TRANSFER", body).operation
-
-    assert sent("100.00 USD TB") == sent("$100 of TB") == sent("10000 TB")
-    assert sent("Rs 5 lakh") == sent("500000.00 PKR")
-    assert sent("1.500 fine ounces of GOLD") == sent("1500 GOLD")
-    for amount in ("100.00 EUR TB", "100.00 TB", "100.00 USD LATER", "1,000,000 LATER"):
-        with pytest.raises(Unusable):
-            sent(amount)
 
 
 def balances_file(schema, table, option=""):
