@@ -1,7 +1,4 @@
-"""PBFT and QBFT that don't store what they have prepared, and so forget it in a restart.
-
-Earlier releases import this file too, to save finds (``tools/acceptance/previous.py``).
-"""
+"""PBFT and QBFT that don't store what they have prepared, and so forget it in a restart."""
 
 from consensus.effects import Persist
 from consensus.pbft import replica as pbft

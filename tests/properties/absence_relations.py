@@ -1,7 +1,7 @@
 """Compares the final ledger of a market in which a party was absent with that of the calm market.
 
 The dispatcher's only word that counts here is each verb's reported outcome, which is itself
-compared with the ledger. Only released modules are imported, so that releases can be tested too.
+compared with the ledger.
 """
 
 from __future__ import annotations

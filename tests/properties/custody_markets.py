@@ -1,7 +1,6 @@
 """Generates markets without faults, in which investors keep accounts at several custodians.
 
-Earlier releases run them too (``tools/acceptance/previous.py``). So their steps keep one order, and
-no result depends on the timing of a release. Most steps succeed; none states an expectation.
+The steps keep one order, so no result depends on timing. Most succeed; none states an expectation.
 Coupons, logs and unordered steps bring cash into second accounts, with which investors then buy.
 """
 

@@ -2,11 +2,8 @@
 
 A new release writes these samples into its folder:
 
-- ``names.txt``: ``python -m tests.stored.contract``: commands, options, fields and signatures.
-- ``outputs.json``: ``python -m tests.stored.outputs``: the fields of ``--json`` and CSV output, and
-  the API's attributes and table columns.
-- ``attributes.json``: ``attributes.py``, as its docstring says: the attributes of the API's
-  results, at any depth. Releases since 0.3.0, the first with ``chainsim.run``, have one.
+- ``manual.txt``: ``python -m tests.stored.manual``: the names that its users' manual shows. Only
+  the last release's programs must keep working, so delete this file from the release before.
 - ``deployment-*.tar.xz``: ``python -m tests.stored.deployment FOLDER``: deployments without their
   key files, with block archives, intents, request files and a successor definition.
 - ``scenarios.tar.xz``: the shipped scenarios, regressions and examples.

@@ -1,7 +1,4 @@
-"""Lists the public interface as flat names: ``python -m tests.stored.contract``.
-
-Each release's list is stored as ``names.txt`` in its folder.
-"""
+"""Lists the names that today's code offers to programs. ``manual.py`` pins those of a release."""
 
 from __future__ import annotations
 
@@ -9,14 +6,29 @@ import importlib
 import inspect
 import re
 from collections.abc import Iterator
-from pathlib import Path
 from types import ModuleType
-from typing import Any, Union, get_args, get_origin, get_type_hints
+from typing import Any, NamedTuple, get_args, get_type_hints
 
 import click
 import msgspec
 
-PAGE = Path(__file__).parents[2] / "docs/reference/public-api.md"
+import chainsim
+from chainsim._packages import PACKAGES, ROOT
+from chainsim.checks.suite import CHECKS
+from chainsim.cli.group import cli
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.exit_codes import ExitCode
+from chainsim.users_protocols.external import wire
+from consensus.protocol import PROTOCOLS
+from nodes.byzantine import BEHAVIOURS
+from nodes.ledger.transactions import BODIES
+from scenarios.faults import FAULTS
+from scenarios.loader import shipped
+from scenarios.schema import Scenario
+from scenarios.tables.metrics import METRICS
+from scenarios.workload import WORKLOADS
+
+PAGE = ROOT / "docs/reference/public-api.md"
 MODULES = {
     module: re.findall(r"`(\w+)`", main_names)
     for module, main_names in re.findall(
@@ -25,82 +37,87 @@ MODULES = {
 }
 """The public modules, each with the names that the page gives as examples."""
 
-TABLES = {
-    "fault": ("scenarios.faults", "FAULTS"),
-    "workload": ("scenarios.workload", "WORKLOADS"),
-    "behaviour": ("nodes.byzantine", "BEHAVIOURS"),
-    "check": ("chainsim.checks.suite", "CHECKS"),
-    "protocol": ("consensus.protocol", "PROTOCOLS"),
-    "transaction": ("nodes.ledger.transactions", "BODIES"),
-    "metric": ("scenarios.tables.metrics", "METRICS"),
-}
+
+class Name(NamedTuple):
+    """A member of a list, such as the option ``--seed`` of ``command run``."""
+
+    owner: str
+    member: str
+
+    def __str__(self) -> str:
+        return f"{self.owner}: {self.member}"
 
 
-def names() -> Iterator[str]:
-    """Yields a name for each command option, exit code, field, public symbol and make target."""
+def listed_names() -> Iterator[Name]:
+    """Yields the names that the manual leaves to ``--help``, or that stored scenarios contain."""
     yield from _commands()
-    yield from _exit_codes()
-    yield from _fields(
-        "summary", importlib.import_module("chainsim.results.values.summary").RunSummary, ()
-    )
-    yield from _fields("scenario", importlib.import_module("scenarios.schema").Scenario, ())
-    wire = importlib.import_module("chainsim.users_protocols.external.wire")
+    yield from (Name("exit codes", f"{code.name}={code.value}") for code in ExitCode)
+    lists = {
+        "faults": FAULTS,
+        "workloads": WORKLOADS,
+        "behaviours": BEHAVIOURS,
+        "checks": CHECKS,
+        "protocols": PROTOCOLS,
+        "transactions": BODIES,
+        "figures": METRICS,
+        "shipped scenarios": shipped(),
+    }
+    for owner, members in lists.items():
+        yield from (Name(owner, member) for member in members)
+
+
+def other_names() -> Iterator[Name]:
+    """Yields the names that are public only if the manual shows them."""
+    yield from _fields("summary", RunSummary)
+    yield from _fields("scenario", Scenario)
+    for owner, kinds in (("fault", FAULTS), ("workload", WORKLOADS)):
+        for kind in kinds.values():
+            yield from _fields(owner, kind)
     for line in (wire.AnyEvent, wire.Greeting, wire.Effect):
-        yield from _fields("json-lines", line, ())
+        yield from _fields("pipe", line)
     for module in MODULES:
         yield from _module(module)
     yield from _party_results()
-    for kind, (module, table) in TABLES.items():
-        entries = getattr(importlib.import_module(module), table)
-        for entry in entries:
-            yield f"{kind} {entry if isinstance(entry, str) else entry.name}"
-            if kind in ("fault", "workload"):
-                yield from _fields(kind, entries[entry], ())
-    for name in importlib.import_module("scenarios.loader").shipped():
-        yield f"shipped scenario {name}"
-    makefile = Path(importlib.import_module("scenarios").__path__[0]).parent / "Makefile"
-    for target in re.findall(r"^([a-z][\w-]*):", makefile.read_text("utf-8"), re.MULTILINE):
-        yield f"make {target}"
+    for target in re.findall(r"^([a-z][\w-]*):", (ROOT / "Makefile").read_text("utf-8"), re.M):
+        yield Name("make", target)
+    for package in PACKAGES:
+        for source in (ROOT / package).rglob("*.py"):
+            for variable in re.findall(r'"(CHAINSIM_\w+)"', source.read_text("utf-8")):
+                yield Name("environment", variable)
 
 
-def _commands() -> Iterator[str]:
-    group = importlib.import_module("chainsim.cli.group").cli
-    context = click.Context(group)
-    for name in group.list_commands(context):
-        command = group.get_command(context, name)
-        assert command is not None
-        for parameter in command.params:
-            choices = getattr(parameter.type, "choices", None) or ("",)
-            for option in parameter.opts:
-                for choice in choices:
-                    yield f"command {name} {option} {choice}".rstrip()
+def _commands() -> Iterator[Name]:
+    """Yields each command, its options, and their choices as ``--option=choice``."""
+    context = click.Context(cli)
+    for name in cli.list_commands(context):
+        yield Name("commands", name)
+        for parameter in cli.get_command(context, name).params:
+            if isinstance(parameter, click.Option):
+                for option in (*parameter.opts, *parameter.secondary_opts):
+                    yield Name(f"command {name}", option)
+                    for choice in getattr(parameter.type, "choices", ()):
+                        yield Name(f"command {name}", f"{option}={choice}")
 
 
-def _exit_codes() -> Iterator[str]:
-    for code in importlib.import_module("chainsim.support.exit_codes").ExitCode:
-        yield f"exit code {code.name} {code.value}"
-
-
-def _party_results() -> Iterator[str]:
+def _party_results() -> Iterator[Name]:
     """Yields the fields and methods of what each method of ``chainsim.Party`` returns."""
-    party = importlib.import_module("chainsim").Party
-    for name, method in inspect.getmembers(party, inspect.isfunction):
+    for name, method in inspect.getmembers(chainsim.Party, inspect.isfunction):
         if not name.startswith("_"):
-            path, kind = f"chainsim.Party.{name}()", get_type_hints(method)["return"]
-            yield from _fields(path, kind, ())
+            path, kind = f"chainsim.Party.{name}", get_type_hints(method)["return"]
+            yield from _fields(path, kind)
             if not get_args(kind):
-                yield from (f"{path}.{it}" for it in dir(kind) if not it.startswith("_"))
+                yield from (Name(path, it) for it in dir(kind) if not it.startswith("_"))
 
 
-def _fields(path: str, kind: Any, above: tuple[Any, ...]) -> Iterator[str]:
-    """Yields the field paths of a struct, recursively."""
+def _fields(path: str, kind: Any, above: tuple[Any, ...] = ()) -> Iterator[Name]:
+    """Yields the fields of a struct, recursively."""
     for part in (kind, *get_args(kind)):
         if isinstance(part, type) and issubclass(part, msgspec.Struct) and part not in above:
+            tag = part.__struct_config__.tag
+            owner = f"{path}[{tag}]" if tag else path
             for field in msgspec.structs.fields(part):
-                tag = part.__struct_config__.tag
-                here = f"{path}[{tag}]" if tag else path
-                yield f"{here}.{field.encode_name}"
-                yield from _fields(f"{here}.{field.encode_name}", field.type, (*above, part))
+                yield Name(owner, field.encode_name)
+                yield from _fields(f"{owner}.{field.encode_name}", field.type, (*above, part))
         elif part is not kind:
             yield from _fields(path, part, above)
 
@@ -116,36 +133,29 @@ def public_names(module: ModuleType) -> list[str]:
     ]
 
 
-def _module(name: str) -> Iterator[str]:
+def _module(name: str) -> Iterator[Name]:
     module = importlib.import_module(name)
     for found in public_names(module):
-        value = getattr(module, found)
-        yield f"{name}.{found}"
-        yield from _parameters(f"{name}.{found}", value)
-        if inspect.isclass(value):
-            fields = getattr(value, "__struct_fields__", ())  # parameters, too
-            for attribute in dir(value):
-                if not attribute.startswith("_") and attribute not in fields:
-                    member = inspect.getattr_static(value, attribute)
-                    yield f"{name}.{found}.{attribute}"
-                    if inspect.isfunction(member):
-                        yield from _parameters(f"{name}.{found}.{attribute}", member)
-
-
-def _parameters(path: str, value: Any) -> Iterator[str]:
-    """Yields a callable's parameter names, with the index of each positional one."""
-    if get_origin(value) is Union and not callable(value):  # callable before Python 3.14
-        yield from (f"{path}(args 0)", f"{path}(kwargs 1)")
-    try:
-        parameters = inspect.signature(value).parameters.values()
-    except (TypeError, ValueError):
-        return
-    for place, parameter in enumerate(parameters):
-        if parameter.name.startswith("_") or parameter.name == "self":
+        path, value = f"{name}.{found}", getattr(module, found)
+        yield Name(name, found)
+        if value is Scenario:  # Its fields are listed as those of a file.
             continue
-        at = "" if parameter.kind is parameter.KEYWORD_ONLY else f" {place}"
-        yield f"{path}({parameter.name}{at})"
+        if inspect.isfunction(value) or inspect.isclass(value):
+            yield from _parameters(path, value)
+        if inspect.isclass(value):
+            for attribute in dir(value):
+                if not attribute.startswith("_"):
+                    yield Name(path, attribute)
+                    if inspect.isfunction(member := inspect.getattr_static(value, attribute)):
+                        yield from _parameters(f"{path}.{attribute}", member)
 
 
-if __name__ == "__main__":
-    print("\n".join(sorted(set(names()))))
+def _parameters(path: str, function: Any) -> Iterator[Name]:
+    """Yields the parameters. One that can be given by position has its index, as in ``seed@2``."""
+    try:
+        parameters = inspect.signature(function).parameters.values()
+    except ValueError:  # a class whose constructor is built into Python
+        return
+    for place, parameter in enumerate(it for it in parameters if it.name != "self"):
+        index = "" if parameter.kind is parameter.KEYWORD_ONLY else f"@{place}"
+        yield Name(f"{path}()", parameter.name + index)

@@ -1,21 +1,18 @@
-"""Lists the fields of JSON, CSV and the API's results: ``python -m tests.stored.outputs``."""
+"""Lists the fields of JSON, CSV and the API's results, by producing them."""
 
 from __future__ import annotations
 
 import json
 import shlex
 import shutil
-import subprocess
-import sys
-import tempfile
 from collections.abc import Iterator
-from contextlib import chdir, suppress
+from contextlib import suppress
 from pathlib import Path
 
 import chainsim as api
 from chainsim.support.exit_codes import Refused
 from tests.stored.runs import FORK, RUNS, TRADES
-from tests.unit.cli.conftest import SMALL, environment
+from tests.unit.cli.conftest import SMALL
 
 COMMANDS = (
     "list --json",
@@ -94,16 +91,3 @@ def _attributes(result: object) -> Iterator[str]:
             with suppress(Refused):  # a table that is newer than a stored run
                 if isinstance(table := getattr(result, name), api.Table):
                     yield from (f"{name}.{column}" for column in table)
-
-
-def _in_subprocess(*arguments: str):
-    command = [sys.executable, "-m", "chainsim", *arguments]
-    return subprocess.run(command, env=environment(), capture_output=True, text=True, check=False)
-
-
-if __name__ == "__main__":
-    found = {}
-    for command in (*COMMANDS, *CALLS):
-        with tempfile.TemporaryDirectory() as folder, chdir(folder):
-            found[command] = " ".join(fields(_in_subprocess, command))
-    print(json.dumps(found, indent=1))

@@ -23,6 +23,7 @@ RULES_VERSIONS = {
     "0bd4a0e": 9,  # 0.15.0
     "26b127c": 10,  # 0.16.0
     "0b9e5db": 10,  # 0.17.0
+    "4671fc2": 11,  # 0.18.0
 }
 """The latest version of the ledger's rules in each release, which its deployments use. A key is
 the release's commit, and the name of its folder."""

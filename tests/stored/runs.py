@@ -69,6 +69,10 @@ OFFERED = "offered-1-e865b2c2"
 OFFSET = "offset-1-2bea7a1b"
 PROBED = "sandbox-1-2a6bf717"
 FAILED_ALWAYS = "cluster-1-631852ac"
+LED = "led-1-bc517852"
+SET_ASIDE = "limited-1-add50228"
+WITHOUT_SCHEMA = "plain-1-e4ae8976"
+LOADED_BESU = "sandbox-1-bdd9900f"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

@@ -1,4 +1,4 @@
-"""Attack tests of releases 0.11.0 and 0.12.0, and a run and a sweep with a user's own code."""
+"""Attack tests of releases since 0.11.0, and a run and a sweep with a user's own code."""
 
 from __future__ import annotations
 
@@ -35,17 +35,19 @@ def answers(output: dict) -> set[tuple[str, str]]:
     return {(row["goal"], row["answer"]) for row in output["findings"]["goals"]}
 
 
+@pytest.mark.parametrize("release", ["c971011", "4671fc2"], indirect=True)
 def test_a_repeated_attack_test_keeps_its_released_fields_answers_and_files(
-    chainsim: Chainsim,
+    chainsim: Chainsim, release: Path
 ) -> None:
-    shutil.copy(SAMPLES / "bill.toml", ".")
-    done = chainsim(*recorded_arguments("attack"))
+    released = json.loads((release / "attack.json").read_bytes())
+    shutil.copy(release / "bill.toml", ".")
+    done = chainsim(*recorded_arguments("attack", release))
     assert done.returncode == 0, done.stderr
     current = json.loads(done.stdout)
-    assert sorted(set(json_keys(ATTACK)) - set(json_keys(current))) == []
-    assert answers(ATTACK) <= answers(current)
+    assert sorted(set(json_keys(released)) - set(json_keys(current))) == []
+    assert answers(released) <= answers(current)
     written = {file.name for file in Path(current["page"]).parent.iterdir()}
-    assert {file.name for file in FOLDER.iterdir()} <= written
+    assert {file.name for file in (release / released["page"]).parent.iterdir()} <= written
 
 
 def test_a_repeated_attack_test_keeps_the_released_powers_of_a_role(chainsim: Chainsim) -> None:
@@ -65,9 +67,10 @@ def test_a_saved_demonstration_gives_the_recorded_fate_of_its_order() -> None:
         assert run.summary.order_fates == ("other",)
 
 
-def test_each_saved_demonstration_loads() -> None:
-    for row in ATTACK["findings"]["goals"]:
-        assert api.load(SAMPLES / row["demonstration"]["file"]).name == row["goal"]
+@pytest.mark.parametrize("release", ["c971011", "4671fc2"], indirect=True)
+def test_each_saved_demonstration_loads(release: Path) -> None:
+    for row in json.loads((release / "attack.json").read_bytes())["findings"]["goals"]:
+        assert api.load(release / row["demonstration"]["file"]).name == row["goal"]
 
 
 @pytest.mark.parametrize(
@@ -85,6 +88,7 @@ def test_a_saved_demonstration_still_does_its_recorded_harm(
 
 
 @pytest.mark.usefixtures("own_code")
+@pytest.mark.filterwarnings("ignore:release 0.11.0 saved this file")
 def test_released_checks_give_their_recorded_verdicts_under_a_released_attack() -> None:
     for run in (api.open_run(RUNS[OWN_CHECK]), api.run(RUNS[OWN_CHECK] / "scenario.toml")):
         passed = {check.name: check.ok for check in run.summary.checks}

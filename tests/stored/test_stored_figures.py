@@ -78,9 +78,9 @@ def test_compare_shows_the_recorded_figures(chainsim, tmp_path: Path, case: str)
     counts |= {f"messages {it}": summary["messages"][it] for it in ("sent", "dropped")}
     counts |= {f"code {code}": n for code, n in summary["transactions"]["by_code"].items()}
     wanted = {("figures", name): f"{count:,}" for name, count in counts.items()}
-    for name in ("p50", "p99", "max"):
+    for name, label in (("p50", "finality p50"), ("p99", "finality p99"), ("max", "slowest")):
         bound = "at least " if f"finality_{name}" in summary.get("at_least", ()) else ""
-        wanted["figures", f"finality {name}"] = bound + seconds(summary["finality_us"][name])
+        wanted["figures", label] = bound + seconds(summary["finality_us"][name])
     for name in ("digest", "state_root", "exit_code"):
         wanted["run", name.replace("_", " ")] = str(summary[name])
     for name, value in flat(summary["settlement"].get("market") or {}, "market"):

@@ -11,6 +11,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
+import chainsim as api
 from chainsim import __version__
 from chainsim.benchmark import runner
 from chainsim.explore.sweep.journal import Header, Line
@@ -18,6 +19,7 @@ from scenarios.loader import load
 from tests.cases import sized
 from tests.stored.archives import unpack
 from tests.stored.releases import RELEASES, STORED
+from tests.stored.runs import LED, RUNS, SET_ASIDE, WITHOUT_SCHEMA
 
 OTHER_FILE = re.compile(rb"\b(extends|file)\s*=|\.(csv|xlsx|ics)\b")
 """Matches a scenario's reference to another file, which may differ between releases."""
@@ -30,6 +32,12 @@ PLAIN_SWEEPS = [
 
 ``test_stored_attacks.py`` resumes that of c971011.
 """
+UPGRADE_STEPS = {
+    LED: {},
+    SET_ASIDE: {'"banks.csv"': '{ file = "banks.csv", encoding = "cp1252" }'},
+    WITHOUT_SCHEMA: {'name = "plain"': 'schema = 1\nname = "plain"'},
+}
+"""For each run, the edits that the changelog asks for in its hand-written file."""
 
 
 def preserved_fields(stored: dict, loaded: msgspec.Struct) -> dict:
@@ -64,6 +72,20 @@ def test_every_released_scenario_file_loads(
             load(str(file))
         if not OTHER_FILE.search(text):
             loaded_texts.add(text)
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::chainsim.ScenarioWarning")
+@pytest.mark.parametrize("run", UPGRADE_STEPS)
+def test_a_hand_written_file_gives_the_balances_of_its_stored_run(tmp_path: Path, run: str) -> None:
+    stored, samples = api.open_run(RUNS[run]), RUNS[run].parent
+    shutil.copy(samples / "banks.csv", tmp_path)
+    file = tmp_path / f"{stored.summary.scenario}.toml"
+    text = (samples / file.name).read_text("utf-8")
+    for old, new in UPGRADE_STEPS[run].items():
+        text = text.replace(old, new)
+    file.write_text(text, "utf-8")
+    assert api.run(file).balances.rows() == stored.balances.rows()
 
 
 def test_a_released_sweep_journal_decodes_without_loss(release: Path) -> None:

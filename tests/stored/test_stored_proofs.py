@@ -17,7 +17,7 @@ from python_calamine import CalamineWorkbook
 from nodes.ledger.execution import Ledger
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED
-from tests.stored.runs import ADVISED, COUPONS, GOVERNED, LIMITED, MOVED, RUNS, VERBS, flat
+from tests.stored.runs import ADVISED, COUPONS, GOVERNED, LED, LIMITED, MOVED, RUNS, VERBS, flat
 from tests.unit.chain.edits import execute
 from tests.unit.cli.conftest import Chainsim
 
@@ -28,6 +28,7 @@ SOURCES = {
     "0bd4a0e": ADVISED,
     "26b127c": LIMITED,
     "0b9e5db": COUPONS,
+    "4671fc2": LED,
 }
 """The run from which each release made its samples."""
 PROOFS = {
@@ -39,6 +40,8 @@ PROOFS = {
     ("0bd4a0e", "payment"): "reçu-2",
     ("26b127c", "payment"): "reçu-3",
     ("0b9e5db", "payment"): "opłata-3",
+    ("4671fc2", "gold"): "GOLD",
+    ("4671fc2", "holder"): "gulf-fund",
 }
 """The argument of ``show`` for each stored proof."""
 PAGES = {
@@ -52,6 +55,7 @@ PAGES = {
     ("26b127c", "investor"): "asia-fund",
     ("0b9e5db", "series"): "BOND",
     ("0b9e5db", "investor"): "oslo",
+    ("4671fc2", "programme"): "programme",
 }
 """The argument of ``show`` for each stored JSON output."""
 PROSE = frozenset({"sentence", "notes", "line", "text"})
@@ -147,7 +151,9 @@ def test_show_gives_the_released_json_for_a_stored_run(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["696ca9d", "a97a702", "0bd4a0e", "26b127c", "0b9e5db"])
+@pytest.mark.parametrize(
+    "commit", ["696ca9d", "a97a702", "0bd4a0e", "26b127c", "0b9e5db", "4671fc2"]
+)
 def test_show_reads_a_released_final_state_without_executing_a_block(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, run: str, commit: str
 ) -> None:
@@ -199,7 +205,7 @@ def csv_columns(folder: Path) -> dict[tuple[str, str], list[str]]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["0bd4a0e", "26b127c", "0b9e5db"])
+@pytest.mark.parametrize("commit", ["0bd4a0e", "26b127c", "0b9e5db", "4671fc2"])
 def test_a_stored_run_exports_every_column_of_its_released_tables(
     chainsim: Chainsim, run: str, commit: str
 ) -> None:

@@ -18,8 +18,9 @@ candidates for a seat, travel data, former keys and root causes. ``0bd4a0e/`` ha
 lengthened run, a column of countries, held messages and ``change-view``. ``26b127c/`` has rules
 version 10 with limits on holders, stated cash accounts and entry nodes, races, and a load that the
 ledger can't keep up with. ``0b9e5db/`` has overtaken orders, late refunds, an order that offsets a
-missed one, a load test with a probe, and the saved run of a failed ``always``. Stored samples never
-change; each release adds a folder.
+missed one, a load test with a probe, and the saved run of a failed ``always``. ``4671fc2/`` has
+rules version 11 with a shortfall and a halt, stated leaders, an expectation that was set aside, and
+a file without ``schema``. Stored samples never change; each release adds a folder.
 """
 
 from __future__ import annotations
@@ -58,8 +59,10 @@ from tests.stored.runs import (
     LATE,
     LATER_BESU,
     LATER_OVERSEAS,
+    LED,
     LICENSOR,
     LOADED,
+    LOADED_BESU,
     MIXED,
     NAMED,
     NODE,
@@ -72,11 +75,13 @@ from tests.stored.runs import (
     REAL,
     RETAIL,
     RUNS,
+    SET_ASIDE,
     SMALL_QUORUM,
     SPENT_TWICE,
     STANDBY,
     TENDERMINT,
     VERBS,
+    WITHOUT_SCHEMA,
     assert_recorded_figures,
     copied,
     summary_of,
@@ -117,7 +122,7 @@ REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTEND
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "run", sized([*REPORTED, MIXED, OWN_CHECK, VERBS, GOVERNED], RUNS), indirect=True
+    "run", sized([*REPORTED, MIXED, OWN_CHECK, VERBS, GOVERNED, LED], RUNS), indirect=True
 )
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str
@@ -336,8 +341,9 @@ def test_a_stored_run_is_loaded_with_its_recorded_chain_id(chainsim: Chainsim, r
     scenario = load_recorded(Path("runs", run))
     genesis = make_genesis(scenario, Keys(scenario.seed, scenario.consensus.signatures))
     earlier_rules = {TENDERMINT: 4, LATE: 5, NODE: 4, STANDBY: 5}  # their schemas' defaults
-    earlier_rules[FAILED_ALWAYS] = 4
-    earlier_rules |= dict.fromkeys((SMALL_QUORUM, LOADED, PROBED), 8)
+    earlier_rules |= dict.fromkeys((FAILED_ALWAYS, WITHOUT_SCHEMA), 4)
+    earlier_rules |= dict.fromkeys((SMALL_QUORUM, LOADED, PROBED, LOADED_BESU), 8)
+    earlier_rules[SET_ASIDE] = 9
     earlier_rules |= dict.fromkeys((BOND_FORK, MIXED, DIVERGED, BOTH_SITES), 5)
     earlier_rules |= dict.fromkeys((SPENT_TWICE, ESCAPED, OWN_CHECK, LICENSOR), 5)
     recorded = earlier_rules.get(run, RULES_VERSIONS[RUNS[run].parent.name])

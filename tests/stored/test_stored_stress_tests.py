@@ -35,6 +35,7 @@ ARGUMENTS = {
     "0bd4a0e": "standby-day.toml --targets city:islamabad,bank-a",
     "26b127c": "standby-day.toml --targets city:islamabad,bank-a",
     "0b9e5db": "standby-day.toml --targets city:islamabad,bank-a",
+    "4671fc2": "standby-day.toml --targets city:islamabad,bank-a",
 }
 """The scenario and the targets of each release's test."""
 RELEASES = releases_with(INTERRUPTED)

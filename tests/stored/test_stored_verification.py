@@ -40,6 +40,10 @@ COMPLETE = (
     runs.OFFSET,
     runs.PROBED,
     runs.FAILED_ALWAYS,
+    runs.LED,
+    runs.SET_ASIDE,
+    runs.WITHOUT_SCHEMA,
+    runs.LOADED_BESU,
 )
 """The runs since 0.12.0, which store their origin, signed requests and checkpoints."""
 INCOMPLETE = [name for name in runs.RUNS if name not in (*COMPLETE, runs.SMALL_QUORUM)]

@@ -41,7 +41,6 @@ from tools.acceptance import (
     outages,
     overload,
     pbft,
-    previous,
     qbft,
     real,
     scenarios,
@@ -100,7 +99,6 @@ AREAS: dict[str, Area] = {
     "operators": (operators.steps, operators.verdicts),
     "real": (real.steps, real.verdicts),
     "tcp": (tcp.steps, tcp.verdicts),
-    "previous": (previous.steps, previous.verdicts),
     "suite": (suite.steps, suite.verdicts),
 }
 

@@ -10,11 +10,12 @@ from nodes.ledger.transactions import BODIES
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.workload.market.features import FEATURES
 from tests.sources import ROOT
-from tests.stored.releases import RELEASES, RULES_VERSIONS, STORED
+from tests.stored.contract import Name
+from tests.stored.manual import pinned
+from tests.stored.releases import RELEASES, RULES_VERSIONS
 from tests.unit.ledger.samples import SAMPLES
 
 RELEASED_RULES = RULES_VERSIONS[RELEASES[-1]]
-RELEASED_NAMES = (STORED / RELEASES[-1] / "names.txt").read_text("utf-8").splitlines()
 
 
 @pytest.mark.parametrize("name", BODIES)
@@ -26,8 +27,9 @@ def test_a_type_has_its_roles_its_audit_rule_and_its_sample(name):
 
 
 def test_a_type_begins_with_a_rules_version_that_exists_and_was_not_released_without_it():
+    released = pinned()
     for name, body in BODIES.items():
-        if f"transaction {name}" not in RELEASED_NAMES:
+        if Name("transactions", name) not in released:
             assert body.SINCE > RELEASED_RULES, f"{name} needs SINCE = {RELEASED_RULES + 1}"
         assert body.SINCE <= LATEST_RULES, f"{name}: raise LATEST_RULES in nodes/ledger/versions.py"
 
