@@ -16,6 +16,7 @@ from chainsim.processes.deployed.intents import INTENTS
 from chainsim.support.exit_codes import ExitCode
 from nodes.ledger import due
 from nodes.ledger.transactions import TYPES
+from nodes.ledger.versions import LATEST_RULES
 from tests.docs.fields import table
 from tests.docs.listed_terms import constants, key_table, term_table, terms
 from tests.docs.pages import ROOT
@@ -49,6 +50,17 @@ def due_steps() -> str:
     return table(("step", "is due"), terms(due.__doc__, steps))
 
 
+def rules_upgrade() -> str:
+    """The commands that upgrade the guide's network to the latest rules."""
+    return f"""```sh
+chainsim submit net/mof RULES_UPGRADE --body 'version = {LATEST_RULES}' --request upgrade.json
+chainsim submit net/sbp --sign upgrade.json
+chainsim submit net/pvara --sign upgrade.json
+chainsim submit net/mof --send upgrade.json
+```
+"""
+
+
 def submit_exit_codes() -> str:
     named = re.findall(r"ExitCode\.(\w+)", inspect.getsource(submit))
     return term_table(
@@ -60,6 +72,7 @@ GENERATED = {
     "node-files": node_files,
     "log-events": log_events,
     "due-steps": due_steps,
+    "rules-upgrade": rules_upgrade,
     "submit-exit-codes": submit_exit_codes,
     "due-json": lambda: key_table("field", due_command.show),
     "validator-set-json": lambda: key_table("field", Seats._describe),

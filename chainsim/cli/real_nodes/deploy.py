@@ -80,7 +80,8 @@ def command(
     """Create a real network: a folder with new keys for each validator and party.
 
     Uses the scenario's validators, genesis and consensus settings, and ignores its workload,
-    faults, latencies and light observers. See docs/guides/real-nodes.md.
+    faults, latencies and light observers. The ledger gets the latest rules, unless the scenario
+    states genesis.rules_version. See docs/guides/real-nodes.md.
 
     --replace writes into an empty folder. With --hosts HOST:PORT, it changes a validator's address,
     or gives a party its first validator. To turn on /health in such a folder, set metrics to
@@ -92,7 +93,7 @@ def command(
     from chainsim.processes.deployed.deploy import deploy
     from chainsim.processes.local.feasibility import ignored_hardware_note
     from nodes.ledger.versions import LATEST_RULES
-    from scenarios.market.genesis import rules_version
+    from scenarios.market.genesis import under_rules
 
     machines = hosts.replace(",", " ").split()
     if steps := [step for step in (survivors, lost, successor) if step]:
@@ -118,8 +119,14 @@ def command(
         return
     loaded = load(scenario, overrides)
     require_internal(loaded.consensus.protocol, "deploy")
+    version = loaded.genesis.rules_version or LATEST_RULES
+    if flaws := recovery.known_flaws(version):
+        raise Refused(
+            f"genesis.rules_version: {flaws}. Leave it out to get the latest rules, or pass "
+            f"--set genesis.rules_version={LATEST_RULES}"
+        )
     with refuse_file_errors():
-        sites = deploy(loaded, out, machines, port)
+        sites = deploy(under_rules(loaded, version), out, machines, port)
     rows = []
     for name, site in sites.items():
         # A site has a validator's addresses. A party that only sends transactions has none.
@@ -128,10 +135,6 @@ def command(
     output.write("".join(f"{line}\n" for line in align_columns(rows)))
     if note := ignored_hardware_note(loaded, models_links=False):
         output.note(note)
-    recovery.warn_of_old_rules(
-        rules_version(loaded),
-        f"Set genesis.rules_version = {LATEST_RULES} and deploy again, or upgrade the rules",
-    )
     if loaded.expect.checks:
         output.note(recovery.WITHOUT_CHECKS)
     first = shell.quote(str(out / next(iter(sites))))

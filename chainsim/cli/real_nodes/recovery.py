@@ -75,8 +75,8 @@ def apply(file: Path, folder: Path) -> None:
     output.note(f"{folder} now belongs to chain {successor.chain[:16]}.")
 
 
-def warn_of_old_rules(version: int, remedy: str) -> None:
-    """Warns of each abuse that an old ``version`` of the ledger's rules allows on a new network."""
+def known_flaws(version: int) -> str:
+    """Names each abuse that this ``version`` of the ledger's rules allows; empty if none."""
     rules = RuleSet(version)
     risks = []
     if not rules.joint_admission:
@@ -86,11 +86,7 @@ def warn_of_old_rules(version: int, remedy: str) -> None:
         )
     if not rules.protected_names:
         risks.append("a bank can open an account that receives money meant for another party")
-    if risks:
-        output.note(
-            f"warning: under rules version {version}, {'. Also, '.join(risks)}. "
-            f"{remedy}; see docs/upgrading.md."
-        )
+    return f"under rules version {version}, {'. Also, '.join(risks)}" if risks else ""
 
 
 def _print_successor(successor: Definition) -> None:
@@ -119,4 +115,6 @@ def _print_successor(successor: Definition) -> None:
     lines.append("Later blocks may be lost: the destroyed validators may have committed more.")
     output.write("".join(f"{line}\n" for line in lines))
     version = first_state(successor.genesis).values.get(RULES_VERSION) or RULES_V1
-    warn_of_old_rules(version, f"Send RULES_UPGRADE with version = {LATEST_RULES}")
+    if flaws := known_flaws(version):  # a successor keeps the rules of its predecessor
+        remedy = f"Send RULES_UPGRADE with version = {LATEST_RULES}; see docs/upgrading.md"
+        output.note(f"warning: {flaws}. {remedy}.")

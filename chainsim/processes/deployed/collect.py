@@ -128,7 +128,7 @@ class Collection:
         """``paths`` are node folders or their parents. ``error_us`` is the maximum skew between the
         clocks of any two machines."""
         folders = _load_folders(paths)
-        self.folder: Final = folders[0]
+        self.folder: Final = max(folders, key=lambda folder: folder.has_whole_genesis)
         ledger_nodes = self.folder.spec.directory
         stored = {
             folder.id: _stored_blocks(folder) for folder in folders if folder.id in ledger_nodes

@@ -15,6 +15,7 @@ import msgspec
 
 from chainsim.processes.deployed import folder
 from chainsim.processes.deployed.deploy import Site, peer_toml, settings_toml
+from chainsim.processes.deployed.extract import files_without_balances
 from chainsim.processes.deployed.folder import Address, Folder, Unusable, address
 from chainsim.processes.deployed.keys import generate
 from chainsim.processes.deployed.members import members_toml
@@ -52,13 +53,18 @@ def join(public: Path, name: str, out: Path, hosts: Sequence[str], port: int) ->
     if path.exists():
         raise Unusable(f"{path} exists, and keys are never overwritten: name another --out")
     site = _site(network, hosts, port)
+    files = {file: (public / file).read_bytes() for file in (folder.PEERS, SCENARIO, GENESIS)}
+    if site is not None:
+        folder.require_whole_genesis(network)
+    elif network.has_whole_genesis:
+        files |= files_without_balances(network.deployed_scenario, network.spec.genesis)
     members, node_key = network.members, None
     out.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix=".unfinished-", dir=out) as unfinished:
         new = Path(unfinished, name)
         new.mkdir(mode=0o700)
-        for file in (folder.PEERS, GENESIS, SCENARIO):
-            replace_file(new / file, (public / file).read_bytes())
+        for file, content in files.items():
+            replace_file(new / file, content)
         party_key = generate(new / folder.PARTY_KEY)
         if site is not None:
             node_key = generate(new / folder.NODE_KEY)

@@ -93,9 +93,10 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
     and ``OSError``."""
     members = [read(path, Member) for path in paths if path.is_file()]
     folders = [Folder(path) for path in paths if not path.is_file()]
-    if not folders:
+    first = next((folder for folder in folders if folder.has_whole_genesis), None)
+    if first is None:
         raise Unusable("--recover: name the folder of every surviving validator")
-    first, ids = folders[0], [folder.id for folder in folders] + [member.id for member in members]
+    ids = [folder.id for folder in folders] + [member.id for member in members]
     for folder in folders:
         require_same_network(folder, first)
     if twice := sorted({id_ for id_ in ids if ids.count(id_) > 1}):

@@ -16,6 +16,7 @@ from typing import Final
 import msgspec
 
 from chainsim.processes.deployed.deploy import Site, settings_toml
+from chainsim.processes.deployed.extract import files_without_balances
 from chainsim.processes.deployed.folder import (
     DATA,
     MEMBERS,
@@ -106,7 +107,7 @@ def apply(definition: Definition, path: Path) -> list[str]:
     )
     with stopped(folder):
         retired = folder.retirement.with_suffix("")  # the subfolder for the old chain's files
-        if not retired.exists():
+        if folder.has_whole_genesis and not retired.exists():
             _check_blocks(definition, folder)
         retire_chain(folder, definition)
         answers = settle(folder, definition, replies)
@@ -158,12 +159,17 @@ def install(definition: Definition, path: Path, id_: str, metrics: Address | Non
     settings = loader.stored_chain_overrides(definition.genesis.rules_version)
     scenario = loader.load_text(definition.scenario, overrides=settings, stored=True)
     replace_file(path / PEERS, "\n".join(peers).encode())
-    replace_file(path / SCENARIO, definition.scenario.encode())
     peer = definition.peers.get(id_)
+    if peer is None:
+        files = files_without_balances(scenario, definition.genesis)
+    else:
+        genesis = msgspec.json.format(msgspec.json.encode(definition.genesis))
+        files = {SCENARIO: definition.scenario.encode(), GENESIS: genesis}
+    replace_file(path / SCENARIO, files[SCENARIO])
     if peer is not None:  # an empty vote log is safe: the keys have signed nothing for this chain
         Files(path / DATA / id_, id_, formats(declaration_of(scenario.consensus.protocol))).format()
         sync_path(path / DATA)
-    replace_file(path / GENESIS, msgspec.json.format(msgspec.json.encode(definition.genesis)))
+    replace_file(path / GENESIS, files[GENESIS])
     if not is_folder(path):
         site = None if peer is None else Site(address(peer.address, id_), metrics)
         replace_file(path / SETTINGS, settings_toml(id_, definition.began, site).encode())

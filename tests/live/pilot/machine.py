@@ -94,8 +94,7 @@ class Operators(RuleBasedStateMachine):
     def deploy(self, protocol: str, rules: int) -> None:
         self.steps[:] = [f"deploy {protocol} {rules}"]
         self.root = Path(tempfile.mkdtemp(dir=self.root))  # a failed sequence is run again
-        overrides = f"consensus.protocol={protocol}", f"genesis.rules_version={rules}"
-        self.operate(Network(self.root, *overrides), rules)
+        self.operate(Network(self.root, f"consensus.protocol={protocol}", rules=rules), rules)
 
     def operate(self, network: Network, rules: int) -> None:
         self.network, self.rules, self.payer = network, rules, Payer(network)

@@ -16,6 +16,8 @@ from typing import Any
 
 import psutil
 
+from chainsim.processes.deployed.deploy import deploy
+from scenarios.loader import load
 from tests.live.pilot.commands import SCENARIO, Command, Done, eventually, file_size_limit
 from tests.live.ports import free_ports
 
@@ -32,6 +34,7 @@ class Network:
         release: Path | None = None,
         scenario: Path = SCENARIO,
         validators: tuple[str, ...] = FOUNDERS,
+        rules: int | None = None,
     ) -> None:
         self.root = root
         self.release = release
@@ -39,7 +42,11 @@ class Network:
         self.nodes: dict[str, Command] = {}
         self._port = free_ports(16)
         overrides = [word for each in settings for word in ("--set", each)]
-        self.run("deploy", str(scenario), "--out", "net", "--port", str(self._port), *overrides)
+        if rules is None:
+            self.run("deploy", str(scenario), "--out", "net", "--port", str(self._port), *overrides)
+        else:  # the command refuses the old rules under which earlier releases began networks
+            old = load(str(scenario), [*settings, f"genesis.rules_version={rules}"])
+            deploy(old, root / "net", (), self._port)
         self._port += 2 * len(validators)
         for name in validators:
             self.start(name)

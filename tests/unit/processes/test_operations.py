@@ -47,12 +47,39 @@ def edit(path: str, old: str, new: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("version", [7, 8, LATEST_RULES])
-def test_deploy_names_the_risks_of_old_rules_and_advises_the_latest(chainsim, version: int) -> None:
-    code, text = chainsim("deploy", "quick", "--out=x", f"--set=genesis.rules_version={version}")
-    assert (code, f"Set genesis.rules_version = {LATEST_RULES}" in text) == (0, version < 9)
-    assert ("take over the ledger" in text) == (version < 8)
-    assert ("meant for another party" in text) == (version < 9)
+@pytest.mark.parametrize(
+    ("lines", "version"),
+    [
+        ("schema = 2", LATEST_RULES),
+        ("schema = 5", LATEST_RULES),
+        ("schema = 6", LATEST_RULES),
+        ("schema = 2\ngenesis.rules_version = 9", 9),
+        ("schema = 6\ngenesis.rules_version = 10", 10),
+    ],
+)
+def test_new_network_gets_the_latest_rules_unless_the_file_states_a_version(
+    chainsim, lines: str, version: int
+) -> None:
+    Path("n.toml").write_text(f'name = "n"\nduration = "5s"\nvalidators = 4\n{lines}')
+    assert chainsim("deploy", "n.toml", "--out=x")[0] == 0
+    assert chainsim("deploy", "x/v0", "--join=late", "--hosts=127.0.0.1:7500", "--out=x")[0] == 0
+    for name in ("v0", "dealer-a", "late"):
+        assert Folder(Path("x", name)).spec.genesis.rules_version == version
+    assert Folder(Path("net/mof")).spec.genesis.rules_version == LATEST_RULES
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("setting", "flaw"),
+    [
+        ("genesis.rules_version=7", "take over the ledger"),
+        ("genesis.rules_version=8", "meant for another party"),
+        ("consensus.protocol=besu", "forgets its votes"),
+    ],
+)
+def test_deploy_refuses_a_network_with_a_known_flaw(chainsim, setting: str, flaw: str) -> None:
+    code, text = chainsim("deploy", "quick", "--out=x", f"--set={setting}")
+    assert (code, flaw in " ".join(text.split()), Path("x").exists()) == (2, True, False)
 
 
 @pytest.mark.slow
@@ -62,6 +89,7 @@ def test_deploy_advises_the_latest_rules_for_a_successor(chainsim, version: int)
     assert chainsim("run", "quick", rules)[0] == 0
     code, text = chainsim("deploy", "--recover=last", "--out=successor")
     assert (code, f"RULES_UPGRADE with version = {LATEST_RULES}" in text) == (0, version < 9)
+    assert Folder(Path("successor/mof")).spec.genesis.rules_version == version
 
 
 @pytest.mark.slow
