@@ -26,10 +26,10 @@ def equal_scenarios_load_once() -> Iterator[None]:
     """All folders of a deployment contain the same scenario, and many tests open each sample."""
     load, loaded = loader.load, {}
 
-    def load_once(path: str, settings: Sequence[str] = ()) -> Scenario:
-        key = Path(path).read_bytes(), tuple(settings)
+    def load_once(path: str, settings: Sequence[str] = (), *, stored: bool = False) -> Scenario:
+        key = Path(path).read_bytes(), tuple(settings), stored
         if key not in loaded:
-            loaded[key] = load(path, settings)
+            loaded[key] = load(path, settings, stored=stored)
         return loaded[key]
 
     with pytest.MonkeyPatch.context() as patch:

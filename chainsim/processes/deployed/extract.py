@@ -31,7 +31,7 @@ class Extract(Genesis, frozen=True, kw_only=True, dict=True):
     """The hash of the whole genesis."""
 
     @property
-    def hash(self) -> Digest:  # type: ignore[override]
+    def hash(self) -> Digest:
         return self.extract_of
 
 

@@ -130,7 +130,7 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
         signed = chain.earlier_use(reference) if reference else None
         if signed is None or signed.written != written:
             raise Unusable(str(error)) from None
-        return Order(signed.operation, reference, written, (), relative)
+        return Order(signed.operation, signed.reference, written, (), relative)
     tokens = token_decimals(genesis)
     operation = _encode(type_name, fields, genesis.rules_version, tokens, chain, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:

@@ -26,7 +26,7 @@ from msgspec.structs import replace
 
 from chainsim.api.party_methods import PARTY_GROUPS
 from chainsim.processes.deployed import orders, outcomes
-from chainsim.processes.deployed.intents import Intent, Result
+from chainsim.processes.deployed.intents import Intent, Order, Result
 from chainsim.results.history.request_log import Ticket
 from chainsim.support.text.hints import GivesHints, raise_unknown_attribute
 from chainsim.support.user_warnings import warn_at_user_line
@@ -152,7 +152,7 @@ class PartySession:
 
     def _send_in_groups(
         self,
-        batch: Sequence[orders.Order],
+        batch: Sequence[Order],
         requests: list[Pending],
         signers: tuple[str, ...],
         via: str,
@@ -177,7 +177,7 @@ class PartySession:
         from the moment of sending, which is the simulation's next microsecond."""
         return orders.ChainNow(self._genesis, self._stepper.now_us + 1)
 
-    def _send(self, order: orders.Order, cosigners: tuple[str, ...], via: str) -> Pending:
+    def _send(self, order: Order, cosigners: tuple[str, ...], via: str) -> Pending:
         self._check_reference(order.reference)
         self._check_registered()
         for warning in order.warnings:
@@ -301,13 +301,13 @@ class PartySession:
         return validator
 
 
-def _bytes_to_sign(order: orders.Order) -> bytes:
+def _bytes_to_sign(order: Order) -> bytes:
     """Return the encoded transaction that the client will sign, including its reference."""
     # ``to_sign`` doesn't use the first two fields, which are a ticket and the chain's id.
     return outcomes.to_sign(Intent(0, "", order.operation, order.reference, on_ledger=True))
 
 
-def _is_transfer(order: orders.Order) -> bool:
+def _is_transfer(order: Order) -> bool:
     return operation_type_name(order.operation) in TRANSFERS
 
 

@@ -109,7 +109,7 @@ async def test_two_validators_added_after_deployment_find_each_other_and_vote(
     await network.start()
     for port in (7010, 7020):
         name = ports[port]
-        new = join(network.root / "dealer-b", name, network.root, ["localhost"], port)
+        new = join(network.root / "v1", name, network.root, ["localhost"], port)
         network.folders[name] = Folder(new.path)
         await network.start(name)
         party = f'id = "{name}", role = "validator", public_key = "{new.party_key.hex()}"'

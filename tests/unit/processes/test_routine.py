@@ -170,7 +170,7 @@ def test_listing_shows_the_shortfall_and_warns_of_steps_after_today(
 ) -> None:
     day, bank = date(2027, 1, 1), tmp_path / "net/sbp"
     deploy(load_text(BOND.format(day=day).replace("2000.00", "600.00")), bank.parent, (), 7000)
-    ledger = Ledger(Folder(bank).spec.genesis)
+    ledger = Ledger(Folder(bank.parent / "v0").spec.genesis)
     found = routine.with_amounts_owed(ledger, routine.due_on(ledger, day))
     monkeypatch.setattr(reading, "due", lambda *_, **__: (0, found))
     monkeypatch.setattr(routine, "local_date", lambda: day - timedelta(days_ahead))
