@@ -145,10 +145,16 @@ def adapt_for_full_runs(scenario: Scenario, say: Callable[[str], None]) -> Scena
 
 def copy_input_files(folder: Path, source: Source, overrides: Iterable[str]) -> None:
     """Copies a scenario file's data files into a run folder, for reference. Raises ``OSError``."""
-    from chainsim.runs.folder_writing import new_folder
+    from chainsim.results.storage.inputs import keep_inputs
 
     if argument := argument_for(source):
-        new_folder.keep_inputs(folder, loader.data_files_of(argument, overrides))
+        keep_inputs(folder, loader.data_files_of(argument, overrides))
+
+
+def scenario_files(source: Source) -> list[Path]:
+    """The user's files that a valid scenario is written in: its own, and those that it extends."""
+    argument = argument_for(source)
+    return loader.scenario_files_of(argument) if argument else []
 
 
 def argument_for(source: Source) -> str:

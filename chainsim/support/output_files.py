@@ -101,15 +101,27 @@ def require_writable_folder(folder: Path) -> None:
         pass
 
 
+def has_content(target: Path) -> bool:
+    """Whether writing to ``target`` would replace a file that is not empty. What the shell has
+    opened, such as ``/dev/stdout``, doesn't count. Raises ``OSError``."""
+    return target.is_file() and target.stat().st_size > 0 and _follow_links(target) is not None
+
+
 def _replaceable_file(target: Path) -> Path | None:
     """Returns the path to which ``target`` leads after following symbolic links, or None if a
     rename can't replace it and it must be written in place."""
     with suppress(FileNotFoundError):
         if not stat.S_ISREG(target.stat().st_mode) or not os.access(target, os.W_OK):
             return None
+    file = _follow_links(target)
+    return file if file and os.access(file.parent, os.W_OK) else None
+
+
+def _follow_links(target: Path) -> Path | None:
+    """Returns the path to which symbolic links lead, or None if they lead to an open descriptor."""
     while not _is_descriptor(target):
         if not target.is_symlink():
-            return target if os.access(target.parent, os.W_OK) else None
+            return target
         target = target.parent / target.readlink()
     return None
 

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
+from chainsim.api.loading import Source
 from chainsim.checks.base import format_exact_time
 from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
@@ -32,7 +33,6 @@ from chainsim.results.judging.outcome import name_selects_check
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.assembly.settings import world_settings
 from chainsim.runs.live_business.recording import Recording
-from chainsim.support.output_files import write_file
 from chainsim.support.text.hints import raise_unknown_attribute
 from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.testing.arguments.durations import Duration, duration_us
@@ -50,9 +50,9 @@ from chainsim.testing.operations.fault_operations import Injected
 from chainsim.testing.operations.message_rules import MessageRules
 from chainsim.testing.operations.queries import Readings
 from chainsim.testing.parties.party import Controls, PartySession, SimulatedParty
+from chainsim.testing.saved_scenario import save_scenario
 from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.transactions import Transaction
-from scenarios.loader import resolved_toml
 from scenarios.loading.cross_field_rules.sites import entry_node_problems
 from scenarios.schema import Scenario
 from scenarios.tables.expect_spec import ExpectMetric
@@ -96,10 +96,13 @@ class Cluster(MessageRules):
     _MEMOISES = False
     """Whether validators share the execution of each block, as in ``chainsim run``."""
 
-    def __init__(self, scenario: Scenario, *, messages: bool = False) -> None:
+    def __init__(
+        self, scenario: Scenario, *, messages: bool = False, source: Source | None = None
+    ) -> None:
         if scenario.skip_idle is None and world_settings(scenario).has_frequent_empty_blocks:
             scenario = replace(scenario, skip_idle=False)  # a test may wait for any round's votes
         self._recording = Recording(scenario)
+        self._source = source
         self.has_ended = False
         """Whether ``run`` has run the scenario to its end."""
         self.cut_short = False
@@ -395,5 +398,8 @@ class Cluster(MessageRules):
         return again.digest == self.digest
 
     def save(self, path: str | os.PathLike[str]) -> None:
-        """Write ``scenario`` to a file for ``chainsim run`` or ``cluster(scenario=path).run()``."""
-        write_file(Path(path), resolved_toml(self.scenario))
+        """Write ``scenario`` to a file for ``chainsim run`` or ``cluster(scenario=path).run()``.
+
+        Raises ``Refused`` if that would replace the cluster's own scenario file, or a file that no
+        cluster has saved."""
+        save_scenario(self.scenario, Path(path), self._source)

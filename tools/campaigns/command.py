@@ -23,7 +23,7 @@ from chainsim.explore.sweep.outcome import BROKEN
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.support.exit_codes import ExitCode, Refused
-from chainsim.support.output_files import write_or_refuse
+from chainsim.support.output_kinds import OutputKind, matching, refuse_replacing, write_output
 from chainsim.support.stopping import terminable
 from chainsim.support.text.json_input import decode_json
 from chainsim.users_protocols.external.commands import require_internal
@@ -42,6 +42,7 @@ from tools.campaigns.table import BugTable, encoded
 from tools.commit import commit
 from tools.journal import Journal
 
+_SAVED: Final = OutputKind("table of mutants", matching(rb'\{\s*"base": [^\n]*\s*"module": '))
 QUICK: Final = (2_000, 1)
 """Default (seeds per sweep, sweeps); takes minutes."""
 FULL: Final = (10_000, 5)
@@ -70,6 +71,8 @@ def run(
     off = _checks(without)
     if source is not None:
         return _show(_saved(source).without(off), as_json=as_json, texts=bool(shrink))
+    if save is not None:
+        refuse_replacing(save, _SAVED)
     module = module or planting.MODULE
     mutants = planting.load(module)
     # Load every mutant's base, so that --only doesn't change the journal's identity.
@@ -100,7 +103,7 @@ def run(
         _shrink(plan, chosen, journal)
     table = table_of(plan, chosen, journal)
     if save is not None:
-        write_or_refuse(save, encoded(table))
+        write_output(save, _SAVED, encoded(table))
     code = _show(table.without(off), as_json=as_json, texts=bool(shrink))
     return ExitCode.INTERRUPTED if interrupted else code
 

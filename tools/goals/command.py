@@ -12,10 +12,12 @@ import msgspec
 from chainsim._packages import ROOT
 from chainsim.cli.common import output
 from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_kinds import OutputKind, matching, refuse_replacing, write_output
 from tools.commit import commit
 from tools.goals import rating
 
 SAMPLE_SEEDS: Final = 32
+_SAVED: Final = OutputKind("table of goals", matching(rb'\[\s*(\]\s*\Z|\{\s*"area": )'))
 
 
 def run(
@@ -32,6 +34,8 @@ def run(
         raise Refused(f"{bugs} does not exist")
     if journals is not None and not journals.is_dir():
         raise Refused(f"{journals} is not a folder")
+    if save is not None:
+        refuse_replacing(save, _SAVED)
     results = _sample(jobs) if measure else rating.read_journals(journals or ROOT / ".acceptance")
     saved = {} if journals or measure else rating.read_saved(ROOT / "tests/measured/goals.json")
     table = rating.read_table(bugs or ROOT / "tests/measured/mutants.json")
@@ -45,10 +49,7 @@ def run(
             for line in lines
             if line.state != rating.MISSING and line.how != rating.TABLE
         ]
-        try:
-            save.write_bytes(msgspec.json.format(msgspec.json.encode(kept), indent=1) + b"\n")
-        except OSError as error:
-            raise Refused(f"--save {save}: {error.strerror or error}") from None
+        write_output(save, _SAVED, msgspec.json.format(msgspec.json.encode(kept), indent=1) + b"\n")
     states = Counter(line.state for line in lines)
     if as_json:
         output.write_json({"goals": lines})

@@ -14,7 +14,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.cli.common import output
 from chainsim.support.exit_codes import ExitCode, Refused
-from chainsim.support.output_files import write_or_refuse
+from chainsim.support.output_kinds import OutputKind, matching, refuse_replacing, write_output
 from scenarios.errors import did_you_mean
 from tools.growth.measure import Growth
 from tools.growth.rows import ROWS, SUPERLINEAR
@@ -25,6 +25,7 @@ GOAL: Final = 1.3
 HEADER: Final = (
     f"{'row':<18}{'N':>7}{'CPU s':>8}{'at 10 N':>9}{'ratio':>7}{'MB':>8}{'at 10 N':>9}{'ratio':>7}"
 )
+_SAVED: Final = OutputKind("table of growth", matching(rb'\{\s*"growth": \d'))
 
 
 def run(rows: tuple[str, ...], save: Path | None, *, listing: bool, as_json: bool) -> int:
@@ -33,6 +34,8 @@ def run(rows: tuple[str, ...], save: Path | None, *, listing: bool, as_json: boo
         for name, (make, _) in ROWS.items():
             output.write(f"{name:<18}{make.__doc__}\n")
         return ExitCode.OK
+    if save is not None:
+        refuse_replacing(save, _SAVED)
     wanted = [_sized(row) for row in rows or ROWS]
     if not as_json:
         output.write(HEADER + "\n")
@@ -52,7 +55,7 @@ def run(rows: tuple[str, ...], save: Path | None, *, listing: bool, as_json: boo
         if not as_json:
             output.write(line(found[-1]) + "\n")
         if save is not None:
-            write_or_refuse(save, _encoded(found))
+            write_output(save, _SAVED, _encoded(found))
     if as_json:
         output.write_utf8_to_stdout(_encoded(found).decode())
     is_met = len(found) == len(wanted) and not any(map(misses_goal, found))

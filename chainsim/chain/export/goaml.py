@@ -26,6 +26,7 @@ from chainsim.chain.entries import ChainEntry, ReceiptChain
 from chainsim.chain.export.goaml_settings import Settings, decimals
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_private
+from chainsim.support.output_kinds import GOAML, refuse_replacing
 from nodes.ledger.conventions.calendar import ONE_DAY
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
@@ -180,12 +181,13 @@ class _Clients:
 
 
 def write_reports(due: list[Report], folder: Path, as_xml: Callable[[Report], bytes]) -> list[Path]:
-    """Write each goAML report into its firm's folder, with mode 0600. Raises ``OSError``."""
-    written = []
-    for report in due:
-        store = folder / quote(report.client.firm, safe="")  # a party may be called "a/../b"
-        store.mkdir(parents=True, exist_ok=True, mode=0o700)
-        path = store / report.name
+    """Write each goAML report into its firm's folder, with mode 0600. Raises ``OSError`` and
+    ``Refused``."""
+    # A firm's name is quoted, because it may be "a/../b".
+    paths = [folder / quote(report.client.firm, safe="") / report.name for report in due]
+    for path in paths:
+        refuse_replacing(path, GOAML)
+    for report, path in zip(due, paths, strict=True):
+        path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         write_private(path, as_xml(report))
-        written.append(path)
-    return written
+    return paths

@@ -8,10 +8,11 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
-from chainsim.chain.database import Database, open_database
+from chainsim.chain.database import Database, empty_database, open_database
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import RUN_TABLES, Row
 from chainsim.support.output_files import replace_atomically
+from chainsim.support.output_kinds import OutputKind
 from chainsim.support.text.foreign import sanitise_cell
 
 TABLES: Final = (
@@ -30,6 +31,9 @@ TABLES: Final = (
     "credit",
     "party_names",
 )
+_MAX_HEADER_BYTES: Final = 10_000
+_MIN_COLUMNS: Final = 5
+"""A user's own table may share a few names with an exported one, but hardly this many."""
 
 
 def tables(database: Database) -> Iterator[tuple[str, tuple[str, ...], Iterator[Row]]]:
@@ -40,6 +44,21 @@ def tables(database: Database) -> Iterator[tuple[str, tuple[str, ...], Iterator[
             yield name, (*header, "freeze", "country"), balances_with_freezes(database)
         elif header or name not in ("obligations", *RUN_TABLES):  # not every run has those
             yield name, header, database.rows(name)
+
+
+def kind_of(table: str) -> OutputKind:
+    """The kind of a table's CSV file, which its header shows."""
+
+    def has_header(path: Path) -> bool:
+        with path.open("rb") as file:
+            line = file.readline(_MAX_HEADER_BYTES).decode("utf-8-sig", "replace")
+        names = line.rstrip("\r\n").split(",")
+        with empty_database() as database:
+            columns = next(header for name, header, _ in tables(database) if name == table)
+        # The tables of earlier releases lack some of the columns.
+        return set(names) <= set(columns) and len(names) >= min(len(columns), _MIN_COLUMNS)
+
+    return OutputKind("exported table", has_header)
 
 
 def write_tables(chain: Path | None, folder: Path) -> list[Path]:

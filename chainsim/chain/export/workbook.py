@@ -6,6 +6,8 @@ Unlike CSV, a workbook has typed cells, so an account called ``3-4`` isn't read 
 from __future__ import annotations
 
 import datetime
+import zipfile
+import zlib
 from collections.abc import Iterable, Iterator
 from io import BytesIO
 from itertools import chain, islice
@@ -16,6 +18,7 @@ from typing import Any, Final
 from chainsim.chain.database import Database, open_database
 from chainsim.chain.export.tables import tables
 from chainsim.support.output_files import replace_atomically
+from chainsim.support.output_kinds import OutputKind
 from chainsim.support.text.foreign import sanitise_text
 
 MAX_ROWS: Final = 1 << 20
@@ -44,6 +47,19 @@ class _OpenBuffer(BytesIO):
 
     def close(self) -> None:
         pass
+
+
+def _is_unedited_export(path: Path) -> bool:
+    """Whether a workbook has ``_CREATED`` as its time of change, which a spreadsheet would set."""
+    try:
+        with zipfile.ZipFile(path) as archive:
+            properties = archive.read("docProps/core.xml")
+    except (zipfile.BadZipFile, KeyError, zlib.error, RuntimeError):
+        return False
+    return f">{_CREATED:%Y-%m-%dT%H:%M:%SZ}</dcterms:modified>".encode() in properties
+
+
+KIND: Final = OutputKind("exported workbook", _is_unedited_export)
 
 
 def write_workbook(source: Path | None, path: Path) -> list[Path]:

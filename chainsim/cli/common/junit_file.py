@@ -9,7 +9,8 @@ from pathlib import Path
 from chainsim.api import junit
 from chainsim.cli.common import options, output
 from chainsim.support.exit_codes import Refused
-from chainsim.support.output_files import write_file, write_or_refuse
+from chainsim.support.output_files import write_file
+from chainsim.support.output_kinds import JUNIT, write_output
 
 
 @contextmanager
@@ -24,7 +25,7 @@ def collect_junit_suites(target: Path | None, name: str) -> Iterator[list[junit.
         return
     with output.writing(target):
         target.parent.mkdir(parents=True, exist_ok=True)
-        options.refuse_unwritable(target)
+        options.refuse_unwritable(target, JUNIT)
         # Empty an earlier report first, in case this process is killed.
         if target.is_file():
             write_file(target, b"")
@@ -36,4 +37,4 @@ def collect_junit_suites(target: Path | None, name: str) -> Iterator[list[junit.
         suites.append(junit.unfinished(name, "error", message))
         raise
     finally:
-        write_or_refuse(target, junit.to_xml(suites))
+        write_output(target, JUNIT, junit.to_xml(suites))

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -19,6 +19,7 @@ from chainsim.cli.common.scenario_argument import offered
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import require_writable_folder, to_valid_unicode
+from chainsim.support.output_kinds import OutputKind, refuse_replacing
 from chainsim.support.system.files import require_unlocked, require_valid_name
 from scenarios.values.units import UnitError, parse_duration
 
@@ -141,11 +142,13 @@ def seconds(option: str, text: str) -> float:
         raise Refused(f'{option}: {error}, got "{text}"') from None
 
 
-def refuse_unwritable(target: Path) -> None:
-    """Raises ``Refused`` if ``target`` is not writable; call this before slow work."""
+def refuse_unwritable(target: Path, kind: OutputKind, inputs: Iterable[Path] = ()) -> None:
+    """Raises ``Refused`` if an output of this kind can't or must not be written to ``target``; call
+    this before slow work. ``inputs`` are the files that the scenario was read from."""
     with output.writing(target):
         require_valid_name(target)
         require_unlocked(target)
+    refuse_replacing(target, kind, inputs)
     new = not target.exists()
     if not new and not target.is_file():
         return  # opening and closing a pipe would signal EOF to its reader

@@ -7,7 +7,7 @@ balance. Checking it needs only the chain's genesis.
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import asdict
 
@@ -20,11 +20,13 @@ from chainsim.chain.proofs.file import encode_proof, is_proof, read_proof
 from chainsim.chain.verdict import wrap_paragraph
 from chainsim.cli.common import options, output
 from chainsim.support.exit_codes import ExitCode, Refused
-from chainsim.support.output_files import write_or_refuse
+from chainsim.support.output_kinds import OutputKind, write_output
 from scenarios.support import shell
 
 if TYPE_CHECKING:
     from chainsim.chain.browse.values import Shown
+
+_PROOF: Final = OutputKind("proof", is_proof)
 
 
 def write_proof(folder: Path, argument: str, shown: Shown, target: Path, *, as_json: bool) -> None:
@@ -34,11 +36,10 @@ def write_proof(folder: Path, argument: str, shown: Shown, target: Path, *, as_j
     """
     from chainsim.api.proofs import prove
 
+    options.refuse_unwritable(target, _PROOF)
     with options.refuse_file_errors():
-        if target.is_file() and target.stat().st_size and not is_proof(target):
-            raise Refused(f"{target} exists and is no proof, so it was not overwritten")
         made, notes = prove(folder, shown, output.verification_progress())
-    write_or_refuse(target, encode_proof(made.proof))
+    write_output(target, _PROOF, encode_proof(made.proof))
     _print_proven_fact(target, made.signed, notes, as_json=as_json)
     if not as_json:
         program = output.invocation()

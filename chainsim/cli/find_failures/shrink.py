@@ -51,7 +51,14 @@ def command(
     The kind of failure stays the same, too: a livelock stays a livelock. The result is a scenario
     file that needs no strategy.
     """
-    from chainsim.api.findings import SMALLEST, keep_regression, run_into_folder, write_shrunk
+    from chainsim.api.findings import (
+        SHRUNK,
+        SMALLEST,
+        keep_regression,
+        run_into_folder,
+        write_shrunk,
+    )
+    from chainsim.api.loading import scenario_files
     from chainsim.cli.common.progress import interruptible
     from chainsim.cli.common.sweep_progress import Terminal, watching_shrink
     from chainsim.explore.shrink.budget import MAX_EVENTS
@@ -63,7 +70,8 @@ def command(
     if limit is not None:
         limit_s, max_events = options.seconds("--limit", limit), inf
     target = target or source.parent / SMALLEST
-    options.refuse_unwritable(target)
+    # Shrinking continues in the file that it wrote before, so only that file's bases are kept.
+    options.refuse_unwritable(target, SHRUNK, scenario_files(source)[1:])
     with interruptible(), time_limit(limit_s):
         try:
             with watching_shrink() as on_step:

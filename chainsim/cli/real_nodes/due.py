@@ -19,7 +19,7 @@ import rich_click as click
 from chainsim.cli.common import options, output
 from chainsim.cli.common.options import refuse_file_errors
 from chainsim.support.exit_codes import ExitCode
-from chainsim.support.output_files import write_or_refuse
+from chainsim.support.output_kinds import DUE_STEPS, write_output
 from chainsim.support.text.amounts import amount
 from chainsim.support.text.quantities import plural
 
@@ -65,12 +65,14 @@ def show(
     from chainsim.processes.deployed import reading, routine
     from chainsim.processes.deployed.folder import Folder
 
+    if out is not None:
+        options.refuse_unwritable(out, DUE_STEPS)
     with refuse_file_errors():
         folder = Folder(path)
         height, agenda = reading.due(folder, date and date.date(), timeout_us, settles=bool(out))
     ready, today = agenda.ready_for(folder.id), routine.calendar_date(folder, agenda.business_day)
     if out is not None:
-        write_or_refuse(out, routine.submit_file_text(ready, height))
+        write_output(out, DUE_STEPS, routine.submit_file_text(ready, height))
         if early := [step.due for step in ready if step.due > routine.local_date()]:
             output.note(
                 f"Warning: {out} has {plural(len(early), 'step')} dated after today, up to "

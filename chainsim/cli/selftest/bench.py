@@ -14,7 +14,7 @@ import rich_click as click
 from chainsim.cli.common import options, output
 from chainsim.cli.common.installation import run_from_checkout
 from chainsim.support.exit_codes import ExitCode
-from chainsim.support.output_files import write_or_refuse
+from chainsim.support.output_kinds import BENCHMARK, write_output
 from scenarios.errors import did_you_mean
 
 if TYPE_CHECKING:
@@ -57,8 +57,6 @@ def command(
     ROWS are names from --list. Without any, all short rows are measured. With --growth,
     ROW=N sets a row's size.
     """
-    if save is not None:
-        options.refuse_unwritable(save)
     if growth:
         if everything or compare is not None:
             raise click.UsageError("--all and --compare don't apply to --growth")
@@ -68,6 +66,8 @@ def command(
     from chainsim.benchmark import runner
     from chainsim.benchmark.catalogue import ENTRIES, default_rows
 
+    if save is not None:
+        options.refuse_unwritable(save, BENCHMARK)
     if listing:
         for name, entry in ENTRIES.items():
             output.write(f"{name:<24}{entry.about}{' (long)' if entry.long else ''}\n")
@@ -102,7 +102,7 @@ def _measure_and_print(
         if not as_json:
             output.write(table.format_bench_row(row, before.get(name)) + "\n")
         if save is not None:  # Save after each row, so that an interrupt loses only one.
-            write_or_refuse(save, runner.encode_bench_rows(tuple(measured)))
+            write_output(save, BENCHMARK, runner.encode_bench_rows(tuple(measured)))
     if as_json:
         output.write_utf8_to_stdout(runner.encode_bench_rows(tuple(measured)).decode())
     elif before:

@@ -17,7 +17,7 @@ from chainsim.cli.common import options, output
 from chainsim.cli.study_run.report import require_report_extra
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
-from chainsim.support.output_files import write_or_refuse
+from chainsim.support.output_kinds import COMPARISON, write_output
 from chainsim.support.text.columns import align_columns, column_widths
 
 if TYPE_CHECKING:
@@ -72,6 +72,7 @@ def command(
         options.refuse_other_format(target, ".html")
         require_report_extra("HTML")
         require_report_extra("HTML", "Matplotlib")
+        options.refuse_unwritable(target, COMPARISON)
     from chainsim.report.comparison.differences import compare
     from consensus.declaring.lookup import without_users_code
 
@@ -99,7 +100,6 @@ def _write_html_page(compared: Comparison, folders: list[Path], target: Path) ->
     from chainsim.report.pages.page import comparison
     from chainsim.report.replay.observed import NoSummary
 
-    options.refuse_unwritable(target)
     drawn, missing = [], ""
     try:
         runs = [read_run(*pair) for pair in zip(folders, compared.runs, strict=True)]
@@ -107,7 +107,7 @@ def _write_html_page(compared: Comparison, folders: list[Path], target: Path) ->
             drawn = [(chart.sentence, svg(chart.figure)) for chart in charts(runs)]
     except NoSummary as error:
         missing = str(error)
-    write_or_refuse(target, comparison(compared, drawn, missing))
+    write_output(target, COMPARISON, comparison(compared, drawn, missing))
 
 
 def _comparison_json(compared: Comparison) -> dict[str, object]:

@@ -21,7 +21,7 @@ from chainsim.cli.common.scenario_argument import load_recorded
 from chainsim.results.storage import run_folder
 from chainsim.results.storage.run_folder import is_node_folder
 from chainsim.support.exit_codes import ExitCode, Refused
-from chainsim.support.output_files import write_file
+from chainsim.support.output_kinds import BEANCOUNT, GENESIS, refuse_replacing, write_output
 from chainsim.support.system.files import require_valid_name
 
 if TYPE_CHECKING:
@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
 FORMATS = ("beancount", "goaml", "csv", "xlsx", "genesis")
 _SUFFIXES = {"goaml": ".xml", "genesis": ".json"}
+_DEFAULT_NAMES = {"csv": "", "xlsx": "chain.xlsx", "beancount": "journal.beancount"}
+"""Where an export goes in the folder ``export``, unless ``-o`` is given."""
 
 
 @click.command("export")
@@ -73,7 +75,9 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
             require_valid_name(target)
     if format_ == "genesis":
         return _export_genesis(run, target)
-    opened = _of_validator(Path(run), format_) if is_node_folder(Path(run)) else _of_run(run)
+    is_node = is_node_folder(Path(run))
+    _refuse_replacing(format_, Path(run) if is_node else run_folder.find(run), target)
+    opened = _of_validator(Path(run), format_) if is_node else _of_run(run)
     try:
         with opened as source, output.writing(target or source.folder):
             written = _write(format_, source, target, settings)
@@ -88,6 +92,23 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
     if source.gap:
         output.note(f"{source.gap}.")
     return 1 if source.gap else 0
+
+
+def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
+    """Raises ``Refused`` if exporting the chain in ``folder`` would replace a file of the user."""
+    from chainsim.chain.export import tables, workbook
+    from chainsim.results.storage.inputs import is_input_of
+
+    if format_ == "goaml":  # Only the chain tells which files there will be.
+        return
+    place = target or folder / "export" / _DEFAULT_NAMES[format_]
+    if format_ == "csv":
+        kinds = {place / f"{name}.csv": tables.kind_of(name) for name in tables.TABLES}
+    else:
+        kinds = {place: workbook.KIND if format_ == "xlsx" else BEANCOUNT}
+    inputs = [file for file in kinds if is_input_of(folder, file)]
+    for file, kind in kinds.items():
+        refuse_replacing(file, kind, inputs)
 
 
 def _export_genesis(run: str, target: Path | None) -> int:
@@ -112,12 +133,15 @@ def _export_genesis(run: str, target: Path | None) -> int:
     with output.writing(path):
         # Other commands give a file of this name a meaning: in a run's folder it marks a deployed
         # network, and a validator boots from it. So never write it into such a folder.
-        has_chain = is_node_folder(path.parent) or (path.parent / run_folder.CHAIN).exists()
-        if has_chain and path.name == run_folder.GENESIS:
+        real = path.resolve()
+        has_chain = is_node_folder(real.parent) or (real.parent / run_folder.CHAIN).exists()
+        if has_chain and real.name == run_folder.GENESIS:
             raise Refused(f"{path} would change the run or node in that folder; write it elsewhere")
         path.parent.mkdir(parents=True, exist_ok=True)
         # It is ASCII, because a shell that garbles one accented name would change the chain's id.
-        write_file(path, json.dumps(msgspec.to_builtins(genesis), indent=2).encode("ascii"))
+        write_output(
+            path, GENESIS, json.dumps(msgspec.to_builtins(genesis), indent=2).encode("ascii")
+        )
     click.echo(path)
     if hint:
         output.note(f"warning: the export is incomplete{hint}.")
@@ -206,11 +230,12 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
     from chainsim.chain.entries import read_chain
     from chainsim.chain.export import beancount, goaml, tables, workbook
 
-    folder, source, exports = origin.folder, origin.database, origin.folder / "export"
+    folder, source = origin.folder, origin.database
+    path = target or folder / "export" / _DEFAULT_NAMES.get(format_, "")
     if format_ == "csv":
-        return tables.write_tables(source, target or exports)
+        return tables.write_tables(source, path)
     if format_ == "xlsx":
-        return workbook.write_workbook(source, target or exports / "chain.xlsx")
+        return workbook.write_workbook(source, path)
     chain = read_chain(source)
     genesis = origin.genesis()
     if format_ == "goaml":
@@ -220,9 +245,8 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
         return _write_goaml(chain, genesis, place, settings)
     start, decimals = genesis.first_business_day, dict(genesis.decimals)
     text = beancount.journal(chain, folder.name, start, genesis.currencies, decimals)
-    path = target or exports / "journal.beancount"
     path.parent.mkdir(parents=True, exist_ok=True)
-    write_file(path, text)
+    write_output(path, BEANCOUNT, text)
     return [path]
 
 

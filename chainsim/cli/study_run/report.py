@@ -18,7 +18,7 @@ from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import open_recorded_scenario
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
-from chainsim.support.output_files import write_or_refuse
+from chainsim.support.output_kinds import CHART, PERFETTO, REPORT, write_output
 from scenarios.support import shell
 
 if TYPE_CHECKING:
@@ -70,14 +70,15 @@ def command(run: str, target: Path | None, format_: str | None) -> None:
         require_report_extra("A chart", "Matplotlib")
     if format_ != "perfetto":
         require_report_extra("A report")
-    options.refuse_unwritable(target)
     if format_ in SLIDES:
         _write_charts(folder, target)
         return
+    kind = PERFETTO if format_ == "perfetto" else REPORT
+    options.refuse_unwritable(target, kind)
     with open_recorded_scenario(folder) as (scenario, lost_code):
         observed = _observed(scenario, folder, lost_code, slices=format_ == "perfetto")
         text = _render(observed, format_)
-    write_or_refuse(target, text)
+    write_output(target, kind, text)
     recording = observed.recording
     if recording is None:  # the replay succeeded; say how many of its messages the page shows
         output.note(str(observed.messages.thinning))
@@ -113,14 +114,16 @@ def _write_account_page(folder: Path, target: Path) -> None:
 
     summary = read_summary(folder)
     assert summary.schedule
-    write_or_refuse(target, account_page(summary, summary.schedule))
+    write_output(target, REPORT, account_page(summary, summary.schedule))
     output.write(f"{target}\n")
 
 
 def _write_charts(folder: Path, target: Path) -> None:
     from chainsim.chain.schema import NO_LEDGER
-    from chainsim.report.exports.slides import read_run, write
+    from chainsim.report.exports.slides import files_of, read_run, write
 
+    for file in files_of(target):
+        options.refuse_unwritable(file, CHART)
     with output.writing(target), output.drawing():
         run = read_run(folder, folder.name)
         written = write([run], target)

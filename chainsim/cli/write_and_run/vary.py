@@ -48,7 +48,7 @@ from chainsim.studies.stress.ranking import Ranking
 from chainsim.studies.stress.runs import Runs
 from chainsim.studies.stress.selection import leading_rows, quoted_rows
 from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
-from chainsim.support.output_files import write_or_refuse
+from chainsim.support.output_kinds import CHART, STRESS_PAGE, write_output
 from chainsim.support.system.cores import available_cores
 from scenarios.loading.stage1_read.by_hand import LIMIT
 from scenarios.schema import Scenario
@@ -247,7 +247,7 @@ def _print_ranked(request: Request, variants: Variants, ranking: Ranking) -> Non
             from chainsim.studies.stress.page.sheets import stress_page
 
             page = stress_page(Analysis(ranking, variants.scenarios), rerun_command)
-            write_or_refuse(request.chart, page)
+            write_output(request.chart, STRESS_PAGE, page)
         else:
             from chainsim.studies.stress.page.heat_map import draw
 
@@ -268,7 +268,7 @@ def _check_chart(target: Path, *, is_ranked: bool) -> None:
             f"--chart {target}: expected a name that ends in .svg, .png or .pdf, "
             f"or in {PAGE} for a stress test or with --rank"
         )
-    options.refuse_unwritable(target)
+    options.refuse_unwritable(target, STRESS_PAGE if _is_html_target(target) else CHART)
 
 
 def parse_vary_options(texts: Sequence[str]) -> Varied:

@@ -13,7 +13,7 @@ from matplotlib.backends.backend_pdf import PdfPages
 from matplotlib.figure import Figure
 
 from chainsim.report.drawing.chart_fonts import add_fallback_fonts
-from chainsim.support.output_files import write_file
+from chainsim.support.output_kinds import CHART, PNG_SOFTWARE, write_output
 from chainsim.support.text.foreign import sanitise_text
 
 DPI: Final = 150
@@ -42,19 +42,19 @@ def escape_for_matplotlib(text: str) -> str:
 
 
 def write(figure: Figure, target: Path) -> None:
-    """Saves a figure in the format given by the file's extension. Raises ``OSError``."""
-    write_file(target, _render(figure, target.suffix.lower().removeprefix(".")))
+    """Saves a figure in the format given by the file's extension. Raises ``Refused``."""
+    write_output(target, CHART, _render(figure, target.suffix.lower().removeprefix(".")))
 
 
 @own_settings()
 def write_pdf(figures: Sequence[Figure], target: Path) -> None:
-    """Saves the figures as one PDF, with a page for each. Raises ``OSError``."""
+    """Saves the figures as one PDF, with a page for each. Raises ``Refused``."""
     content = BytesIO()
     with PdfPages(content, metadata={"CreationDate": None}) as pages:
         for figure in figures:
             add_fallback_fonts(figure)
             pages.savefig(figure)
-    write_file(target, content.getvalue())
+    write_output(target, CHART, content.getvalue())
 
 
 def svg(figure: Figure) -> str:
@@ -67,6 +67,10 @@ def _render(figure: Figure, kind: str, dpi: float = DPI) -> bytes:
     """Renders a figure in memory, because Matplotlib doesn't recover from a failed write."""
     add_fallback_fonts(figure)
     content = BytesIO()
-    stamp = {"svg": {"Date": None}, "pdf": {"CreationDate": None}}.get(kind, {})
-    figure.savefig(content, format=kind, dpi=dpi, metadata=stamp)
+    stamps: dict[str, dict[str, str | None]] = {
+        "svg": {"Date": None},
+        "pdf": {"CreationDate": None},
+        "png": {"Software": PNG_SOFTWARE},
+    }
+    figure.savefig(content, format=kind, dpi=dpi, metadata=stamps.get(kind, {}))
     return content.getvalue()

@@ -70,6 +70,13 @@ def charts(runs: Sequence[Run]) -> list[Chart]:
     return [_chart(name, runs) for name in CHARTS]
 
 
+def files_of(target: Path) -> list[Path]:
+    """The files that ``write`` makes: a PDF itself, or else one image for each chart."""
+    if target.suffix.lower() == ".pdf":
+        return [target]
+    return [target.with_name(f"{target.stem}-{name}{target.suffix}") for name in CHARTS]
+
+
 @own_settings()
 def write(runs: Sequence[Run], target: Path) -> list[Path]:
     """Saves the charts as one PDF, or as one image file each; returns the paths."""
@@ -81,7 +88,7 @@ def write(runs: Sequence[Run], target: Path) -> list[Path]:
     if target.suffix.lower() == ".pdf":
         figure_files.write_pdf([chart.figure for chart in drawn], target)
         return [target]
-    paths = [target.with_name(f"{target.stem}-{chart.name}{target.suffix}") for chart in drawn]
+    paths = files_of(target)
     for chart, path in zip(drawn, paths, strict=True):
         figure_files.write(chart.figure, path)
     return paths

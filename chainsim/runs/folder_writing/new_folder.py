@@ -8,16 +8,15 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
 from chainsim.chain.database import locking_problem
-from chainsim.results.storage.run_folder import CHAIN, INPUTS
+from chainsim.results.storage.run_folder import CHAIN
 from chainsim.support import system
 from chainsim.support.exit_codes import Refused
-from chainsim.support.output_files import write_file
 from chainsim.support.stopping import Abandoned
 from chainsim.support.system.files import rename_with_retries, require_valid_name
 
@@ -120,13 +119,3 @@ def _rename_if_free(folder: Path, target: Path) -> Path:
             f"can't rename {folder} to {target.name}: {error.strerror}. Close any program that "
             "has its files open, or choose a folder that no program scans or synchronises."
         ) from error
-
-
-def keep_inputs(folder: Path, files: Iterable[Path]) -> None:
-    """Copies a scenario's input files, numbering duplicate names. Raises ``OSError``."""
-    for number, file in enumerate(files, start=1):
-        target = folder / INPUTS / file.name
-        target.parent.mkdir(exist_ok=True)
-        if target.exists():
-            target = target.with_stem(f"{number}-{file.stem}")
-        write_file(target, file.read_bytes())

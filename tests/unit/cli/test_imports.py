@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import json
+import shutil
 from pathlib import Path
 
 import pytest
@@ -52,6 +53,7 @@ def final_balances(chainsim: Chainsim, text: str, *settings: str) -> list[list[s
     done = chainsim("run", "s.toml", "--json", *(f"--set={it}" for it in settings))
     assert done.returncode == 0, done.stderr + done.stdout
     folder = json.loads(done.stdout)["run_dir"]
+    shutil.rmtree("out", ignore_errors=True)  # An export doesn't replace the run's own input.
     for form, target in (("csv", "out"), ("xlsx", "out/chain.xlsx")):
         assert chainsim("export", folder, "--format", form, "-o", target).returncode == 0
     return list(csv.reader(Path("out/balances.csv").read_text("utf-8").splitlines()))[1:]

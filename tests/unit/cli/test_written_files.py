@@ -37,21 +37,22 @@ def test_full_disk_keeps_the_earlier_file_and_names_it(chainsim, run, command, f
     arguments = (command, run, "--format", format_, "-o", name)
     assert chainsim(*arguments).returncode == 0  # also imports all modules before the limit
     size = Path(name).stat().st_size
-    Path(name).write_text("earlier")
+    earlier = Path(name).read_bytes()
     with size_limit(size // 2):
         done = chainsim(*arguments)
     gc.collect()
-    assert (done.returncode, contents(Path())) == (2, {name: "earlier"})
+    assert (done.returncode, list(Path().iterdir())) == (2, [Path(name)])
+    assert Path(name).read_bytes() == earlier
     assert f"can't write {name}: File too large. Free some space" in done.stderr
 
 
 def test_csv_export_replaces_no_table_unless_all_are_written(chainsim, run):
     Path("tables/votes.csv").mkdir(parents=True)
-    Path("tables/blocks.csv").write_text("earlier")
+    Path("tables/blocks.csv").touch()
     done = chainsim("export", run, "--format", "csv", "-o", "tables")
     assert "can't write tables/votes.csv" in done.stderr
     assert {path.name for path in Path("tables").iterdir()} == {"blocks.csv", "votes.csv"}
-    assert Path("tables/blocks.csv").read_text() == "earlier"
+    assert Path("tables/blocks.csv").read_text() == ""
 
 
 @pytest.mark.parametrize(("name", "start"), [("a.json", b"{"), ("a.PDF", b"%PDF")])

@@ -31,7 +31,7 @@ from chainsim.processes.deployed.folder import (
     later_release_hint,
 )
 from chainsim.support import wall_clock
-from chainsim.support.output_files import write_file
+from chainsim.support.output_files import has_content, write_file
 from chainsim.support.text.columns import align_columns
 from consensus.limits import MAX_COSIGNATURES, MAX_OPERATION_BYTES
 from nodes.ledger.request_checks.approvals import approved_digest
@@ -75,7 +75,7 @@ class RequestFile:
     @classmethod
     def create(cls, folder: Folder, path: Path, operation: bytes) -> Self:
         """Writes a new request of the folder's party to ``path``."""
-        if path.exists():
+        if has_content(path):
             raise Unusable(f"{path} exists and may hold signatures: name another file")
         transaction = decode(operation)
         assert transaction is not None, "the caller has encoded it"

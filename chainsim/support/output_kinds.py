@@ -1,0 +1,97 @@
+"""Keeps an output from replacing a file that the user would miss.
+
+An output replaces only an empty file, or one that chainsim wrote as the same kind of output, and
+never an input of its scenario. Pipes and devices hold nothing that could be lost. A kind is told by
+a file's content, because the user chooses the name.
+"""
+
+from __future__ import annotations
+
+import mmap
+import re
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from chainsim.support.exit_codes import Refused, writing
+from chainsim.support.output_files import has_content, write_file
+
+
+class OutputKind(NamedTuple):
+    """A kind of file that chainsim writes."""
+
+    noun: str
+    recognises: Callable[[Path], bool]
+    """Whether chainsim wrote a file, which is not empty, as this kind. May raise ``OSError``."""
+
+
+def refuse_replacing(target: Path, kind: OutputKind, inputs: Iterable[Path] = ()) -> None:
+    """Raises ``Refused`` unless an output of this kind may be written to ``target``.
+
+    ``inputs`` are the files that the scenario was read from. Call this before slow work.
+    """
+    with writing(target):
+        if not has_content(target):
+            return
+        if any(file.exists() and target.samefile(file) for file in inputs):
+            problem = "is an input of the scenario"
+        elif not kind.recognises(target):
+            problem = f"exists and is no {kind.noun} of chainsim"
+        else:
+            return
+    raise Refused(f"{target} {problem}, so it was not overwritten. Write elsewhere, or delete it.")
+
+
+def write_output(
+    target: Path, kind: OutputKind, content: str | bytes, inputs: Iterable[Path] = ()
+) -> None:
+    """Writes to a path that the user has named, if ``refuse_replacing`` allows that. Raises
+    ``Refused``."""
+    refuse_replacing(target, kind, inputs)
+    with writing(target):
+        write_file(target, content)
+
+
+def matching(pattern: bytes) -> Callable[[Path], bool]:
+    """A test of whether a file begins with ``pattern``, in which a dot also matches a newline."""
+
+    def matches(path: Path) -> bool:
+        with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
+            return re.match(pattern, data, re.DOTALL) is not None
+
+    return matches
+
+
+_PAGE_HEAD: Final = rb"\s*<!DOCTYPE html>.{,2000}?"
+
+JUNIT: Final = OutputKind("JUnit file", matching(rb'<\?xml[^>]*>\s*<testsuites name="chainsim"'))
+REPORT: Final = OutputKind(
+    "report", matching(_PAGE_HEAD + rb'<meta name="generator" content="chainsim ')
+)
+COMPARISON: Final = OutputKind(
+    "comparison", matching(_PAGE_HEAD + rb': (equal|different)</title>\s*<link rel="icon"')
+)
+STRESS_PAGE: Final = OutputKind(
+    "page of a stress test",
+    matching(_PAGE_HEAD + rb'[Ss]tress test of [^\n]*</title>\s*<link rel="icon"'),
+)
+PERFETTO: Final = OutputKind(
+    "Perfetto trace", matching(rb'\{"displayTimeUnit":"ms","otherData":\{"scenario":')
+)
+PNG_SOFTWARE: Final = "chainsim"
+# Matplotlib dates each PDF and SVG file unless it is told not to, as it is for chainsim's charts.
+CHART: Final = OutputKind(
+    "chart",
+    matching(
+        rb"\x89PNG.{,200}?Software\x00" + PNG_SOFTWARE.encode()
+        + rb"|%PDF(?!.*/CreationDate).*/Producer \(Matplotlib"
+        + rb"|<\?xml(?!.{,2000}<dc:date>).{,2000}<dc:title>Matplotlib"
+    ),
+)  # fmt: skip
+GENESIS: Final = OutputKind("genesis", matching(rb'\{\s*"chain": "[^\n]*\s*"validators": \['))
+BEANCOUNT: Final = OutputKind("journal", matching(rb'option "title" .*?\n[-\d]+ \* "genesis"\r?\n'))
+GOAML: Final = OutputKind("goAML report", matching(rb"(<\?xml[^>]*>)?\s*<report>\s*<rentity_id>"))
+DUE_STEPS: Final = OutputKind(
+    "list of due steps", matching(rb'(\[\]\s*|(\{"reference": "due/[^\n]*\n)++)\Z')
+)
+BENCHMARK: Final = OutputKind("benchmark", matching(rb'\{\s*"bench": \d'))
