@@ -8,24 +8,23 @@ option to add.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Final
 
 from msgspec.structs import replace
 
 from scenarios.errors import quoted
-from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.options import IGNORE, OptionNeeded, Reading
 from scenarios.files.records import NIL, Record, Table
-from scenarios.files.summary import Proposal
 from scenarios.support.short_lists import join_capped
 
+_PARTIES: Final = ("from", "to", "buyer", "seller", "owner", "account", "dealer")
 
-def warn_of_unused_defaults(table: Table, options: Reading) -> None:
-    """Warn of each default that no row uses, because a column supplies that field in all rows.
 
-    The column may have been misunderstood. For example, "Source" is read as the payer, but may name
-    the payment's channel.
-    """
+def check_unused_defaults(table: Table, options: Reading) -> None:
+    """Doubt a column of parties that was recognised by its header, and overrides a default in all
+    rows. For example, "Source" is read as the payer, but may name the payment's channel."""
     for key, default in options.defaults.items():
-        if key not in table.headers:
+        if key not in _PARTIES or key not in table.headers or key in options.columns:
             continue
         cells = table.column(key)
         is_used = any(not cell.line for cell in cells)  # A cell made from a default has no line.
@@ -34,11 +33,8 @@ def warn_of_unused_defaults(table: Table, options: Reading) -> None:
         header = table.headers[key]
         cause = f"no row uses defaults.{key} = {quoted(default)}, because the column "
         cause += f"{quoted(header)} overrides it"
-        if key in options.columns:
-            options.summary.warn(f"{cause}; remove the default, or the column's meaning")
-        else:
-            condition = "remove the default or, if the column means something else"
-            options.summary.propose(Proposal(cause, condition, {"ignore": [header]}))
+        question = f'if the column is right, answer "{key}"; if it means something else'
+        options.doubt(cause, question, meanings={header: IGNORE})
 
 
 def apply_nil_names(records: Iterable[Record], options: Reading) -> None:

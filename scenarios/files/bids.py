@@ -37,6 +37,7 @@ from scenarios.files.remedies import convert_records
 from scenarios.files.unused import check_unused_columns, refuse_contradictions
 from scenarios.support.short_lists import join_capped
 from scenarios.syntax.raw import Raw
+from scenarios.tables.meanings import Meanings
 from scenarios.values.derived_ids import account_id
 from scenarios.values.money import Amount, decimal_places_of, parse_amount, show_amount
 from scenarios.values.units import LOWEST_YIELD_FRACTION, UnitError
@@ -304,7 +305,12 @@ def _check_bid_sizes(rows: list[Raw], book: Table, series: Raw, options: Reading
         raise OptionNeeded(f"{text}; if they are in millions", units=remedy)
     question = "they don't fit in millions either, so correct the amounts, or the "
     question += f"{'denomination of the series' if is_mostly_odd else 'target'}; to keep them"
-    options.doubt(text, "if they are in millions" if fit else question, units=remedy)
+    options.doubt(
+        text,
+        "if they are in millions" if fit else question,
+        since=Meanings.strict_files,
+        units=remedy,
+    )
 
 
 def _add_bidders(

@@ -1,7 +1,7 @@
-"""Warns of dates in a data file that can be parsed, but are probably wrong.
+"""Doubts the dates in a data file that can be parsed, but are probably wrong.
 
 Either a weekday in the file contradicts the date, or the column looks as if a spreadsheet had
-swapped day and month. The dates are still read as written.
+swapped day and month.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from scenarios.errors import quoted
 from scenarios.files.formats import date_and_weekdays, match_year_last
 from scenarios.files.locales.cldr import Codes
 from scenarios.files.locales.moments import weekdays_named
+from scenarios.files.options import Reading
 from scenarios.files.records import CellEntry, Table
-from scenarios.files.summary import FileSummary
 from scenarios.support.short_lists import join_capped
 
 _MANY: Final = 8
@@ -30,32 +30,37 @@ WEEKDAY_HEADER: Final = re.compile(
 """Matches a header that means "weekday", in several European languages."""
 
 
-def warn_of_suspect_dates(table: Table, summary: FileSummary) -> None:
+def check_dates(table: Table, options: Reading) -> None:
     """Check each column of dates that has been read."""
     for column in table.read_dates.values():
         dated = sorted(column.values(), key=lambda pair: pair[0].line)
-        for doubt in (_weekday_warning(dated, table), _day_month_swap_warning(dated, table.codes)):
-            if doubt:
-                summary.warn(doubt)
-                summary.date_doubt = doubt
+        _check_weekdays(dated, table, options)
+        _check_swaps(dated, table.codes, options)
 
 
-def _weekday_warning(dated: Sequence[tuple[CellEntry, date]], table: Table) -> str:
-    """A warning about weekdays that contradict their date, in its cell or in another column."""
-    wrong = list(_wrong_weekday_cells(dated, table))
+def _doubt(cause: str, correction: str, lines: list[int], options: Reading) -> None:
+    if options.unconfirmed(lines):
+        options.doubt_reading(cause, correction, lines)
+        options.summary.date_doubt = f"{cause}; {correction}"
+
+
+def _check_weekdays(
+    dated: Sequence[tuple[CellEntry, date]], table: Table, options: Reading
+) -> None:
+    """Doubt the dates that a weekday contradicts, in their cell or in another column."""
+    wrong = dict(_wrong_weekday_cells(dated, table))
     for cell, day in dated:
         _, weekdays = date_and_weekdays(cell.text, table.codes)
         if weekdays and day.weekday() not in weekdays:
-            wrong.append(f"{quoted(cell.text)} on line {cell.line} is read as {day:%A}, {day}")
-    if not wrong:
-        return ""
-    return (
-        f"a weekday contradicts its date: {join_capped(wrong, 3)}; correct the weekday or the date"
-    )
+            wrong[cell.line] = f"{quoted(cell.text)} on line {cell.line} is read as {day:%A}, {day}"
+    cause = f"a weekday contradicts its date: {join_capped(wrong.values(), 3)}"
+    _doubt(cause, "correct the weekday or the date", list(wrong), options)
 
 
-def _wrong_weekday_cells(dated: Sequence[tuple[CellEntry, date]], table: Table) -> Iterator[str]:
-    """Describe each cell in a separate column of weekdays that contradicts its row's date.
+def _wrong_weekday_cells(
+    dated: Sequence[tuple[CellEntry, date]], table: Table
+) -> Iterator[tuple[int, str]]:
+    """Yield (line, description) for each cell in a column of weekdays that contradicts its date.
     ``dated`` has each distinct date once, so only the first row with that date is compared."""
     days = {(cell.line, cell.column): day for cell, day in dated}
     for index in (n for n, header in table.unread.items() if WEEKDAY_HEADER.fullmatch(header)):
@@ -66,11 +71,14 @@ def _wrong_weekday_cells(dated: Sequence[tuple[CellEntry, date]], table: Table) 
             if day is None or word.isdecimal() or f"{day:%A}".startswith(word.title()):
                 continue  # English names are tested first, which spares loading all languages.
             if (meant := weekdays_named(word)) and day.weekday() not in meant:
-                yield f"line {record.line} says {quoted(word)}, but {day} is a {day:%A}"
+                yield (
+                    record.line,
+                    f"line {record.line} says {quoted(word)}, but {day} is a {day:%A}",
+                )
 
 
-def _day_month_swap_warning(dated: Sequence[tuple[CellEntry, date]], codes: Codes) -> str:
-    """A warning if a spreadsheet seems to have swapped day and month; otherwise "".
+def _check_swaps(dated: Sequence[tuple[CellEntry, date]], codes: Codes, options: Reading) -> None:
+    """Doubt the dates if a spreadsheet seems to have swapped day and month.
 
     A spreadsheet that expects the day first misreads the American 5/3/2027 as 5 March. It can't
     read 5/31/2027, and leaves that as text. So *early* dates (days 1 to 12) get swapped and perhaps
@@ -79,7 +87,7 @@ def _day_month_swap_warning(dated: Sequence[tuple[CellEntry, date]], codes: Code
     early = [(cell, day) for cell, day in dated if _swapped(day) != day]
     late = [cell for cell, day in dated if day.day > 12]
     if not early or not late:
-        return ""  # monthly dates, for example, make sense either way
+        return  # monthly dates, for example, make sense either way
     days = [day for _, day in dated]
     restored = list(map(_swapped, days))
     disorder, if_restored = _count_out_of_order(days), _count_out_of_order(restored)
@@ -87,7 +95,6 @@ def _day_month_swap_warning(dated: Sequence[tuple[CellEntry, date]], codes: Code
     early_formats = {_date_separator(cell, codes) for cell, _ in early}
     if None not in late_formats and late_formats.isdisjoint(early_formats):
         evidence = f"only days above 12 are written like {quoted(late[0].text)}"
-        remedy = "write them alike"
         # The formats may also differ because two exports were joined at the 12th of a month. In
         # that case swapping would scatter the dates, so require that it doesn't.
         is_swapped = (if_restored, _total_gap_days(restored)) <= (disorder, _total_gap_days(days))
@@ -97,19 +104,20 @@ def _day_month_swap_warning(dated: Sequence[tuple[CellEntry, date]], codes: Code
             # The list is unsorted anyway, so trust the formats unless a swap makes it far worse.
             is_swapped = if_restored <= 2 * disorder
     else:
-        evidence, remedy = "swapping them back puts the dates in order", "sort them"
+        evidence = "swapping them back puts the dates in order"
         # A list sorted by the day of the month would look swapped too, but it has all late dates at
         # its end. So require that an early date follows a late one more than once.
         returns = sum(day.day > 12 >= following.day for day, following in pairwise(days))
         is_swapped = len(days) >= _MANY and returns > 1 and disorder > max(1, 4 * if_restored)
     if not is_swapped:
-        return ""
+        return
     cell, day = early[0]
-    return (
+    cause = (
         f"a spreadsheet may have swapped day and month in {len(early):,} of the {len(days):,} "
         f"different dates in column {cell.column}, because {evidence}: {day} on line {cell.line} "
-        f"may mean {_swapped(day)}; use the original file or, if the dates are right, {remedy}"
+        f"may mean {_swapped(day)}"
     )
+    _doubt(cause, "use the original file", [cell.line], options)
 
 
 def _date_separator(cell: CellEntry, codes: Codes) -> str | None:

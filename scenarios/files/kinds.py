@@ -144,6 +144,8 @@ def _row_to_step(
     plain |= {
         key: names.renamed(cells[key], options) for key in plain if _ID.match(cells[key].text)
     }
+    if plain.get("country") == "UK":
+        plain["country"] = "GB"
     if "amount" in cells:
         asset = str(cells["currency"].value) if "currency" in cells else ""
         is_metal = asset in options.metals and cells["amount"].value not in NIL
@@ -189,7 +191,7 @@ OPTIONS: Final = {
     "bids": (*_OF_AMOUNTS, "names"),
     "balances": (*_OF_AMOUNTS, "names"),
     "parties": (*_OF_AMOUNTS, "names"),
-    "steps": _OF_AMOUNTS,
+    "steps": (*_OF_AMOUNTS, "names"),
     "log": (*_OF_AMOUNTS, *_OF_LOGS),
     "calendar": (*OF_TABLES, "dates", "ends"),
     "latency": matrix.OPTIONS,

@@ -42,12 +42,12 @@ from scenarios.files.formats import split_number
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, cells_below, find
 from scenarios.files.headerless import bare_sheet, classify_cell
 from scenarios.files.options import OF_TABLES, OptionNeeded, Reading, SkippedLines
-from scenarios.files.quantities.title_units import doubt_titles
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.files.remedies import convert_records, skipping
 from scenarios.files.unused import check_unused_columns
 from scenarios.support.short_lists import join_capped
 from scenarios.syntax.raw import Raw
+from scenarios.tables.meanings import Meanings
 
 MAX_KEPT: Final = 50
 """If a file has more cities than this, only those that the scenario names are kept."""
@@ -115,7 +115,9 @@ def latencies(sheets: list[Sheet], options: Reading) -> Raw:
     if square is not None and len(squares) > 1:
         cause = f"{len(squares)} sheets have a matrix, and the option sheet selects none"
         cause += f'; the first is "{square.sheet.name}"'
-        options.doubt(cause, "to read that one", sheet=square.sheet.name)
+        options.doubt(
+            cause, "to read that one", since=Meanings.strict_files, sheet=square.sheet.name
+        )
     pairs = _from_square(square, options) if square is not None else _from_rows(sheets, options)
     heading = _detect_latency_kind(sheets)
     if heading and options.measured and heading != options.measured:
@@ -419,7 +421,7 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     check_unused_columns(parsed, (), options, used=others)
     corner = SheetRow(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
     unit = unit or _unit_in_notes((*parsed.remarks, corner))
-    doubt_titles(() if unit else parsed.remarks, "latency", options.warn)
+    _warn_of_titles(() if unit else parsed.remarks, options)
     column_cities = {words(name) for name in names.values()}
     row_cities: dict[str, str] = {}
     errors = []
@@ -446,6 +448,15 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
         return pairs
 
     return [pair for pairs in convert_records(parsed, pairs_of, options)[0] for pair in pairs]
+
+
+def _warn_of_titles(rows: tuple[SheetRow, ...], options: Reading) -> None:
+    """Warn that the titles ``rows``, if there are any, may give a unit in another language."""
+    if rows:
+        texts = join_capped((f'"{row.text[:80]}"' for row in rows), 4)
+        text = f"line {rows[0].line}: a title may give the unit of the latencies: {texts}; "
+        text += 'name the unit, like "us"; for milliseconds'
+        options.summary.advise(text, {"units": {"latency": "ms"}})
 
 
 def _drop_unmeasured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]:
@@ -499,7 +510,7 @@ def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
     """Read a table with one row per pair of cities as a list of {"from", "to", "ms"}."""
     parsed = table.read(find(sheets, _COLUMNS, options), _COLUMNS, options, size=SIZE)
     unit = parsed.units.get("latency") or _unit_in_notes(parsed.remarks)
-    doubt_titles(() if unit else parsed.remarks, "latency", options.warn)
+    _warn_of_titles(() if unit else parsed.remarks, options)
     options.summary.note(f'latencies are from "{parsed.headers.get("latency")}", in {unit or "ms"}')
 
     check_unused_columns(parsed, _COLUMNS, options)

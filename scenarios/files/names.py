@@ -19,11 +19,11 @@ from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.directory import Directory
 from scenarios.files.header import Column
 from scenarios.files.locales.cldr import Codes
-from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.options import MAX_ENTRIES, OptionNeeded, Reading
 from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.quantities.shared_signs import chosen_currency
 from scenarios.files.records import ERRORS, CellEntry, Table
-from scenarios.support.short_lists import MAX_LISTED, join_capped
+from scenarios.support.short_lists import join_capped
 from scenarios.syntax.toml_writer import to_inline_toml
 from scenarios.values.money import CURRENCIES
 
@@ -77,7 +77,7 @@ def _currencies_called(name: str, codes: Codes) -> tuple[str, ...]:
 
 
 def _check_ambiguous_sign(text: str, name: str, options: Reading) -> None:
-    """Warn or raise if a sign such as "$" fits several of the scenario's currencies. ``text`` is
+    """Doubt a sign such as "$" that fits several of the scenario's currencies. ``text`` is
     the cell, and ``name`` its translation by the option ``names``."""
     if currencies := _currencies_called(name, options.codes):
         chosen_currency(quoted(text), currencies, options, lambda code: {"names": {text: code}})
@@ -197,19 +197,15 @@ def resolve_or_add_firm(cell: CellEntry, options: Reading, created: list[str]) -
 
 
 def note_created_parties(what: str, ids: list[str], options: Reading) -> None:
-    """Add a note to a file's summary that lists the parties created for it, and warn of those
+    """Add a note to a file's summary that lists the parties created for it, and doubt those
     that may exist already."""
     named = ((options.directory.key_in_file(id_), id_) for id_ in ids)
     others = ((name, options.directory.namesake(id_)) for name, id_ in named)
     doubts = [(name, other) for name, other in others if other and name not in options.names]
-    for name, other in doubts[:MAX_LISTED]:
-        text = f"{quoted(name)} became a new party beside {other}; set names = "
-        options.summary.warn(
-            f"{text}{to_inline_toml({name: other})}, or map it to itself if it is new"
-        )
-    if rest := doubts[MAX_LISTED:]:
-        options.summary.warn(
-            f"more new parties resemble others: {join_capped(name for name, _ in rest)}"
-        )
+    if doubts:
+        pairs = join_capped(f"{quoted(name)} beside {other}" for name, other in doubts)
+        question = "map a name to itself if its party is new; if they are the same"
+        cause = f"a name would become a new party, but resembles another: {pairs}"
+        options.doubt(cause, question, names=dict(doubts[:MAX_ENTRIES]))
     if ids:
         options.summary.note(f"{what}: {join_capped(map(options.directory.shown, ids))}")

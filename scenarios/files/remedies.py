@@ -8,15 +8,20 @@ that skips them. ``Remedy.STATED`` marks an error whose message has a remedy alr
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from itertools import groupby
 from typing import Final, TypeVar
 
 from msgspec.structs import replace
 
 from scenarios.files.advice import Advice
-from scenarios.files.date_doubts import warn_of_suspect_dates
+from scenarios.files.date_doubts import check_dates
 from scenarios.files.decoding.sheets import FileError, Remedy
-from scenarios.files.options import FileTable, OptionNeeded, Reading, SkippedLines
+from scenarios.files.options import (
+    FileTable,
+    OptionNeeded,
+    Reading,
+    SkippedLines,
+    collapse_to_ranges,
+)
 from scenarios.files.records import Record, Table
 from scenarios.support.short_lists import join_capped
 
@@ -54,16 +59,6 @@ def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) ->
     if by_line:
         return OptionNeeded(text, error.line, error.column, skip=collapse_to_ranges(lines))
     return OptionNeeded(text, error.line, error.column, unreadable="skip")
-
-
-def collapse_to_ranges(lines: Sequence[int]) -> list[int | str]:
-    """Shorten ascending line numbers by replacing each long consecutive run with a range."""
-    entries: list[int | str] = []
-    # Consecutive line numbers have the same difference from their index.
-    for _, group in groupby(enumerate(lines), key=lambda pair: pair[1] - pair[0]):
-        run = [line for _, line in group]
-        entries += [f"{run[0]}-{run[-1]}"] if len(run) > MAX_SKIPPED else run
-    return entries
 
 
 def convert_records(
@@ -109,5 +104,5 @@ def convert_records(
         summary.rows = len(readable)
         text = f"rows skipped as unreadable: {len(lines):,} (line {join_capped(lines)})"
         summary.note(f"{text}; the first: {first.message}")
-    warn_of_suspect_dates(table, summary)  # may warn that dates were misread
+    check_dates(table, options)
     return values, replace(table, records=tuple(readable))

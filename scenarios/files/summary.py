@@ -6,7 +6,8 @@ remarks on what the reader assumed. There are three main kinds of remark:
 
 - A *note* is harmless, such as "a default was used". It appears only in the summary.
 - A *caution* may matter, such as "these holidays are estimated". It is also printed before a run.
-- A *warning* says that the file may have been misread. The run's closing line repeats it too.
+- A *warning* says that the file is unusual or, under an old schema, that it may have been misread.
+  The run's closing line repeats it too.
 """
 
 from __future__ import annotations
@@ -24,30 +25,6 @@ from scenarios.files.advice import Advice
 from scenarios.support.short_lists import join_capped
 
 
-class Proposal(msgspec.Struct, frozen=True):
-    """A doubt about a file, with options that would read the file differently.
-
-    For example, a header's "K" was read as thousands, but is also the sign of a currency. The
-    message has the form "CAUSE; CONDITION, add SETTING beside the file".
-
-    The loader first reads the file again with ``setting``, so that it never suggests options that
-    fail. If that trial fails, the user is warned of the cause without this suggestion.
-    """
-
-    cause: str
-    """The first part of the message, which says what looks wrong."""
-    condition: str
-    """The words that say when to use ``setting``: "if the column means something else"."""
-    setting: dict[str, Any]
-    """The suggested options, such as ``{"ignore": ["Remarks"]}``."""
-    is_hint: bool = False
-    """If true, the message is a note instead of a warning, and is dropped if the trial fails."""
-    alternative: tuple[str, dict[str, Any]] | None = None
-    """A second (condition, setting), for a user who wants the file read as it is. For repeated
-    rows, the main condition is "to leave them out", and this one is "to keep them". It is shown
-    without a trial."""
-
-
 class Shift(msgspec.Struct, frozen=True):
     """A suspicion that the times in a log were shifted by a needless conversion of time zones.
 
@@ -57,10 +34,11 @@ class Shift(msgspec.Struct, frozen=True):
 
     lines: set[int]
     """The numbers of the file's lines whose times were converted."""
-    text: str
-    """The warning. If there is a ``setting``, the advice to use it is appended to this text."""
+    cause: str
+    question: str
+    """The words that say when to use ``setting``."""
     setting: dict[str, Any]
-    """The options that would leave the times as written. Empty if no option does that; ``text``
+    """The options that would leave the times as written. Empty if no option does that; ``question``
     then tells the user to edit the file."""
 
 
@@ -85,8 +63,8 @@ class FileSummary(msgspec.Struct, kw_only=True):
     decimals: dict[str, int] = {}
     """Token -> its number of decimal places, which is needed to print its amounts."""
     warnings: list[str] = []
-    recommendations: list[str] = []
-    """Advice on the file. The loader prints it after this summary, and it counts as no warning."""
+    doubted: set[str] = set()
+    """The causes of the doubts that are among the warnings."""
     cautions: dict[str, tuple[date, ...]] = {}
     """The text of each caution -> the dates on which it matters. No dates means always."""
     run_warnings: list[str] = []
@@ -104,9 +82,6 @@ class FileSummary(msgspec.Struct, kw_only=True):
     """The line numbers of the rows that are hidden in the spreadsheet, but were read anyway."""
     hidden_totals: dict[str, int] = {}
     """The part of ``totals`` that comes from hidden rows."""
-    proposals: list[Proposal] = []
-    """The doubts whose suggested options still need a trial. The loader turns them into warnings or
-    notes, and empties this list."""
     shifts: list[Shift] = []
     """The suspicious conversions of time zones. An error about a converted time mentions them."""
     advice: Advice = msgspec.field(default_factory=Advice)
@@ -114,30 +89,18 @@ class FileSummary(msgspec.Struct, kw_only=True):
     remembers its suggestions, so that they don't contradict each other."""
 
     def advise(self, text: str, setting: dict[str, Any]) -> None:
-        """Add a warning that ends by suggesting the options ``setting``.
+        """Add a warning that ends by suggesting the options ``setting``, if there are any.
 
         ``text`` ends with a condition, such as "…; if that is the right sheet". The words that tell
         the user to add the options are appended to it.
         """
-        self.warn(text + self.advice.ending(text, setting))
+        self.warn(text + self.advice.ending(text, setting) if setting else text)
 
     def warn(self, text: str) -> None:
-        """Add a warning, unless it is there already.
-
-        Users' programs test the list ``Run.warnings``, which includes these warnings. A new warning
-        about a file that an earlier release accepted could break such a program. Use
-        ``recommend`` for such a remark.
-        """
+        """Add a warning, unless it is there already. If the file may have been misread, use
+        ``Reading.doubt`` instead."""
         if text not in self.warnings:
             self.warnings.append(text)
-
-    def recommend(self, text: str) -> None:
-        if text not in self.recommendations:
-            self.recommendations.append(text)
-
-    def propose(self, proposal: Proposal) -> None:
-        if proposal not in self.proposals:
-            self.proposals.append(proposal)
 
     def note(self, text: str) -> None:
         if text not in self.notes:

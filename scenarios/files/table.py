@@ -32,7 +32,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from scenarios.errors import did_you_mean, quoted
-from scenarios.files.absent_values import apply_nil_names, warn_of_unused_defaults
+from scenarios.files.absent_values import apply_nil_names, check_unused_defaults
 from scenarios.files.decoding.sheets import (
     MAX_ROWS,
     Cell,
@@ -49,9 +49,10 @@ from scenarios.files.formats import SIX_DIGITS, Dates, Numbers, infer_date_order
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
 from scenarios.files.options import REST, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import ERRORS, SECTION, CellEntry, Record, Table
-from scenarios.files.row_totals.double_counting import warn_of_double_counting
+from scenarios.files.row_totals.double_counting import check_double_counting
 from scenarios.files.row_totals.totals import Doubts, report_sum_row, without_totals
 from scenarios.support.short_lists import join_capped
+from scenarios.tables.meanings import Meanings
 
 MAX_REMARK: Final = 5_000
 """The maximum length of a title or note."""
@@ -131,23 +132,23 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     selected_lines = {record.line for record in records}
     _refuse_doubtful(selected_lines, damaged, doubts, hidden, options)
     _refuse_uncalculated(records, places, header)
-    # ``where`` has left out a possible total. Warn if that may be a total of the selected rows too.
+    # ``where`` has left out a possible total. Ask if that may be a total of the selected rows too.
     for record in table.records:
         if record.line in doubts.questions and record.line not in selected_lines:
-            doubts.warn_if_total_of_groups(record, where_columns, options)
+            doubts.check_total_of_groups(record, where_columns, options)
     # If the table has amounts that can be added up, look for rows that are counted twice. In a
     # table without known totals, ``report_sum_row`` first looks for a last or first row that is the
     # sum of the others. If it reports such a row, the general check isn't needed.
     if any(column.summed for column in columns):
         if has_totals or not report_sum_row(table, records, options):
-            warn_of_double_counting(table, totals, skipped, selected_lines, header, options)
-        if options.skip:
-            options.summary.note(f"left out by the options: line {join_capped(options.skip)}")
+            check_double_counting(table, totals, skipped, selected_lines, header, options)
+        if skip.entries:
+            options.summary.note(f"left out by the options: line {join_capped(skip.entries)}")
     options.summary.rows = len(records)
     if hidden:
         options.summary.hidden_lines = hidden & selected_lines
     table = _with_selection(table, records, header, size * MAX_AREA)
-    warn_of_unused_defaults(table, options)
+    check_unused_defaults(table, options)
     return table
 
 
@@ -340,7 +341,12 @@ def _filter_by_where(
             # the selection, ``doubt`` asks the user to confirm it (or warns, in old scenarios).
             if [cell in chosen for cell in cells] != [cell in chosen for cell in repeated]:
                 cause = f'empty cells of "{name}" are taken to repeat the cell above'
-                options.doubt(cause, 'if not, write "empty"; if so', blanks="repeat")
+                options.doubt(
+                    cause,
+                    'if not, write "empty"; if so',
+                    since=Meanings.strict_files,
+                    blanks="repeat",
+                )
             cells = repeated
         # A wanted value that no row has is probably misspelt. Report the first such value.
         present = set(map(filter_key, set(cells)))

@@ -7,7 +7,6 @@ of sheets, one for each separator that may split its lines.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final
 
 from msgspec.structs import replace
 
@@ -16,13 +15,9 @@ from scenarios.files.decoding.sheets import FileError, Remedy, Sheet
 from scenarios.files.headerless import classify_cell, with_header
 from scenarios.files.kinds import Content
 from scenarios.files.options import OptionNeeded, Reading
-from scenarios.files.remedies import collapse_to_ranges
 from scenarios.files.summary import FileSummary
 from scenarios.support.short_lists import join_capped
 from scenarios.syntax.toml_writer import to_inline_toml
-
-MAX_SUGGESTED: Final = 100
-"""A warning suggests the option ``skip`` only if that needs at most this many lines and ranges."""
 
 Reader = Callable[[list[Sheet], Reading], Content]
 """Finds one kind of table among some sheets, and converts it."""
@@ -40,12 +35,12 @@ def read_chosen_sheet(reader: Reader, sheets: list[Sheet], options: Reading) -> 
         content = reader(candidates, options)
         name = options.summary.sheet
         text = f"the hidden sheet {quoted(name)} is read, because no visible sheet has the expected"
-        options.summary.advise(f"{text} table; if that is the right sheet", {"sheet": name})
+        options.doubt(f"{text} table", "if that is the right sheet", sheet=name)
     else:
         content = _read_visible(reader, visible, hidden, options)
     if len(sheets) > 1 and options.summary.sheet:
         options.summary.notes.insert(0, f"sheet: {quoted(options.summary.sheet)}")
-    _warn_of_hidden_rows(options)
+    _check_hidden_rows(options)
     return content
 
 
@@ -125,8 +120,8 @@ def _read_visible(
     return content
 
 
-def _warn_of_hidden_rows(options: Reading) -> None:
-    """Warn of the records that a spreadsheet program doesn't show, with their number and value."""
+def _check_hidden_rows(options: Reading) -> None:
+    """Doubt the records that a spreadsheet program doesn't show, with their number and value."""
     summary = options.summary
     lines = sorted(summary.hidden_lines)
     if not lines:
@@ -134,10 +129,7 @@ def _warn_of_hidden_rows(options: Reading) -> None:
     text = f"hidden or filtered rows are read too: {len(lines):,} (line {join_capped(lines)})"
     if summary.hidden_totals:
         text += f", with a total of {summary.amounts(summary.hidden_totals)}"
-    text += "; to keep them without this warning, unhide them"
-    skip = collapse_to_ranges(lines)
-    if len(skip) > MAX_SUGGESTED:
-        text += "; to leave them out, delete them or select rows with the option where"
-    elif len(lines) < summary.rows:  # a table without any row would be refused
-        text += f"; to leave them out{summary.advice.ending(text, {'skip': skip})}"
-    summary.warn(text)
+    if len(lines) < summary.rows:
+        options.doubt_rows(text, lines)
+    else:  # a table without any row would be refused
+        options.doubt_reading(text, "use another sheet or file", lines)

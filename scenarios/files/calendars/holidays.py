@@ -53,6 +53,10 @@ _NAMES: Final = (
     r"|summary|(week ?)?days?( name| of( the)? week)?|month|year"
 )
 """The headers of columns that only name a holiday or repeat its date."""
+_FLAG: Final = re.compile(
+    r".{0,2}|yes|true|nein|non|não|nee|nej|nie|open|closed|.*(work|trad|business|werk|ouvr).*"
+)
+"""Matches a cell that says whether a day is a holiday."""
 
 
 def holidays(sheets: list[Sheet], options: Reading) -> Days:
@@ -73,7 +77,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     for name, index in chosen.items():
         wanted = options.where[name]
         regions.check_choice(name, [record.at(index) for record in records], wanted, options)
-        regions.warn_of_dropped_national(name, list(_dated(parsed, records, index)), options)
+        regions.check_dropped_national(name, list(_dated(parsed, records, index)), options)
         records = [record for record in records if regions.applies(record.at(index), wanted)]
     if not records:
         raise FileError("no holiday is left; choose another region in where", remedy=Remedy.STATED)
@@ -86,7 +90,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     if len(naming) == 1:  # A second such column may name regions.
         harmless.append(re.escape(words(naming[0])))
     for index in check_unused_columns(parsed, _COLUMNS, options, harmless="|".join(harmless)):
-        _warn_of_yes_no_column(parsed, index, options)
+        _check_yes_no_column(parsed, index, options)
 
     days_of = partial(_days_of, parsed=parsed, options=options)
     entries = convert_records(parsed, days_of, options, records)[0]
@@ -94,13 +98,13 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
     if options.ends is None and all(len(entry) > 1 for entry in entries):
         cause = "no holiday ends on its first day, and each end date is taken to be closed too"
         question = 'if it is, write "inclusive"; if it is the day after the holiday'
-        options.warn(cause, question, records[0].line, ends="exclusive")
+        options.doubt(cause, question, records[0].line, ends="exclusive")
     days = [day for entry in entries for day in entry]
     summary.note(extent(day for day, _ in days))
     for line, cause in closed_weeks(days, options):
         if str(line) not in options.lines:
             question = "list only holidays, or select them with where; if the market does close"
-            options.warn(cause, question, line, lines={str(line): "record"})
+            options.doubt(cause, question, line, lines={str(line): "record"})
     return days
 
 
@@ -140,20 +144,25 @@ def _names_holidays(parsed: Table, index: int) -> bool:
     return 4 * len(set(in_year)) >= 3 * len(list(groupby(in_year)))
 
 
-def _warn_of_yes_no_column(parsed: Table, index: int, options: Reading) -> None:
-    """Warn of an unused column with exactly two values, which may tell holidays from other days.
-    A column that only repeats the date's year, month or weekday gets no warning."""
+def _check_yes_no_column(parsed: Table, index: int, options: Reading) -> None:
+    """Doubt an unused column with exactly two values, which may tell holidays from other days.
+    A column that only repeats the date's year, month or weekday is harmless, and so is one
+    with the names of two holidays."""
     rows, header = list(_dated(parsed, list(parsed.records), index)), parsed.unread[index]
     values = sorted({cell.casefold() for cell, _ in rows})
     repeats_date = all(cell.title() in f"{day:%Y %B %b %A %a}".split() for cell, day in rows)
-    if len(values) == 2 < len(rows) and not repeats_date:
+    in_year = [(cell.casefold(), day.year) for cell, day in rows]
+    # A holiday's name occurs once a year, perhaps on consecutive rows.
+    are_names = len(set(in_year)) == len(list(groupby(in_year)))
+    are_names &= not any(map(_FLAG.fullmatch, values))
+    if len(values) == 2 < len(rows) and not (repeats_date or are_names):
         if WEEKDAY_HEADER.fullmatch(header) and all(map(weekdays_named, values)):
             return  # weekday names, which are checked against the dates elsewhere
         cause = f'every row closes the market, whether "{header}" is "{values[0]}" or "{values[1]}"'
         question = (
             f"select the holidays with where = {to_inline_toml({header: 'VALUE'})}; if all rows are"
         )
-        options.warn(cause, f"{question} holidays", parsed.records[0].line, ignore=[header])
+        options.doubt(cause, f"{question} holidays", parsed.records[0].line, ignore=[header])
 
 
 def closed_weeks(days: Days, options: Reading) -> Iterator[tuple[int, str]]:

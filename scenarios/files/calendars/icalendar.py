@@ -81,8 +81,8 @@ def read_icalendar_days(text: str, options: Reading) -> Days:
         event = next(candidate for candidate, _, start in events if start == line)
         if not _mentions_any(event, options.closed):
             question = "name the events that are no holidays in open; if the market does close"
-            options.warn(cause, question, line, closed=[_title(event)])
-    _warn_of_midnights(reader.midnights, options)
+            options.doubt(cause, question, line, closed=[_title(event)])
+    _check_midnights(reader.midnights, options)
     if reader.closing:
         summary.note(f"closed on: {first_few(map(to_inline_toml, reader.closing), MAX_TITLES)}")
     for why, names in reader.left_open.items():
@@ -91,14 +91,15 @@ def read_icalendar_days(text: str, options: Reading) -> Days:
     return days
 
 
-def _warn_of_midnights(midnights: dict[int, str], options: Reading) -> None:
+def _check_midnights(midnights: dict[int, str], options: Reading) -> None:
     if not midnights:
         return
     events = first_few(f"{event} (line {line})" for line, event in midnights.items())
-    text = "midnight UTC is still the day before in the market's time zone, so check the days on "
-    text += f"which these events close the market: {events}; to state an event's day, write its "
-    text += "start like DTSTART;VALUE=DATE:20271224"
-    options.summary.warn(text)
+    cause = "midnight UTC is still the day before in the market's time zone, so check the days on "
+    cause += f"which these events close the market: {events}"
+    options.doubt(
+        cause, "to state an event's day, write its start like DTSTART;VALUE=DATE:20271224"
+    )
 
 
 def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
@@ -276,7 +277,7 @@ class _Reader:
         timing = Timing(event, zones)
         for start, end, has_two_dates in timing.periods(replaced):
             days = _covered_days(start, end, line, partly=forced)
-            # Warn of midnight UTC only where it matters: not if the event covers business hours.
+            # Doubt midnight UTC only where it matters: not if the event covers business hours.
             if has_two_dates and (forced or start == end):
                 self.midnights.setdefault(line, f"{quoted(_title(event))} on {start.date()}")
             if days:
@@ -293,8 +294,8 @@ class _Reader:
                 )
         if len(closed_days) == before:
             return False
-        for readings in timing.disputed_rules():
-            self._options.summary.warn(f"line {line}: the event {quoted(_title(event))} {readings}")
+        for readings, edits in timing.disputed_rules():
+            self._options.doubt(f"the event {quoted(_title(event))} {readings}", edits, line)
         return True
 
     def check_properties(self) -> None:
@@ -320,13 +321,13 @@ class _Reader:
 
     def _properties(self) -> list[str]:
         """Return the names of the holidays' properties that the user hasn't ignored. If they exceed
-        ``MAX_PROPERTIES``, the rarest are dropped with a warning."""
+        ``MAX_PROPERTIES``, the user is asked to ignore the rarest."""
         uses = Counter(name for places in self._selected for name in places)
         names = [name for name in uses if not self._options.ignores(name)]
         cutoff = max(sorted(uses[name] for name in names)[:-MAX_PROPERTIES], default=0)
         if rare := [name for name in names if uses[name] <= cutoff]:
             text = "there are too many properties to ask what each means; these were not checked"
-            self._options.summary.warn(f"{text}: {first_few(rare)}")
+            self._options.doubt(f"{text}: {first_few(rare)}", "to leave them out", ignore=rare)
         return [name for name in names if uses[name] > cutoff]
 
     def _cell(self, places: dict[str, str], name: str) -> str:

@@ -147,8 +147,8 @@ class Timing:
             is_earlier = self._to_wall_clock(self._market, as_written).date() < as_written.date()
             yield Period(start, end, has_two_dates=is_earlier and _is_utc_midnight(as_written))
 
-    def disputed_rules(self) -> Iterator[str]:
-        """Yield a warning for each yearly rule that calendar programs read in two different ways.
+    def disputed_rules(self) -> Iterator[tuple[str, str]]:
+        """Yield (both readings, the edits for each) for each yearly rule that programs dispute.
 
         Such a rule leaves its month or weekday open. RFC 5545, section 3.3.10, takes the missing
         part from DTSTART. dateutil, and so chainsim, instead repeats the event in every month or on
@@ -171,11 +171,9 @@ class Timing:
                 continue
             text = rule.to_ical().decode()
             if self._rules_differ(rule, rule.from_ical(f"{text};{only}")):
-                yield (
-                    f"closes the market {ours}, but some calendar programs repeat it {theirs}; "
-                    f"for their reading, change its rule to RRULE:{text};{only} or, to keep "
-                    f"these dates, to RRULE:{text};{every}"
-                )
+                readings = f"closes the market {ours}, but some calendar programs repeat it "
+                edits = f"for their reading, change its rule to RRULE:{text};{only} or, to keep "
+                yield readings + theirs, f"{edits}these dates, to RRULE:{text};{every}"
 
     def _rules_differ(self, rule: Any, other: Any) -> bool:
         """Whether two rules give different dates; False if either is invalid or matches no day."""

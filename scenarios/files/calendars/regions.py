@@ -23,6 +23,7 @@ from scenarios.errors import did_you_mean
 from scenarios.files.decoding.sheets import FileError, Remedy, filter_key, words
 from scenarios.files.options import Reading
 from scenarios.support.short_lists import join_capped
+from scenarios.tables.meanings import Meanings
 
 _HEADER: Final = re.compile(
     r"\b(zon[ae]|r[eé]gi[oó]n|regione|state|count(y|ies|ry|ries)|[ck]anton|provinc(e|ia)|territor"
@@ -104,7 +105,7 @@ def check_choice(header: str, cells: Collection[str], wanted: str, options: Read
     )
 
 
-def warn_of_dropped_national(header: str, rows: list[tuple[str, date]], options: Reading) -> None:
+def check_dropped_national(header: str, rows: list[tuple[str, date]], options: Reading) -> None:
     """Warn if ``where`` drops both New Year's Day and Christmas. Their label, such as "Germany",
     then probably means the whole country and should be selected too."""
     wanted = options.where[header]
@@ -118,4 +119,6 @@ def warn_of_dropped_national(header: str, rows: list[tuple[str, date]], options:
             f'the holidays with {header} = "{feasts[0][0]}" are left out, such as {feasts[0][1]}'
         )
         question = f'if that is right, add ignore = ["{header}"]; if they apply everywhere'
-        options.doubt(cause, question, where={header: f"{wanted}|{feasts[0][0]}"})
+        options.doubt(
+            cause, question, since=Meanings.strict_files, where={header: f"{wanted}|{feasts[0][0]}"}
+        )

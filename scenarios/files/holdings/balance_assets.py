@@ -15,6 +15,7 @@ from scenarios.files.decoding.sheets import FileError, words
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import parse_scenario_notation
 from scenarios.files.records import SECTION, CellEntry, Record, Table
+from scenarios.tables.meanings import Meanings
 from scenarios.values.money import CURRENCIES
 
 _FACE_VALUE: Final = re.compile(r"\b(face|nominal\w*|par|nennwert|shares)\b")
@@ -109,7 +110,9 @@ class Assets:
             is_cash = CASH.search(words(header)) or has_unit
             if "amount" in self._options.columns and not (is_cash or "amount" in self._table.units):
                 cause = f'"{header}" names no asset, and is taken for {suggestions[-1]}'
-                self._options.doubt(cause, "if so", defaults={"asset": suggestions[-1]})
+                self._options.doubt(
+                    cause, "if so", since=Meanings.strict_files, defaults={"asset": suggestions[-1]}
+                )
             return
         text = f"{cause}; if such rows are {suggestions[0]}"
         raise OptionNeeded(text, record.line, defaults={"asset": suggestions[0]})

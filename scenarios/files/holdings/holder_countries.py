@@ -8,7 +8,7 @@ or the cell is a placeholder such as "N/A", the holder's country is unknown.
 
 Releases up to 0.14.0 ignored countries, and a file that they accepted must keep its result. So the
 column is not always detected by its header (see ``country_column``). If it is left unread, the
-import's summary tells the user which option reads it.
+user is asked whether to read it.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Collection
-from typing import Final
+from typing import Any, Final
 
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
 from scenarios.errors import quoted, typo_hint
@@ -75,7 +75,7 @@ def assign_countries(
     ``created`` has the parties that this file added, and ``is_export`` says that chainsim wrote the
     file. Raises ``FileError`` for an unknown country, or for a holder with two countries."""
     if "country" not in table.headers:
-        _advise_on_unread(table, options)
+        _check_unread(table, options)
     if not table.column("country"):
         return
     directory = options.directory
@@ -135,7 +135,7 @@ def _stated_countries(
         lines[holder] = cell.line
     if overruled:
         conflicts = join_capped(overruled.values())
-        options.summary.recommend(f"the scenario's countries override this file's: {conflicts}")
+        options.summary.warn(f"the scenario's countries override this file's: {conflicts}")
     return countries
 
 
@@ -152,41 +152,41 @@ def _codes_by_text(table: Table, options: Reading, *, is_export: bool) -> dict[s
         if cell.text in codes or cell.text in unknown:
             continue
         name = _country_text(cell, options)
-        if is_export and _EXPORTED_CODE.fullmatch(name):
+        if is_export and _EXPORTED_CODE.fullmatch(name) and name != "UK":
             # chainsim's own export has the ledger's codes, so "NA" can only mean Namibia.
             codes[cell.text] = name
         elif name.upper() == _NAMIBIA:
             codes[cell.text] = _NAMIBIA
-            if cell.line and cell.text not in options.names:
+            if cell.line and cell.text not in options.names and "NAD" not in options.codes:
                 cause = f"{quoted(name)} is read as Namibia"
                 question = 'if it means "not available", write "unknown"; if it is Namibia'
-                options.warn(cause, question, cell.line, names={name: "Namibia"})
+                options.doubt(cause, question, cell.line, names={cell.text: "Namibia"})
         elif is_placeholder(name) or name in (UNKNOWN_COUNTRY, "#N/A"):
             codes[cell.text] = UNKNOWN_COUNTRY
         elif code := country_code(name):
             codes[cell.text] = code
-            if is_punctuated_code(name):
+            if is_punctuated_code(name) and cell.text not in options.names:
                 guessed.append(cell)
         else:
             unknown[cell.text] = cell
     if unknown:
         raise _unknown_countries_error(list(unknown.values()), options)
     if guessed:
-        _advise_on_guesses(guessed, codes, options)
+        _doubt_guesses(guessed, codes, options)
     return codes
 
 
-def _advise_on_guesses(cells: list[CellEntry], codes: dict[str, str], options: Reading) -> None:
-    """Warn that ``cells`` were read as country codes by dropping punctuation, as "T.C." is "TC"."""
+def _doubt_guesses(cells: list[CellEntry], codes: dict[str, str], options: Reading) -> None:
+    """Doubt the ``cells`` that are codes only without their punctuation, as "T.C." is "TC"."""
     readings = []
     for cell in cells:
         code = codes[cell.text]
         country = f"{english_names()[code]} ({code})"
         place = f"line {cell.line}, column {cell.column}" if cell.line else "defaults.country"
         readings.append(f"{quoted(cell.text)} ({place}) is read as {country}")
-    text = f"{join_capped(readings, _MAX_COUNTRIES)}; to confirm that, or to put in another code"
-    setting = {"names": {cell.text: codes[cell.text] for cell in cells[:_MAX_COUNTRIES]}}
-    options.summary.recommend(text + options.summary.advice.ending(text, setting))
+    confirmed = {cell.text: codes[cell.text] for cell in cells[:_MAX_COUNTRIES]}
+    question = "put in another code or, to confirm that"
+    options.doubt(join_capped(readings, _MAX_COUNTRIES), question, names=confirmed)
 
 
 def _country_text(cell: CellEntry, options: Reading) -> str:
@@ -249,20 +249,22 @@ def _note_countries(first_lines: dict[str, int], options: Reading) -> None:
         )
 
 
-def _advise_on_unread(table: Table, options: Reading) -> None:
-    """Say how to read a column of countries that was left out."""
+def _check_unread(table: Table, options: Reading) -> None:
+    """Doubt a column of countries that was left out, unless the options name it as ignored."""
     headers = [header for header in table.unread.values() if words(header) in _HEADERS]
     if not headers or "country" in options.defaults:
         return
     header = headers[0]
-    text = f"the column {quoted(header)} is not read, so all new holders count as domestic "
-    text += "if the genesis has a country; to read it"
+    cause = f"the column {quoted(header)} is not read, so all new holders count as domestic "
+    cause += "if the genesis has a country"
+    setting: dict[str, Any]
     if _is_filter_column(header, options):
         # The row filter may refer to this header through `meanings`, so suggest another option.
         setting = {"columns": {"country": header}}
     else:
         setting = {"meanings": {header: "country"}}
     if options.ignores(header):  # the user's own choice deserves no warning
-        options.summary.note(text + options.summary.advice.ending(text, setting))
+        options.summary.note(f"{cause}; to read it{options.summary.advice.ending(cause, setting)}")
     else:
-        options.summary.advise(text, setting)
+        ignoring = options.summary.advice.ending(cause, {"ignore": [header]})
+        options.doubt(cause, f"if that is right{ignoring}; to read it", **setting)

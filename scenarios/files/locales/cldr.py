@@ -52,14 +52,6 @@ def home_locales(codes: Codes) -> list[Locale]:
     return [locale for code in sorted(codes) for locale in locales_of(code[:2])]
 
 
-def countries_of(codes: Codes) -> frozenset[str]:
-    """The codes of the countries that use these currencies; ``home_locales`` accepts them too."""
-    from babel.core import get_global
-
-    users = get_global("all_currencies")
-    return frozenset(country for code in codes for country in users.get(code, ()))
-
-
 def all_locales() -> list[Locale]:
     """The locales of every territory. Loading them takes about a second."""
     from babel.core import get_global
@@ -130,6 +122,22 @@ def compact_scales(codes: Codes) -> dict[str, set[int]]:
                         factor = int(size) // 10 ** (text.count("0") - 1)
                         scales.setdefault(letters, set()).add(factor)
     return scales
+
+
+@cache
+def currency_nouns(code: str) -> frozenset[str]:
+    """A currency's name without its country, in English and at home: "krona" and "kronor"."""
+    from babel import Locale
+    from babel.numbers import get_currency_name
+
+    locales = (Locale("en"), *home_locales(frozenset([code])))
+    # The noun ends the name in most languages, and begins it in the Romance ones.
+    romance = ("es", "fr", "it", "pt", "ro")
+    nouns = set()
+    for locale in locales:
+        place = 0 if locale.language in romance else -1
+        nouns |= {get_currency_name(code, count, locale).split()[place] for count in (1, 2)}
+    return frozenset(map(str.casefold, nouns))
 
 
 def is_currency_sign(text: str, codes: Codes) -> bool:

@@ -25,7 +25,7 @@ from scenarios.errors import quoted
 from scenarios.files.decoding.sheets import MAX_TEXT, FileError, Remedy
 from scenarios.files.formats import date_and_weekdays
 from scenarios.files.locales.moments import normalise_local_time
-from scenarios.files.logs.header_zones import header_zone, warn_of_unread_zone
+from scenarios.files.logs.header_zones import check_unread_zone, header_zone
 from scenarios.files.logs.log_deadlines import deadline_of
 from scenarios.files.logs.time_settings import (
     NotATime,
@@ -33,10 +33,10 @@ from scenarios.files.logs.time_settings import (
     UnknownZone,
     advised,
     with_colon_advice,
-    zone_shift_warning,
+    zone_shift,
 )
 from scenarios.files.logs.zones import abbreviated, is_out_of_season, offsets_on, region_of, zone_of
-from scenarios.files.options import OptionNeeded, Reading
+from scenarios.files.options import OptionNeeded, Reading, as_records
 from scenarios.files.records import CellEntry, Table
 from scenarios.files.summary import FileSummary
 from scenarios.market.genesis import USUAL_START
@@ -131,30 +131,32 @@ class ClockTimes:
         zone = self._first and self._first[0]
         return f"times are taken as written, in {zone}; timezone sets the market's" if zone else ""
 
-    def warn_of_shifts(self) -> None:
-        """Warn of the times that were shifted because their zone is out of season.
+    def check_shifts(self) -> None:
+        """Doubt the times that were shifted because their zone is out of season.
 
         The shift may be unwanted: many systems write one abbreviation all year, and mean local
         time.
         """
-        summary = self._options.summary
+        options = self._options
         for name, use in self._shifted.items():
             assert self._market is not None
-            shift = zone_shift_warning(name, use, self._table, self._market, self._is_readable_with)
-            summary.shifts.append(shift)
-            if shift.setting:
-                summary.advise(shift.text, shift.setting)
-            else:
-                summary.warn(shift.text)
+            first = use.cell.line or self._table.records[0].line  # it stands for all such lines
+            if not options.unconfirmed([first]):
+                continue
+            shift = zone_shift(name, use, self._table, self._market, self._is_readable_with)
+            options.summary.shifts.append(shift)
+            keeping = options.summary.advice.ending(shift.cause, {"lines": as_records([first])})
+            question = f"if that is right{keeping}; {shift.question}"
+            options.doubt(shift.cause, question, first, **shift.setting)
 
     def report_assumed_zones(self, *, has_dates: bool) -> None:
         """Tell the user which zone was assumed for bare cells, if the file hints at another one."""
         if self._market is None:
             return  # all times are taken as written
         if self._has_bare_times:
-            warn_of_unread_zone(self._table, "time", self._options, has_dates=has_dates)
+            check_unread_zone(self._table, "time", self._options, has_dates=has_dates)
         if self._market in self._bare_deadlines:
-            warn_of_unread_zone(self._table, "deadline", self._options, has_dates=has_dates)
+            check_unread_zone(self._table, "deadline", self._options, has_dates=has_dates)
         if not self._converted:
             return
         for zone, lines in self._bare_deadlines.items():
@@ -192,7 +194,8 @@ class ClockTimes:
         options.summary.note(f"{header} numbers the business days, from 1 for {days[0]}")
         if int(first.text) > 1 and not options.where:
             text = f"no row is on day 1, and day {first.text} is {days[int(first.text) - 1]}"
-            options.summary.warn(f"{text}; if {header} has days of the month, write whole dates")
+            correction = f"if {header} has days of the month, write whole dates"
+            options.doubt_reading(text, correction, [first.line or self._table.records[0].line])
         return days
 
     def moment(self, cell: CellEntry, day: date | None, zone_cell: CellEntry | None) -> Moment:

@@ -1,7 +1,7 @@
 """Reads the time zone from a column header of a user's transaction log, as in "Time (UTC)".
 
 A *log* is a table of payments or trades that a scenario imports. A zone in a header is applied only
-if it is unambiguous. Otherwise the user gets a warning that says how to state it.
+if it is unambiguous. Otherwise the user is asked to state it.
 """
 
 from __future__ import annotations
@@ -22,7 +22,6 @@ from scenarios.files.logs.zones import (
 )
 from scenarios.files.options import Reading
 from scenarios.files.records import Table
-from scenarios.files.summary import Proposal
 from scenarios.market.genesis import USUAL_START
 from scenarios.support.short_lists import join_capped
 
@@ -56,8 +55,8 @@ def header_zone(table: Table, key: str, market: tzinfo | None, year: int) -> tzi
     return None
 
 
-def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: bool) -> None:
-    """Warn if a header in which ``header_zone`` found no zone seems to name one, and suggest the
+def check_unread_zone(table: Table, key: str, options: Reading, *, has_dates: bool) -> None:
+    """Doubt a header that seems to name a zone that ``header_zone`` didn't find, and suggest the
     option that would apply it. ``has_dates`` says whether the log gives dates."""
     header = _DASH.sub("-", table.headers.get(key, ""))
     first_day = options.first_day or USUAL_START
@@ -69,12 +68,14 @@ def warn_of_unread_zone(table: Table, key: str, options: Reading, *, has_dates: 
         cause += f"zone ({join_capped(meanings)})"
         condition = f"to convert from {meanings[0]}"
         if key == "deadline":  # the option for a default zone would also shift the column of times
-            options.summary.warn(f"{cause}; {condition}, write that after each deadline")
+            correction = f"{condition}, write that after each deadline"
+            options.doubt_reading(cause, correction, [table.records[0].line])
             continue
         defaults = {"zone": meanings[0]}
         if not has_dates:
             defaults["date"] = str(first_day)
-        options.summary.propose(Proposal(cause, condition, {"defaults": defaults}))
+        question = f'for local times, write "{options.timezone}"; {condition}'
+        options.doubt(cause, question, defaults=defaults)
 
 
 def _possible_zones(name: str, header: str, year: int) -> list[str]:

@@ -7,7 +7,7 @@ price, and otherwise a delivery free of payment. ``log_columns.py`` describes th
 ``options`` holds the user's settings for the file, and collects notes in its ``summary``. If the
 file is ambiguous, ``OptionNeeded`` tells the user which option to add; its message ends in a clause
 such as "if it is clean", which the suggested option completes. ``options.doubt`` raises that error
-for a strictly read file, and otherwise only warns. The ``question_…`` functions may raise it too.
+or, under an old schema, only warns. The ``question_…`` functions may raise it too.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from scenarios.files.logs.log_columns import COLUMNS, SIDES, read_table
 from scenarios.files.logs.log_deadlines import deadline_of, hint_at_deadlines, refuse_bad_deadlines
 from scenarios.files.logs.log_parties import Sides, resolve_parties
 from scenarios.files.logs.log_priorities import priority_of, urgent_values
-from scenarios.files.logs.repeated_rows import warn_of_repeats
+from scenarios.files.logs.repeated_rows import check_repeats
 from scenarios.files.logs.statements import check_signs
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.amounts import money
@@ -41,6 +41,7 @@ from scenarios.files.remedies import convert_records
 from scenarios.files.row_totals.totals import refuse_rows_without_time
 from scenarios.files.unused import check_unused_columns, refuse_contradictions
 from scenarios.support.short_lists import join_capped
+from scenarios.tables.meanings import Meanings
 from scenarios.values.money import parse_amount
 
 
@@ -54,7 +55,7 @@ def log(sheets: list[Sheet], options: Reading) -> tuple[list[dict[str, Any]], Ta
     if options.rounding:
         rows, table = _without_zeros(rows, table, options)
     reader.summarise(rows)
-    warn_of_repeats(rows, table, options)
+    check_repeats(rows, table, options)
     hint_at_deadlines(table, options)
     ids = resolve_parties([row[side] for row in rows for side in SIDES], options)
     if ids:
@@ -131,7 +132,12 @@ class _Reader:
     def _report_unclear_price(self) -> None:
         if self._price_doubt:
             units = self._weights.for_securities("price", "clean per 100")
-            self._options.doubt(self._price_doubt, f"{PRICES}; for example", units=units)
+            self._options.doubt(
+                self._price_doubt,
+                f"{PRICES}; for example",
+                since=Meanings.strict_files,
+                units=units,
+            )
 
     def row(self, record: Record) -> dict[str, Any]:
         """Convert a record to a row of the workload. Raises ``FileError``."""
@@ -308,7 +314,7 @@ class _Reader:
         if not PERCENT.issuperset(words(beside).split()):
             cause = f'the unit "{beside}" beside a price is not understood'
             question = "remove it and state units.price or, to leave the row out"
-            options.doubt_unit(cause, question, cell.line, skip=[cell.line])
+            options.doubt(cause, question, cell.line, since=Meanings.strict_units, skip=[cell.line])
         if price <= 0:
             raise FileError("expected a price above zero", cell.line, cell.column)
         if factor is None:
@@ -317,7 +323,7 @@ class _Reader:
                 cause = "a price is far from 100, but is taken to be per 100 of face value"
                 question = f"{PRICES}; if it is per unit"
                 units = self._weights.for_securities("price", f"{kinds[0]} per unit")
-                options.doubt(cause, question, cell.line, units=units)
+                options.doubt(cause, question, cell.line, since=Meanings.strict_files, units=units)
         return {f"{kinds[0]}_price": price * (factor or 1)}
 
     def summarise(self, rows: list[dict[str, Any]]) -> None:
@@ -343,7 +349,7 @@ class _Reader:
             pick((str(row.get("date", "")), row["time"]) for row in rows) for pick in (min, max)
         )
         summary.note(f"from {' '.join(first).strip()} to {' '.join(last).strip()}")
-        self._times.warn_of_shifts()
+        self._times.check_shifts()
         self._times.report_assumed_zones(has_dates=all("date" in row for row in rows))
         if self._times.remark:
             summary.note(self._times.remark)

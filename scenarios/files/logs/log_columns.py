@@ -118,7 +118,7 @@ COLUMNS: Final = (
                            for how in ("id", "ref", "reference", "no", "number"))),
            required=False,
            description="The row's name in the results; by default its line number, but "
-                       "`log+WORKLOAD+ROW` on the ledger. Equal rows are all sent."),
+                       "`log+WORKLOAD+ROW` on the ledger. Equal rows without one are all sent."),
     Column("priority", (), required=False, meaning="marks urgent payments",
            description='Marks urgent queued payments: `meanings = { Prio = "urgent if High|1" '
                        '}`, or `"priority"` with the option `urgent = ["High", 1]`.'),

@@ -14,7 +14,6 @@ from scenarios.errors import quoted
 from scenarios.files.decoding.sheets import FileError, words
 from scenarios.files.options import IGNORE, OptionNeeded, Reading
 from scenarios.files.records import CellEntry, Record, Table, is_placeholder
-from scenarios.files.summary import Proposal
 
 _HEADER: Final = re.compile(r"deadline|expir|cut ?off|latest|reject time|valid (until|till|to)")
 _MAX_TRANSLATED: Final = 20
@@ -64,4 +63,6 @@ def hint_at_deadlines(table: Table, options: Reading) -> None:
         if _HEADER.search(words(header)):
             cause = f"hint: {quoted(header)} is not read, so no payment has a deadline"
             setting = {"meanings": {header: "deadline"}}
-            options.summary.propose(Proposal(cause, condition, setting, is_hint=True))
+            options.summary.note(
+                f"{cause}; {condition}{options.summary.advice.ending(cause, setting)}"
+            )

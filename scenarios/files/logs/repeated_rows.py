@@ -1,63 +1,51 @@
-"""Warns of duplicate rows in an imported payment log, as when two exports overlap.
+"""Doubts the duplicate rows in an imported payment log, as when two exports overlap.
 
-Two genuine payments can have the same time, parties and amount. So a single row counts as a
-duplicate only if its reference (the payment's id) is repeated too. Rows without references count
-only if so many in succession are repeated that it can't be chance.
+Two genuine payments can have the same time, parties and amount. So a row counts as a duplicate only
+if it has a reference (the payment's id), and that is repeated too.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from scenarios.files.options import Reading
-from scenarios.files.records import Table
-from scenarios.files.remedies import MAX_SKIPPED, collapse_to_ranges
-from scenarios.files.row_totals.copied_rows import Row, copied_runs
-from scenarios.files.summary import Proposal
+from scenarios.files.records import Table, is_placeholder
 from scenarios.support.short_lists import join_capped
+from scenarios.syntax.raw import Raw
 from scenarios.values.money import parse_amount
 
+_NO_REFERENCE: Final = re.compile(r"(?i)non?.?ref|not.?provided")
+"""Matches what SWIFT and ISO 20022 write in place of a missing reference."""
+_ID: Final = re.compile(r"\S*\d\S*")
 
-def warn_of_repeats(rows: Sequence[Row], table: Table, options: Reading) -> None:
-    """Add a warning about duplicates to the file's summary, with an option that skips them.
-    ``rows`` are the converted records of ``table``."""
-    summary = options.summary
+
+def check_repeats(rows: Sequence[Raw], table: Table, options: Reading) -> None:
+    """Doubt the rows that repeat an earlier one. ``rows`` are ``table``'s converted records."""
     repeats = list(_repeats(rows, table))
+    lines = set(options.unconfirmed(line for _, line, _ in repeats))
+    totals, pairs = Counter[str](), []
+    for row, line, first in repeats:
+        if line in lines:
+            value = parse_amount(row.get("amount") or row["quantity"], options.decimals)
+            totals[value.asset] += value.minor
+            pairs.append(f"line {line} repeats line {first}")
     cause = "rows that equal an earlier row, reference included, are sent again: "
-    referenced = {line for _, line, _ in repeats}
-    # Each repeat is (row, its line, the line of the original).
-    if copies := [copy for copy in copied_runs(rows, table, "from") if copy[1] not in referenced]:
-        repeats = sorted(repeats + copies, key=lambda repeat: repeat[1])
-        cause = "a run of rows repeats earlier rows, as if exports overlap, and is sent again: "
-    # The user can confirm a row as genuine, with the option ``lines = { N = "record" }``.
-    repeats = [repeat for repeat in repeats if options.lines.get(str(repeat[1])) != "record"]
-    if not repeats:
-        return
-    totals = Counter[str]()
-    for row, _, _ in repeats:
-        value = parse_amount(row.get("amount") or row["quantity"], options.decimals)
-        totals[value.asset] += value.minor
-    pairs = join_capped((f"line {line} repeats line {first}" for _, line, first in repeats), 3)
-    cause += f"{len(repeats):,}, worth {summary.amounts(totals)} ({pairs})"
-    lines = collapse_to_ranges(sorted({line for _, line, _ in repeats}))
-    if len(lines) > MAX_SKIPPED:
-        summary.warn(f"{cause}; delete the copies, or give each row its own reference")
-    elif len(repeats) > MAX_SKIPPED:  # too many for the option lines, which takes no range
-        condition = "give each row its own reference or, to leave them out"
-        summary.propose(Proposal(cause, condition, {"skip": lines}))
-    else:
-        keeping = "to keep them", {"lines": {str(line): "record" for _, line, _ in repeats}}
-        summary.propose(Proposal(cause, "to leave them out", {"skip": lines}, alternative=keeping))
+    cause += f"{len(pairs):,}, worth {options.summary.amounts(totals)} ({join_capped(pairs, 3)})"
+    options.doubt_rows(cause, lines)
 
 
-def _repeats(rows: Sequence[Row], table: Table) -> Iterator[tuple[Row, int, int]]:
+def _repeats(rows: Sequence[Raw], table: Table) -> Iterator[tuple[Raw, int, int]]:
     """Yield each repeated row with its line, and the line of the first such row."""
     references = _references(table)
     uses = Counter(references)
     first_lines: dict[object, int] = {}
     for row, record, reference in zip(rows, table.records, references, strict=True):
         if not reference or uses[reference] == 1:
+            continue
+        if is_placeholder(reference) or _NO_REFERENCE.fullmatch(reference):
             continue
         content = tuple((row | {"reference": reference}).items())
         first = first_lines.setdefault(content, record.line)
@@ -67,7 +55,7 @@ def _repeats(rows: Sequence[Row], table: Table) -> Iterator[tuple[Row, int, int]
 
 def _references(table: Table) -> list[str]:
     """Return each record's reference, or "". If the table has no column of references, use instead
-    any unused column that has a different value for each distinct row."""
+    any unused column that has a different id for each distinct row."""
     records = table.records
     if "reference" in table.headers:
         return [
@@ -77,6 +65,6 @@ def _references(table: Table) -> list[str]:
     distinct_rows = len({record.row for record in records}) if table.unread else 0
     for index in table.unread:
         cells = [record.at(index) for record in records]
-        if 1 < len(set(cells)) == distinct_rows:
+        if 1 < len(set(cells)) == distinct_rows and all(map(_ID.fullmatch, cells)):
             return cells
     return [""] * len(records)

@@ -94,23 +94,23 @@ class OutOfSeason(Struct, frozen=True):
     lines: set[int]
 
 
-def zone_shift_warning(
+def zone_shift(
     name: str,
     use: OutOfSeason,
     table: Table,
     market: tzinfo,
     works: Callable[[dict[str, Any]], bool],
 ) -> Shift:
-    """Build the warning for times whose zone ``name`` is out of season, such as CET in July. They
+    """Build the doubt about times whose zone ``name`` is out of season, such as CET in July. They
     were converted, but the author may have meant local time. So suggest a setting that reads them
     unconverted."""
     cause = f"{market} does not keep {quoted(name)} on {use.day}, so such times are converted "
     cause += f"from {use.zone}, and times without a zone are not"
     for condition, setting in _zone_settings(name, use.day.year, use.cell.column, table, market):
         if works(setting):
-            return Shift(use.lines, f"{cause}; {condition}", setting)
+            return Shift(use.lines, cause, condition, setting)
     remedy = f"if they are local times, write {market} in place of {quoted(name)}"
-    return Shift(use.lines, f"{cause}; {remedy}", {})
+    return Shift(use.lines, cause, remedy, {})
 
 
 def _layout_settings(text: str) -> Settings:

@@ -15,8 +15,8 @@ currency, and the first that names a scale gives the scale:
 6. The cell's number format in a workbook.
 
 If the unit is ambiguous, the user is asked to set the option ``units``. ``OptionNeeded`` is an
-error that asks so, and suggests a value. ``options.doubt`` and ``options.doubt_unit`` raise that
-error for scenarios in a recent format, and only warn for older scenarios.
+error that asks so, and suggests a value. ``options.doubt`` raises that error or, under an old
+schema, only warns.
 """
 
 from __future__ import annotations
@@ -47,15 +47,16 @@ from scenarios.files.quantities.money_words import (
     with_codes,
 )
 from scenarios.files.quantities.shared_signs import (
+    check_one_letter_sign,
     currency_of_amount,
     foreign_currency,
     has_ambiguous_scale,
     header_currency,
     report_scale_or_sign,
-    warn_of_one_letter_sign,
 )
-from scenarios.files.quantities.title_units import title_currency, title_scale
+from scenarios.files.quantities.title_units import check_currency_names, title_currency, title_scale
 from scenarios.files.records import CellEntry, Record, Table
+from scenarios.tables.meanings import Meanings
 from scenarios.values.money import CURRENCIES
 
 _NO_UNIT: Final = MoneyUnit()
@@ -91,6 +92,7 @@ def asset_and_scale(
     if is_plain_number and (cached := table.settled.get((key, asset, default))):
         return cached
 
+    label = options.names.get(label, label)  # the user may explain a sign: { "$" = "USD" }
     # Collect the units that the cell, the unit column, the option and the header state.
     sources = [_cell_unit(table, cell, key, label, options), _row_unit(table, record)]
     sources += _column_units(table, key, options, is_divided=bool(DIVISION.search(cell.format)))
@@ -139,14 +141,17 @@ def asset_and_scale(
         expected = (row_currency,) if row_currency else candidates
         candidates = header_currency(table, key, expected, asset, options)
 
+    if not (candidates or row_currency or ignores_titles):
+        check_currency_names(table, key, usual, options)
+
     # Choose the asset: the row's own, or else one of the candidates, or else the default currency.
     chosen = asset or usual
     if candidates and not asset:
         chosen = currency_of_amount(candidates, label, key, default, options)
     currency = row_currency or chosen
-    # Warn if the header ends in a letter that may be a currency sign, as in "Amount (K)".
+    # The header may end in a letter that is a currency sign, as in "Amount (K)".
     if not stated:
-        warn_of_one_letter_sign(table, key, currency, options)
+        check_one_letter_sign(table, key, "" if row_currency else currency, options)
     # The scale's abbreviation may mean something else in the currency's country.
     if scale:
         scale = _local_scale(table, key, row_label, currency, sources, options) or scale
@@ -171,7 +176,8 @@ def _cell_unit(table: Table, cell: CellEntry, key: str, label: str, options: Rea
     if can_overrule and (is_sign_or_scale or not is_unit(label)):
         return _NO_UNIT
     if is_sign_or_scale:
-        report_scale_or_sign(label, "after an amount", key, options)
+        is_mixed = len(table.marks(key)) > 1
+        report_scale_or_sign(label, "after an amount", key, options, is_mixed=is_mixed)
     try:
         return unit_of(with_codes(label, table.codes), table.codes)
     except ValueError as error:
@@ -207,7 +213,12 @@ def _stored_scale(
     if division is None:
         if stated is None and in_format and "cr" in words(cell.format).split():
             cause = 'the number format shows "Cr", which is taken for crores'
-            options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
+            options.doubt(
+                cause,
+                'for credits write "ones"; if so',
+                since=Meanings.strict_files,
+                units={key: "crore"},
+            )
         return in_format if stated is None else stated
     # The file states no scale, or its scale just describes the division.
     if stated in (None, 1) or {stated, in_format or stated} == {1000 ** len(division[1])}:
@@ -216,7 +227,7 @@ def _stored_scale(
     # The scales disagree: say, the title says "in millions", but the format divides by 1,000.
     cause = "a number format divides the amounts, so the stated scale may not be that of the cells"
     question = f'if the stored {cell.value} has no scale (else name it, like "thousand")'
-    options.doubt(cause, question, cell.line, units={key: "ones"})
+    options.doubt(cause, question, cell.line, since=Meanings.strict_files, units={key: "ones"})
     return stated
 
 
@@ -234,7 +245,13 @@ def _credit_or_crore(
     # Capitals or two decimals, as in "500.00 CR", look like a bank statement, so don't guess.
     if re.search(r"CR|[.,]\d\d(?!\d)", str(cell.value)):
         raise OptionNeeded(f"{cause}; {question}", cell.line, cell.column, units={key: "ones"})
-    options.doubt(f"{cause}, and is taken for crores", "if so", cell.line, units={key: "crore"})
+    options.doubt(
+        f"{cause}, and is taken for crores",
+        "if so",
+        cell.line,
+        since=Meanings.strict_files,
+        units={key: "crore"},
+    )
     return sources[_CELL]
 
 
@@ -264,11 +281,10 @@ def _local_scale(
         cause = (
             f'"{local.abbreviation}" is read as in English, but locally means a {word} {currency}'
         )
-        # Chile's "M$" means thousands of pesos, and can be an error. Any other abbreviation only
-        # gets a warning, because files that are written in English use it in the English sense.
-        report = options.doubt_unit if local == CHILEAN_THOUSANDS else options.warn
-        question = "name the scale; for the local one"
-        report(cause, question, table.records[0].line, units={key: f"{currency} {word}"})
+        question = 'name the scale, like "million"; for the local one'
+        since = Meanings.strict_units if local == CHILEAN_THOUSANDS else Meanings.doubtless_files
+        remedy = {key: f"{currency} {word}"}
+        options.doubt(cause, question, table.records[0].line, since=since, units=remedy)
     return None
 
 
@@ -315,13 +331,19 @@ def _format_unit(
             raise OptionNeeded(
                 f"{cause}; {question}", cell.line, cell.column, units=remedy
             ) from None
-        options.doubt_unit(cause, question, cell.line, units=remedy)
+        options.doubt(cause, question, cell.line, since=Meanings.strict_units, units=remedy)
         return _NO_UNIT
     # The format is understood. Accept it unless its currency contradicts the rest of the file.
     if not (stated and shown.currency) or {*stated} & {*shown.currency}:
         return shown
     cause = f"amounts in {stated[0]} are formatted as {shown.currency[0]}"
-    options.doubt(cause, "if the format is wrong", cell.line, units={key: "units"})
+    options.doubt(
+        cause,
+        "if the format is wrong",
+        cell.line,
+        since=Meanings.strict_files,
+        units={key: "units"},
+    )
     return _NO_UNIT
 
 
@@ -394,7 +416,12 @@ def _column_units(table: Table, key: str, options: Reading, *, is_divided: bool)
     if key not in options.units:
         if is_credit:
             cause = f'"{header}" may mean crores or credits, and is taken for crores'
-            options.doubt(cause, 'for credits write "ones"; if so', units={key: "crore"})
+            options.doubt(
+                cause,
+                'for credits write "ones"; if so',
+                since=Meanings.strict_files,
+                units={key: "crore"},
+            )
         if not is_clear:
             text = f'the unit in "{header}" is unclear; name the scale: "thousand", "million", '
             text += '"billion", or "ones" if there is none'
@@ -432,7 +459,8 @@ def _column_units(table: Table, key: str, options: Reading, *, is_divided: bool)
     # The option gives only a currency, but the header's unknown word may be a scale.
     if not is_clear and stated.currency and stated.scale is None and in_header.scale is None:
         cause = f'the unit in "{header}" is unclear, and units.{key} names no scale'
-        options.summary.warn(f'{cause}; add "thousand", "million", "billion" or "ones" to it')
+        choices = 'add "thousand", "million" or "billion" to it or, if there is no scale'
+        options.doubt(cause, choices, units={key: f"{options.units[key]} ones"})
     return [stated, in_header]
 
 

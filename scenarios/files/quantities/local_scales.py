@@ -1,7 +1,7 @@
 """Recognises abbreviations of scales (thousand, million, …) whose local meaning is not the English.
 
 "Rp 5 M" is five billion rupiah, and not five million. The readers of amounts use this module to
-warn of such texts. The local words come from the CLDR, Unicode's database of locales.
+doubt such texts. The local words come from the CLDR, Unicode's database of locales.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from scenarios.files.decoding.sheets import words
-from scenarios.files.locales.cldr import Codes, compact_scales, countries_of, currency_signs
+from scenarios.files.locales.cldr import Codes, compact_scales, currency_signs
 from scenarios.files.quantities.money_words import CURRENCY_WORDS, SCALES
 from scenarios.values.money import CURRENCIES
 
@@ -25,8 +25,18 @@ class LocalMeaning(NamedTuple):
 
 CHILEAN_THOUSANDS: Final = LocalMeaning("M$", 1000)
 """Chile writes M$ for thousands of pesos and MM$ for millions, which the CLDR doesn't record."""
-_LARGE_MARKETS: Final = frozenset(("BR", "DE", "ES", "FR", "ID", "IT", "NL", "PL", "SE", "TR"))
-"""The countries whose words for scales are recognised in titles, whatever the currencies are."""
+_SCALE_WORD: Final = re.compile(
+    r"(ma)?[mb]il(l?[ijhy]+[aeoóõ]\w*|l[oóa][nr]\w*)|mil(|es|ers?|le|a|s)|migliaia|mi[ilo]|mijë"
+    r"|tausend\w*|tus[ei]n\w*|þúsund\w*|tuha[nt]\w*|duizend\w*|tys(i\w*)?|tis(íc\w*)?|ezer\w*"
+    r"|hiljad\w*|ribu(an)?|juta(an)?|(ma)?elfu|libo\w*|trieu|nghin|tsd|mln|mld|mrd"
+    r"|[kmt](kr|eur|usd|gbp|chf|sek|nok|dkk|pln|czk)"
+)
+"""Matches the words for thousands, millions and billions in Latin letters, with their endings. A
+title in another alphabet is doubted anyway."""
+_SCALE_PHRASE: Final = re.compile(
+    r"(?i)(?<!\d)(?<!\d[ ,.':])000(?!\d)|[/*]\s?1[ ,.']?000|\b1:1000|\b10\^\d|\bbin( tl| try|$)"
+)
+"""Matches a scale in digits, as in "'000,000" or "1:1000", and Turkish "bin" unless in a name."""
 
 
 @lru_cache(maxsize=256)
@@ -49,11 +59,9 @@ def local_scale_meaning(text: str, code: str) -> LocalMeaning | None:
 
 
 def names_scale(title: str, codes: Codes) -> bool:
-    """Whether a title seems to name a scale in a local language, or that of a large market."""
-    local = compact_scales(countries_of(codes) | _LARGE_MARKETS)
-    # Match by stem, because titles inflect the words: "mil" becomes "milhares". Short words are too
-    # ambiguous to serve as stems.
-    stems = ("mil", "migl", *({word[:4] for word in local if len(word) > 4} - {"bill", "bili"}))
-    return any(
-        word.startswith(stems) or (len(word) > 2 and word in local) for word in words(title).split()
+    """Whether a title seems to name a scale, in the language of a currency's country or another."""
+    local = compact_scales(codes)
+    return bool(_SCALE_PHRASE.search(title)) or any(
+        _SCALE_WORD.fullmatch(word) or (len(word) > 2 and word in local)
+        for word in words(title).split()
     )

@@ -1,8 +1,8 @@
 """Chooses the currency for a sign in a data file that several currencies use, such as $ or kr.
 
 These currencies are the sign's *users*. A sign means the currency that the file states, or else the
-scenario's only one with that sign. In other cases the user is warned or asked, and is shown the
-option that settles the matter. ``OptionNeeded`` asks, and a ``Proposal`` only warns.
+scenario's only one with that sign. In other cases the user is asked, and is shown the option that
+settles the matter.
 
 Throughout, ``key`` names a column's field, such as "amount". The option ``units`` states a field's
 currency and scale (multiplier), as in "SEK million", or "SEK ones" for no scale.
@@ -28,7 +28,7 @@ from scenarios.files.quantities.money_words import (
     unit_of,
 )
 from scenarios.files.records import Table
-from scenarios.files.summary import Proposal
+from scenarios.tables.meanings import Meanings
 
 _LAST_LETTER: Final = re.compile(r"[\s(\[]([A-Z]\$?)\.?[)\]]?$")
 
@@ -38,7 +38,7 @@ def chosen_currency(
 ) -> str:
     """Pick the one of a sign's ``users`` that the scenario has; if it has none, the first user.
 
-    If the scenario has several, prefer a widespread one (``USUAL_CURRENCIES``) and warn, or else
+    If the scenario has several, doubt a widespread one (``USUAL_CURRENCIES``), or else
     raise ``OptionNeeded``. ``sign`` describes the sign for these messages, and ``setting(code)``
     returns the file options with which the user would select the currency ``code``.
     """
@@ -52,8 +52,7 @@ def chosen_currency(
         raise OptionNeeded(text, **setting(fitting[0]))
     fitting.remove(usual)
     cause = f"{sign} is read as {usual}, but may also mean {' or '.join(fitting)}"
-    condition = f"state the currency; for {fitting[0]}"
-    options.summary.propose(Proposal(cause, condition, setting(fitting[0])))
+    options.doubt(cause, f"state the currency; for {fitting[0]}", **setting(fitting[0]))
     return usual
 
 
@@ -79,7 +78,7 @@ def header_currency(
     """Narrow down a column's possible currencies by a sign in its header, such as "kr".
 
     ``stated`` are the currencies that the file or options name elsewhere, and ``asset`` is the
-    row's currency. If the sign contradicts them, the user is warned or asked.
+    row's currency. If the sign contradicts them, the user is asked.
     """
     header = table.headers.get(key, "")
     sign, users = local_sign(header, table.codes)
@@ -91,14 +90,14 @@ def header_currency(
         cause += f"but not of {(stated or (options.currencies[''],))[0]}"
         question = "add the right code to genesis.currencies, and name it with the scale, "
         question += f'like "{users[0]} ones"'
-        options.doubt(cause, question, units={key: OPEN})
+        options.doubt(cause, question, since=Meanings.strict_files, units={key: OPEN})
     return fitting or stated
 
 
 def foreign_currency(
     table: Table, key: str, beside: str, places: list[MoneyUnit], options: Reading
 ) -> str:
-    """Detect a cell in a foreign currency, and return that currency with a warning; otherwise "".
+    """Detect a cell in a foreign currency, and return that currency with a doubt; otherwise "".
 
     In a column of pesos whose other cells have no sign, "$ 5" probably means dollars, although
     pesos use that sign too. ``places`` has the unit that the cell states, and then those that its
@@ -111,14 +110,19 @@ def foreign_currency(
     code = next((code for code in usual if code in options.currencies), "")
     if not code or len(stated) != 1 or stated[0] in usual or stated[0] not in places[0].currency:
         return ""
-    text = f"{quoted(beside)} is read as {code}, because other amounts have no sign, but may also "
-    options.summary.warn(f"{text}mean {stated[0]}; write the currency's code in those cells")
+    cause = f"{quoted(beside)} is read as {code}, because other amounts have no sign, but may also "
+    options.doubt(
+        f"{cause}mean {stated[0]}", f"name the currency; for {code}", names={beside: code}
+    )
     return code
 
 
-def warn_of_one_letter_sign(table: Table, key: str, assumed: str, options: Reading) -> None:
-    """Warn if a header ends in a sign of one letter that was not read as its currency, as in
-    "Monto Q" or "Amount (K)". Such a letter has too many meanings to decide the currency."""
+def check_one_letter_sign(table: Table, key: str, assumed: str, options: Reading) -> None:
+    """Doubt a header that ends in a sign of one letter that was not read as its currency, as in
+    "Monto Q" or "Amount (K)". Such a letter has too many meanings to decide the currency.
+
+    ``assumed`` is the currency that was chosen instead; "" if the row names its own.
+    """
     header = table.headers.get(key, "")
     ending = _LAST_LETTER.search(header)
     if ending is None:
@@ -130,11 +134,11 @@ def warn_of_one_letter_sign(table: Table, key: str, assumed: str, options: Readi
     stated = options.units.get(key, "")
     if sign.lower() in SCALES and not stated:
         report_scale_or_sign(sign, f"in {quoted(header)}", key, options)
-    elif assumed not in users:
+    elif assumed and assumed not in users:
         cause = f"the amounts under {quoted(header)} are read as {assumed}, but {quoted(sign)} is"
         cause += f" the sign of {users[0]}"
         unit = f"{stated} {users[0]}".strip()
-        options.summary.propose(Proposal(cause, "if it means that", {"units": {key: unit}}))
+        options.doubt(cause, f"name the currency; for {users[0]}", units={key: unit})
 
 
 def has_ambiguous_scale(header: str, codes: Codes) -> bool:
@@ -145,21 +149,24 @@ def has_ambiguous_scale(header: str, codes: Codes) -> bool:
     return any(local_scale_meaning(header, code) for code in codes)
 
 
-def report_scale_or_sign(letter: str, place: str, key: str, options: Reading) -> None:
-    """Warn or ask about a letter such as "K" that is both a scale and a currency's sign. ``place``
-    says where it stands, for the message."""
+def report_scale_or_sign(
+    letter: str, place: str, key: str, options: Reading, *, is_mixed: bool = False
+) -> None:
+    """Doubt a letter such as "K" that is both a scale and a currency's sign. ``place`` says where
+    it stands, for the message. ``is_mixed`` says that only some cells of the column have it."""
     code = min(code for code in options.codes if letter in currency_signs(code))
-    remedy = {key: f"{code} ones"}
-    if options.has_strict_signs and key not in options.units:
-        scaled = f'for the scale write "{code} {scale_word(SCALES[letter.lower()])}"'
-        cause = f"{quoted(letter)} {place} may be a scale or the sign of {code}"
-        raise OptionNeeded(f"{cause}; {scaled}; for the sign", units=remedy)
+    scale = scale_word(SCALES[letter.lower()])
+    remedy: dict[str, Any] = {"names": {letter: code}}
+    if not is_mixed:
+        scale, remedy = f"{code} {scale}", {"units": {key: f"{code} ones"}}
     cause = f"{quoted(letter)} {place} is read as a scale, but is also the sign of {code}"
-    options.summary.propose(Proposal(cause, "if it means that", {"units": remedy}))
+    question = f'for the scale write "{scale}"; for the sign'
+    since = Meanings.doubtless_files if key in options.units else Meanings.explicit_amounts
+    options.doubt(cause, question, since=since, **remedy)
 
 
 def doubt_column_sign(header: str, unit: str, asset: str, options: Reading) -> None:
-    """Warn or ask if a column was taken to hold the currency ``asset``, but the sign in its header
+    """Ask if a column was taken to hold the currency ``asset``, but the sign in its header
     (``unit``) also fits another of the scenario's currencies."""
     users = unit_of(unit, options.codes).currency if is_unit(unit) else ()
     if asset in users:

@@ -1,22 +1,22 @@
 """Applies the scale and the currency in a table's titles and notes to a column of amounts.
 
-For example, the title "Payments, in millions of USD" scales all amounts below it. A title may say
-that in a language that chainsim doesn't know. So a file with a title but no known scale gets a
-warning until the user sets the option ``units``.
+For example, the title "Payments, in millions of USD" scales all amounts below it. A title that
+seems to name a scale in another language is doubted until the user sets the option ``units``. Any
+other title, such as "Daily report", has no effect.
 
-``key`` is the column, such as "amount". ``OptionNeeded``, ``options.doubt_unit`` and
-``options.warn`` ask the user about an unclear title, and suggest a value for ``units``.
+``key`` is the column, such as "amount".
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import lru_cache
 from typing import Final
 
+from nodes.ledger.rules import Rule
 from scenarios.files.decoding.sheets import FileError, Remedy, SheetRow, words
-from scenarios.files.locales.cldr import Codes, compact_scales, is_currency_sign
+from scenarios.files.locales.cldr import Codes, compact_scales, currency_nouns, is_currency_sign
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.quantities.local_scales import names_scale
 from scenarios.files.quantities.money_words import (
@@ -30,6 +30,7 @@ from scenarios.files.quantities.money_words import (
 from scenarios.files.quantities.shared_signs import report_scale_or_sign
 from scenarios.files.records import Table
 from scenarios.support.short_lists import join_capped
+from scenarios.tables.meanings import Meanings
 
 _OTHER_COLUMN: Final = {"amount": "quantity", "quantity": "amount"}
 
@@ -49,17 +50,13 @@ def title_scale(table: Table, key: str, options: Reading) -> int | None:
         if in_titles.unclear:
             raise OptionNeeded(f"{cause}; {question}", row.line, units=remedy)
         cause += ", but the word or number before its scale is not applied"
-        options.warn(cause, f"to {question}", row.line, units=remedy)
+        options.doubt(cause, f"to {question}", row.line, units=remedy)
     # No scale was found (``rows`` is empty). Report the titles that might still state one.
     if (row := in_titles.unreadable) and not rows:
-        doubt_titles([row], key, options.doubt_unit if options.has_strict_units else options.warn)
-    elif not rows and key in options.units:  # the option names only a currency
-        scaled = [remark for remark in table.remarks if names_scale(remark.text, table.codes)]
-        doubt_titles(scaled, key, options.warn)
+        _doubt_titles([row], key, options, since=Meanings.strict_units)
     elif not rows:
-        doubt_titles(
-            [remark for remark in table.remarks if not is_unit(remark.text)], key, options.warn
-        )
+        scaled = [remark for remark in table.remarks if names_scale(remark.text, table.codes)]
+        _doubt_titles(scaled, key, options, since=Meanings.doubtless_files)
     # A word such as "K" may be a currency sign instead of a scale.
     if rows and not in_titles.currencies:
         for word in re.findall(r"\w+", rows[0].text):
@@ -70,7 +67,9 @@ def title_scale(table: Table, key: str, options: Reading) -> int | None:
     if rows and other and _refers_only_to(rows[0].text, other, header):
         cause = f'the scale in "{rows[0].text[:80]}" is also applied to "{header}"'
         question = 'name that column\'s scale, like "million"; if it has none'
-        options.doubt_unit(cause, question, rows[0].line, units={key: "ones"})
+        options.doubt(
+            cause, question, rows[0].line, since=Meanings.strict_units, units={key: "ones"}
+        )
     return next(iter(in_titles.scales), None)
 
 
@@ -81,17 +80,16 @@ def _local_scale(title: str, codes: Codes) -> str:
     return scale_word(scales.pop()) if len(scales) == 1 else "million"
 
 
-def doubt_titles(rows: Sequence[SheetRow], key: str, report: Callable[..., None]) -> None:
-    """Tell the user, through ``report``, that the titles ``rows`` were not understood and might
-    give a scale for the column ``key``. Does nothing if there are no such titles."""
+def _doubt_titles(rows: Sequence[SheetRow], key: str, options: Reading, *, since: Rule) -> None:
+    """Doubt the titles ``rows``, if any, which may give a scale for the column ``key``."""
     if rows:
         texts = join_capped((f'"{row.text[:80]}"' for row in rows), 4)
         verb = "are" if len(rows) > 1 else "is"
         cause = f"{texts} {verb} not understood, and may give a scale for units.{key}"
-        example, usual = ("us", "ms") if key == "latency" else ("million", "ones")
-        example = next(filter(is_unit, (suggested_scale(row.text, "") for row in rows)), example)
+        example = next(filter(is_unit, (suggested_scale(row.text, "") for row in rows)), "million")
         question = f'name the scale, like "{example}"; if there is none'
-        report(cause, question, rows[0].line, units={key: usual})
+        remedy = {key: f"{options.units.get(key, '')} ones".strip()}
+        options.doubt(cause, question, rows[0].line, since=since, units=remedy)
 
 
 @lru_cache(maxsize=8)
@@ -100,6 +98,17 @@ def _refers_only_to(title: str, header: str, other_header: str) -> bool:
     no unit and doesn't occur in ``other_header``."""
     said, named, other = (set(words(text).split()) for text in (title, header, other_header))
     return bool(said & (named - other - MONEY))
+
+
+def check_currency_names(table: Table, key: str, usual: str, options: Reading) -> None:
+    """Doubt the default currency ``usual`` if a title spells out another, as in "Swiss francs"."""
+    for row in table.remarks:
+        for code in sorted(table.codes - {usual}):
+            if (currency_nouns(code) - currency_nouns(usual)).intersection(words(row.text).split()):
+                cause = f'"{row.text[:80]}" may give the currency, but the amounts are read as '
+                unit = f"{options.units.get(key, '')} {code}".strip()
+                question = f"name the currency; for {code}"
+                options.doubt(cause + usual, question, row.line, units={key: unit})
 
 
 def title_currency(table: Table, key: str, own: str, usual: str, *, asks: bool) -> tuple[str, ...]:

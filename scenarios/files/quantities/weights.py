@@ -46,6 +46,7 @@ from scenarios.files.quantities.weight_units import (
 )
 from scenarios.files.records import CellEntry, Record, Table
 from scenarios.market.raw_genesis import raw_commodity_unit
+from scenarios.tables.meanings import Meanings
 from scenarios.values.commodity_units import UNIT_WORDS, replace_units_with_oz, size_in
 from scenarios.values.money import Amount, decimal_places_of, parse_amount, show_amount
 
@@ -116,6 +117,7 @@ class Weights:
         self._table: Final = table
         self._options: Final = options
         self.has_read_prices = False
+        self._has_doubted_scale = False
         self._series = ""
         self._series_unit = ""
         """The unit of the current row's commodity, such as "barrels"; empty for ounces."""
@@ -234,7 +236,9 @@ class Weights:
         """Ask the user to state the unit of the metal's prices, unless an option already does."""
         if not self._stated_units("price")[1]:
             question = f"for {self._series_unit or 'ounces'}"
-            self._options.doubt(cause, question, units=self._for_metal("price"))
+            self._options.doubt(
+                cause, question, since=Meanings.strict_files, units=self._for_metal("price")
+            )
 
     def _for_metal(self, key: str) -> dict[str, str]:
         """Return the option ``units`` to suggest: the current commodity's own unit, after any unit
@@ -314,8 +318,15 @@ class Weights:
             message = f"{quoted(text)} is not one unit of weight, such as {CHOICES}"
             raise FileError(message, cell.line, cell.column)
         if any(stated_unit.multiple != 1 for stated_unit in self._column_units(self._key, cell)):
-            self._options.summary.warn("weights with their own unit don't take the column's scale")
+            self._doubt_scale(cell)
         return unit
+
+    def _doubt_scale(self, cell: CellEntry) -> None:
+        """Doubt a weight with its own unit in a scaled column. The first stands for them all."""
+        if not self._has_doubted_scale:
+            self._has_doubted_scale = True
+            cause = "weights with their own unit don't take the column's scale"
+            self._options.doubt_reading(cause, "write such weights in full", [cell.line])
 
     def _column_units(self, key: str, cell: CellEntry) -> tuple[WeightUnit, WeightUnit]:
         """The units that the option and the header give the metal in a column."""
@@ -385,10 +396,18 @@ class Weights:
             raise self._question(self._key, "the unit in the header is unclear", cell)
 
     def _doubt(self, cause: str, cell: CellEntry) -> None:
-        """Report an unclear unit: as an error, but only as a warning for old scenario formats."""
-        if self._options.has_strict_weights:
-            raise self._question(self._key, cause, cell)
-        self._options.summary.warn(f"{cause}; set units.{self._key} to {CHOICES}")
+        """Doubt the unit of the weights."""
+        known = self._series_unit
+        question = f"for {known}" if known else f"name it: {CHOICES}; for ounces"
+        if not known and self._has_securities(self._key):
+            question = f'write like "{_MIXED[self._key]}" for both securities and metal; {question}'
+        self._options.doubt(
+            cause,
+            question,
+            cell.line,
+            since=Meanings.strict_weights,
+            units=self._for_metal(self._key),
+        )
 
     def _question(self, key: str, cause: str, cell: CellEntry) -> OptionNeeded:
         """Return the error that asks the user to set the option ``units`` for the field ``key``."""

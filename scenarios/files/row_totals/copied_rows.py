@@ -1,8 +1,8 @@
 """Finds runs of rows that a table repeats more often than chance explains.
 
 If a user pastes two overlapping exports together, a *run* of consecutive rows appears twice, as in
-A B C D E A B C D E. The readers of logs and balances warn of that, because each copy would be
-counted. A few equal rows are no sign of it, since the same payment can really be made twice.
+A B C D E A B C D E. The reader of balances doubts such a file, because each copy would be
+counted. A few equal rows are no sign of it, since a holder can really have two equal lots.
 """
 
 from __future__ import annotations
@@ -10,12 +10,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import groupby
-from typing import Any, Final
+from typing import Final
 
 from scenarios.files.headerless import are_row_numbers
 from scenarios.files.records import Table
-
-Row = dict[str, Any]
 
 _LONG_RUN: Final = 5
 """The minimum number of distinct rows in a reported run; three suffice if they are the whole
@@ -24,16 +22,15 @@ _MAX_CHANCE: Final = 0.001
 """The accepted probability that a table has such a run by coincidence."""
 
 
-def copied_runs(rows: Sequence[Row], table: Table, owner: str) -> Iterator[tuple[Row, int, int]]:
-    """Yield (row, its line, the line of its original) for each copy.
+def copied_runs(accounts: Sequence[str], table: Table) -> Iterator[tuple[int, int]]:
+    """Yield (its line, the line of its original) for each copy.
 
-    The copies may follow in a block, or be sorted among the originals. ``rows`` are the converted
-    records of ``table``. Two rows are equal if their cells are, and also their converted field
-    ``owner``, such as "account".
+    The copies may follow in a block, or be sorted among the originals. ``accounts`` has the account
+    of each record of ``table``. Two rows are equal if their cells and their accounts are.
     """
     records = table.records
     # Ignore a column of row numbers, which differs even in copies. Other unread columns do count: a
-    # date, for example, may be all that distinguishes regular payments.
+    # date, for example, may be all that distinguishes two lots.
     serial = next(
         (n for n in table.unread if are_row_numbers([record.at(n) for record in records])), None
     )
@@ -41,7 +38,7 @@ def copied_runs(rows: Sequence[Row], table: Table, owner: str) -> Iterator[tuple
     equals: dict[object, list[int]] = {}
     for index, record in enumerate(records):
         cells = record.row if serial is None else record.row[:serial] + record.row[serial + 1 :]
-        equals.setdefault((cells, rows[index][owner]), []).append(index)
+        equals.setdefault((cells, accounts[index]), []).append(index)
     sizes = Counter(len(group) for group in equals.values() if len(group) > 1)
     if not sizes:
         return
@@ -58,4 +55,4 @@ def copied_runs(rows: Sequence[Row], table: Table, owner: str) -> Iterator[tuple
         if len(equals) * chance ** len(run) < _MAX_CHANCE:
             for group in run:
                 for index in group[len(group) // times :]:
-                    yield rows[index], records[index].line, records[group[0]].line
+                    yield records[index].line, records[group[0]].line

@@ -1,8 +1,8 @@
-"""Warns of rows in a data file that may be counted twice.
+"""Doubts the rows in a data file that may be counted twice.
 
 ``totals.py`` removes the rows with a label such as "Total". This module looks at amounts and layout
 instead. It finds subtotals in any language, and rows that may be a part of another row, such as an
-indented "of which: banks". It only warns. The user settles each case in the scenario: the option
+indented "of which: banks". The user settles each case in the scenario: the option
 ``lines`` declares a line of the file to be a "total" or a "record", and ``skip`` leaves it out.
 """
 
@@ -19,7 +19,6 @@ from scenarios.files.decoding.sheets import words
 from scenarios.files.header import Header
 from scenarios.files.options import Reading
 from scenarios.files.records import Record, Table
-from scenarios.files.remedies import collapse_to_ranges
 from scenarios.files.row_totals.sums import (
     Sums,
     agrees,
@@ -35,9 +34,16 @@ _PARTIES: Final = ("owner", "account", "dealer", "from")
 """The columns that name a party, and whose indentation therefore matters."""
 _GROUPING: Final = ("asset", "isin", "currency", "custodian")
 """The columns by which a file may group its rows, with a subtotal for each group."""
+_OF_WHICH: Final = re.compile(
+    r"(of wh(ich|om)|o w|thereof|incl(uding)?|davon|darunter|dont|di cui"
+    r"|de l[oa]s cuales|d[oa]s quais"
+    r"|waarvan|varav|heraf|hvora[fv]|herav|josta|joista|w tym|z toho|din care|ebből|od toga"
+    r"|в том числе|в т ч|из них)\b|其中|うち"
+)
+"""Matches "of which" in several languages."""
 
 
-def warn_of_double_counting(
+def check_double_counting(
     table: Table,
     totals: list[Record],
     skipped: list[Record],
@@ -45,14 +51,14 @@ def warn_of_double_counting(
     header: Header,
     options: Reading,
 ) -> None:
-    """Warn of rows that may be sums or parts of other rows, and of totals that don't add up.
+    """Doubt rows that may be sums or parts of other rows, and totals that don't add up.
 
     ``totals`` and ``skipped`` are the rows that were left out as totals and by the user's options.
     ``read`` has the line numbers of the rows that were read as data.
     """
     value, rows = partial(amount_of, table, "amount"), list(table.records)
     parents = dict(_indented_lines(header, read))
-    _warn_of_heading_sums(table, parents, options)
+    _check_heading_sums(table, parents, options)
     parts = set(parents)  # the lines that may repeat a part of another row
     totals = list(filter(value, totals))
     # A list of timed events is searched for subtotals only if it is known to have totals.
@@ -75,50 +81,40 @@ def warn_of_double_counting(
                 "a row that equals the sum of rows above it may be a total (line "
                 f"{join_capped(lines)})"
             )
-            options.warn(cause, ANSWERS, lines[0], lines={str(line): "total" for line in lines})
+            options.doubt(cause, ANSWERS, lines[0], lines={str(line): "total" for line in lines})
         # Rows below a total may be notes that break it down, unless a correct total includes them.
         first = min((total.line for total in totals), default=rows[-1].line)
         below = [line for line in read if line > max([first, *lines[-1:]])]
         parts |= {*below, *_worded_as_parts(table, options)} - verified - {*lines}
-    lines = sorted(line for line in read & parts if str(line) not in options.lines)
-    doubted = collapse_to_ranges(lines)
-    if answers := {str(line): "record" for line in doubted if str(line) not in options.lines}:
-        cause = (
-            "a row below a total, or set off from the one above, may repeat a part of other rows"
-        )
-        keeping = options.summary.advice.ending(cause, {"lines": answers})
-        question = f"to keep such rows{keeping}; to leave them out"
-        options.warn(cause, question, lines[0], skip=doubted)
+    if "time" not in table.headers:  # a row with its own time is an event, wherever it stands
+        cause = "a row below a total, or set off from the one above, may repeat a part of "
+        options.doubt_rows(f"{cause}other rows", read & parts)
 
 
-def _warn_of_heading_sums(table: Table, parents: dict[int, int], options: Reading) -> None:
-    """Warn of rows that equal the sum of the rows indented under them, if the user has confirmed
+def _check_heading_sums(table: Table, parents: dict[int, int], options: Reading) -> None:
+    """Doubt rows that equal the sum of the rows indented under them, if the user has confirmed
     those as records. ``parents`` maps each indented line to the line that it belongs to."""
     sums = defaultdict[int, Decimal](Decimal)
+    confirmed = parents.keys() - options.unconfirmed(parents)
     for row in table.records:
-        if row.line in parents and options.lines.get(str(row.line)) == "record":
+        if row.line in confirmed:
             sums[parents[row.line]] += amount_of(table, "amount", row) or 0
-    undecided = (
-        row for row in table.records if row.line in sums and str(row.line) not in options.lines
-    )
-    if lines := [
-        row.line for row in undecided if amount_of(table, "amount", row) == sums[row.line]
-    ]:
-        cause = "a row that equals the sum of the rows indented under it may be a total"
-        options.warn(cause, ANSWERS, lines[0], skip=lines)
+    headings = (row for row in table.records if row.line in sums)
+    lines = [row.line for row in headings if amount_of(table, "amount", row) == sums[row.line]]
+    cause = "a row that equals the sum of the rows indented under it may be a total"
+    options.doubt_rows(cause, lines)
 
 
 def _adds_up(record: Record, all_sums: list[Sums], options: Reading) -> bool:
     """Whether the total ``record`` equals the sum of its rows. If it doesn't, and the user has
-    declared it a total in ``lines``, also warn."""
+    declared it a total in ``lines``, also doubt the file."""
     if any(sums.rows_of(record) or agrees(*sums.difference(record)) for sums in all_sums):
         return True
     is_average = any(STATISTIC.fullmatch(words(cell)) for cell in record.row)
-    if str(record.line) in options.lines and not is_average:
+    if str(record.line) in options.lines and record.line not in options.skip and not is_average:
         total, expected, _ = all_sums[0].difference(record)
         cause = f"the total {mismatch(total, expected)}; look for missing or repeated rows"
-        question = "to accept the difference, delete this entry of lines and, in its place"
-        options.warn(cause, question, record.line, skip=[record.line])
+        options.doubt(cause, "to accept the difference", record.line, skip=[record.line])
     return False
 
 
@@ -126,7 +122,7 @@ def _worded_as_parts(table: Table, options: Reading) -> Iterator[int]:
     """Yield the lines whose wording suggests that they are a part of a row above (their parent).
 
     An example is "of which: banks" below "Residents". Such a row has a sign that its parent lacks:
-    a colon, an opening bracket, a first word in lower case, or an empty cell in a column of ids.
+    a colon, an opening bracket, a word like "thereof", or an empty cell in a column of ids.
     Its amount is no larger than the parent's, and the scenario doesn't know it as a holder.
     """
     ids = [record.at(0) for record in table.records if record.at(0)]
@@ -134,8 +130,8 @@ def _worded_as_parts(table: Table, options: Reading) -> Iterator[int]:
     parent, parent_marks = None, set[int]()
     for row in (record for record in table.records if "owner" in record.cells):
         name = row.cells["owner"].text
-        is_lower = " " in name and name.partition(" ")[0].islower()
-        signs = (":" in name, name.startswith("("), is_lower, has_ids and not row.at(0))
+        is_part = _OF_WHICH.match(words(name))
+        signs = (":" in name, name.startswith("("), is_part, has_ids and not row.at(0))
         marks = {n for n, is_present in enumerate(signs) if is_present}
         if not parent or marks <= parent_marks or is_declared(name, options):
             parent, parent_marks = row, marks

@@ -24,6 +24,7 @@ from scenarios.files.headerless import classify_cell
 from scenarios.files.options import Reading
 from scenarios.files.quantities.money_words import is_unit, unit_of
 from scenarios.files.records import NIL, Record, Table
+from scenarios.files.row_totals.coincidences import are_coincidences
 
 SUM: Final = r"(sub[ -]?|grand )?totals?|sum|summe|gesamt|insgesamt|totale|totaal"
 LABEL: Final = re.compile(rf"(?i)(?<![\w/-])({SUM}|average|mean|cut.off)(?![\w/]|-\w)")
@@ -88,7 +89,18 @@ class Sums:
         lines = unlike_records(sizes, self._rows, options)
         if passes > 1 and (coincidences := sizes.keys() - lines):
             return self.subtotals(verified | coincidences, options, passes - 1)
-        return lines if any(sizes[line] > 1 for line in lines) else []
+        groups = self._summed_rows({line: sizes[line] for line in lines if sizes[line] > 1})
+        return [] if are_coincidences(groups, self._rows, self.value) else lines
+
+    def _summed_rows(self, sizes: dict[int, int]) -> list[tuple[Record, list[Record]]]:
+        """Pair each possible subtotal with its rows. ``sizes`` maps its line to their number."""
+        groups, above = [], list[Record]()
+        for row in self._rows:
+            if row.line in sizes:
+                groups.append((row, above[-sizes[row.line] :]))
+            else:
+                above.append(row)
+        return groups
 
     def _group_sizes(self, data_lines: set[int]) -> dict[int, int]:
         """Finds the rows whose amount is the sum of the rows directly above, back to a bound or to

@@ -25,6 +25,7 @@ from scenarios.files.decoding.sheets import filter_key, words
 from scenarios.files.header import Column
 from scenarios.files.options import OptionNeeded, Reading
 from scenarios.files.records import NIL, SECTION, Record, Table
+from scenarios.files.row_totals.coincidences import are_coincidences
 from scenarios.files.row_totals.sums import (
     LABEL,
     SUM,
@@ -38,6 +39,7 @@ from scenarios.files.row_totals.sums import (
     unlike_records,
 )
 from scenarios.support.short_lists import join_capped
+from scenarios.tables.meanings import Meanings
 
 _OF: Final = r"( (of|all|bids?|amounts?|balances?|offered|price|yield|rate))*"
 _TOTAL: Final = re.compile(f"({SUM}){_OF}")
@@ -77,16 +79,16 @@ class Doubts:
         labels = {line: label for line, label in self.likely_totals.items() if line in selected}
         _report_likely_totals(labels, options)
 
-    def warn_if_total_of_groups(
+    def check_total_of_groups(
         self, record: Record, group_columns: list[int], options: Reading
     ) -> None:
-        """Warn of a possible total that ``where`` left out, unless its ``group_columns`` name
+        """Doubt a possible total that ``where`` left out, unless its ``group_columns`` name
         another group. It may be a grand total, whose mismatch would show that selected rows are
         missing."""
         groups = map(record.at, group_columns)
         if all(not group or LABEL.search(group) for group in groups):
             cause = self.questions[record.line].cause
-            options.warn(cause, "to ignore this row", record.line, skip=[record.line])
+            options.doubt(cause, "to ignore this row", record.line, skip=[record.line])
 
 
 def without_totals(
@@ -158,7 +160,13 @@ def without_totals(
 def _report_likely_totals(labels: dict[int, str], options: Reading) -> None:
     if labels:
         text = f"taken for totals or averages: {join_capped(map(quoted, labels.values()))}"
-        options.doubt(text, ANSWERS, min(labels), lines={str(line): "total" for line in labels})
+        options.doubt(
+            text,
+            ANSWERS,
+            min(labels),
+            since=Meanings.strict_files,
+            lines={str(line): "total" for line in labels},
+        )
 
 
 def _classify(
@@ -192,7 +200,8 @@ def _report_record_like_sum(record: Record, label: str, sums: Sums, options: Rea
         text = f"{quoted(label)} is the sum of its rows, but also a complete row"
         raise _TotalOrRecordError(text, record)
     if count > 1:
-        options.summary.warn(f"{quoted(label)} is read as a row, but equals the sum of other rows")
+        cause = f"{quoted(label)} is a complete row, but equals the sum of other rows"
+        options.doubt(cause, ANSWERS, record.line, lines={str(record.line): "total"})
 
 
 def _report_total_mismatch(record: Record, label: str, sums: Sums, options: Reading) -> None:
@@ -211,13 +220,22 @@ def report_sum_row(table: Table, rows: list[Record], options: Reading) -> bool:
     """Report a last or first row that equals the sum of the others; return whether there is one."""
     if "time" in table.headers or len(rows) < 3:
         return False
-    values = [amount_of(table, "amount", row) or Decimal(0) for row in rows]
+    value = partial(amount_of, table, "amount")
+    values = [value(row) or Decimal(0) for row in rows]
     for index in (-1, 0) if len(rows) > 3 else (-1,):
         record, total = rows[index], values[index]
         is_sum = agrees(total, sum(values) - total, len(rows) - 1)
-        if is_sum and unlike_records([record.line], rows, options):
+        others = [row for row in rows if row is not record]
+        is_unlike = is_sum and unlike_records([record.line], rows, options)
+        if is_unlike and not are_coincidences([(record, others)], rows, value):
             cause = f"{quoted(' '.join(map(str, record.row)))} equals the sum of the other rows"
-            options.doubt(cause, ANSWERS, record.line, lines={str(record.line): "total"})
+            options.doubt(
+                cause,
+                ANSWERS,
+                record.line,
+                since=Meanings.strict_files,
+                lines={str(record.line): "total"},
+            )
             return True
     return False
 

@@ -1,5 +1,5 @@
 """Warns of country codes that ISO 3166 lacks. The ledger compares codes as text, so a treaty rate
-for ``UK`` doesn't apply to a holder from ``GB``."""
+for ``EL`` doesn't apply to a holder from ``GR``."""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
-"""A country code that ISO 3166 lacks gets a warning, wherever it stands."""
+"""A country code that ISO 3166 lacks gets a warning, wherever it stands, but UK is GB."""
 
 import pytest
 
 from scenarios.loader import load_text
+from scenarios.market.genesis import cheap_genesis
 
 SERIES = """
 name = "codes"
@@ -30,11 +31,20 @@ def warnings_of(text):
 
 
 @pytest.mark.parametrize("countries", ["{ UK = 5 }", '[{ country = "UK", rate = 5 }]'])
-def test_treaty_rate_for_an_unassigned_code_names_the_right_one(countries):
-    tax = f'terms.tax = {{ account = "mof/own", countries = {countries} }}'
-    (warning,) = warnings_of(SERIES + tax)
-    assert "country UK" in warning
-    assert warning.endswith("write GB")
+def test_treaty_rate_for_uk_is_that_of_gb_and_other_unassigned_codes_get_a_warning(countries):
+    text = f'{SERIES}terms.tax = {{ account = "mof/own", countries = {countries} }}'
+    assert load_text(text) == load_text(text.replace("UK", "GB"))
+    assert not warnings_of(text)
+    (warning,) = warnings_of(text.replace("UK", "EL"))
+    assert "country EL" in warning
+
+
+def test_party_in_uk_is_in_gb_except_in_a_stored_run():
+    text = SERIES.replace('"ministry"', '"ministry", country = "UK"')
+    text += 'rules.countries = ["UK", "DE", "GB"]'
+    new, stored = (cheap_genesis(load_text(text, stored=stored)) for stored in (False, True))
+    assert (new.parties[0].country, stored.parties[0].country) == ("GB", "UK")
+    assert sorted(new.series[0].rules.countries) == ["DE", "GB"]
 
 
 def test_assigned_codes_get_no_warning():

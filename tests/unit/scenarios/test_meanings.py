@@ -18,7 +18,7 @@ def meant(document):
 
 def test_released_schemas_keep_their_meanings():
     assert meant({"schema": 1}) == set()
-    assert meant({"schema": 2}) == {"strict_files", "major_units", "own_fault_model"}
+    assert meant({"schema": 2}) == {"strict_files", "own_fault_model"}
     assert meant({"schema": 3}) == meant({"schema": 2}) | {
         *("strict_units", "real_weeks", "calendar_weekend", "bank_holidays", "scripted_rates"),
         *("rules_v5", "market_defaults", "opening_holdings_count"),
@@ -41,5 +41,5 @@ def test_code_reads_every_meaning_and_compares_no_schema_number():
     )
     lines = [line for path in files for line in path.read_text("utf-8").splitlines()]
     assert [line for line in lines if "schema" in line and COMPARISON.search(line)] == []
-    read = re.findall(r"(?:meanings|Meanings\.of\([\w.]+\))\.(\w+)", "\n".join(lines))
+    read = re.findall(r"(?:[mM]eanings|Meanings\.of\([\w.]+\))\.(\w+)", "\n".join(lines))
     assert set(FLAGS) <= set(read)

@@ -168,7 +168,7 @@ def test_a_letter_that_is_both_scale_and_sign_is_a_question_under_schema_5(table
     said = []
     load_text(balances_file(4, table), report=said.append)
     assert "is also the sign of ZMW" in " ".join(map(str, said))
-    with pytest.raises(ScenarioErrors, match="may be a scale or the sign of ZMW"):
+    with pytest.raises(ScenarioErrors, match="is also the sign of ZMW"):
         load_text(balances_file(5, table))
     for unit, amount in (("ones", "25.00 ZMW"), ("thousand", "25000.00 ZMW")):
         scenario = load_text(balances_file(5, table, f'units.amount = "ZMW {unit}"'))

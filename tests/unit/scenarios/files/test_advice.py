@@ -60,7 +60,7 @@ def test_winter_abbreviation_in_summer_gets_a_warning_whose_advice_keeps_the_tim
     assert rows_of(shifted)[0].time == "09:15:00"
     (warning,) = shifted.warnings
     assert 'does not keep "CET" on 2027-03-30' in warning
-    local = log(text, **options | settings(warning)[0])
+    local = log(text, **options | settings(warning)[-1])
     assert (times(local), local.warnings) == ([("08:15:00", "11:00:00")], None)
 
 

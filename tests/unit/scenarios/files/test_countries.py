@@ -174,10 +174,11 @@ def test_a_holder_without_a_country_is_not_taken_to_be_domestic(table):
 
 
 @pytest.mark.slow
-def test_the_code_of_namibia_is_read_with_a_warning_until_it_is_confirmed():
+def test_the_code_of_namibia_is_refused_until_it_is_confirmed():
     text = REGISTER.format("NA", "ZA")
-    assert countries(text) == ["NA", "ZA"]
-    assert '"NA" is read as Namibia' in load(text)[1]
+    assert '"NA" is read as Namibia' in refusal(text)
+    assert countries(text, schema=5) == countries(text, names={"NA": "Namibia"}) == ["NA", "ZA"]
+    assert countries(text, 'genesis.currencies=["PKR", "NAD"]') == ["NA", "ZA"]
     assert "warning" not in load(text, names={"NA": "Namibia"})[1]
     assert countries(text, names={"NA": "unknown"}) == ["ZZ", "ZA"]
 
@@ -205,10 +206,10 @@ def test_the_country_that_the_scenario_gives_a_party_overrides_that_of_a_row():
     assert "override" not in load(text.format("UAE"))[1]
 
 
-@pytest.mark.parametrize("code", ["NA", "UK", "XX"])
-def test_an_exported_country_is_read_as_the_ledger_had_it(code):
+@pytest.mark.parametrize(("code", "read"), [("NA", "NA"), ("UK", "GB"), ("XX", "XX")])
+def test_an_exported_country_is_read_as_a_code(code, read):
     text = f"account,owner,asset,partition,amount,country\noak/cash,oak,PKR,free,5,{code}\n"
-    assert countries(text, defaults={"custodian": "bank-a"}) == [code]
+    assert countries(text, defaults={"custodian": "bank-a"}) == [read]
 
 
 def test_an_export_loads_although_it_states_the_default_country_of_a_crowd():
@@ -219,12 +220,12 @@ def test_an_export_loads_although_it_states_the_default_country_of_a_crowd():
 
 @BOTH_KINDS
 @pytest.mark.parametrize(("cell", "code"), [("T.C.", "TC"), ("(DE)", "DE"), ("C.H.E.", "CH")])
-def test_a_code_with_punctuation_loads_with_one_warning_until_it_is_confirmed(table, cell, code):
+def test_a_code_with_punctuation_is_refused_until_it_is_confirmed(table, cell, code):
     text = table.format(cell, cell)
-    assert countries(text) == [code, code]
-    [warning] = [line for line in load(text)[1].splitlines() if "is read as" in line]
-    assert f'"{cell}" (line 2, column' in warning
-    assert f"{english_names()[code]} ({code})" in warning
+    assert f'"{cell}" (line 2, column' in refusal(text)
+    assert f"{english_names()[code]} ({code})" in refusal(text)
+    assert countries(text, schema=5) == countries(text, names={cell: code}) == [code, code]
+    assert countries(text, names={cell: "TR"}) == ["TR", "TR"]
     assert "is read as" not in load(text, names={cell: code})[1]
 
 
@@ -253,8 +254,8 @@ def test_the_country_of_an_investor_in_a_crowd_must_be_that_of_the_crowd():
 )
 def test_an_unread_column_changes_no_country_and_the_advice_reads_it(table, options, advice):
     text = table.format("AE", "AE")
-    assert countries(text, **options) == ["PK", "PK"]
-    _, report = load(text, **options)
+    assert countries(text, **options | {"ignore": ["Country"]}) == ["PK", "PK"]
+    _, report = load(text, schema=5, **options)
     assert '"Country" is not read, so all new holders count as domestic' in report
     assert to_inline_toml(advice)[2:-2] in report
     assert countries(text, **options | advice) == ["AE", "AE"]

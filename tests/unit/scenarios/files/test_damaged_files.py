@@ -280,13 +280,10 @@ def test_swap_is_named_beside_the_errors_that_it_causes():
 ROWS = [(f"09:{n:02}", 1) for n in range(20)]
 
 
-@pytest.mark.parametrize(
-    ("rows", "count"),
-    [(ROWS * 2, 20), (ROWS * 3, 40), (sorted(ROWS * 2), 20), (ROWS[:12] + ROWS[6:], 6)],
-)
-def test_run_of_repeated_rows_gets_a_warning(rows, count):
-    [warning] = log(rows).warnings
-    assert f"sent again: {count}, worth {count}.00 EUR" in warning
+@pytest.mark.parametrize("rows", [ROWS * 2, sorted(ROWS * 2), ROWS[:12] + ROWS[6:]])
+def test_equal_payments_without_a_reference_are_all_sent(rows):
+    scenario = log(rows)
+    assert (len(scenario.workload[-1].rows), scenario.warnings) == (len(rows), None)
 
 
 @pytest.mark.parametrize("times", [1, 2])

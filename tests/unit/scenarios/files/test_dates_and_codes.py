@@ -111,7 +111,7 @@ def test_numbered_days_skip_holidays_and_are_doubted_unless_they_begin_with_one(
     log = log_of("Business day,Time", "2,09:00", "3,09:00")
     scenario, reports = load(log, BANKS, "genesis.calendar=[2027-03-15]")
     assert days_of(scenario) == ["03-16", "03-17"]
-    assert "warning: no row is on day 1" in reports
+    assert "warning: line 2: no row is on day 1" in reports
     assert "business days from 1" in refusal(log_of("Business day,Time", "0,09:00"))
 
 
@@ -178,7 +178,7 @@ def test_a_new_party_whose_code_differs_only_in_padding_gets_a_warning(listed, l
     banks = f"ID,Name,Balance\n{listed},Ash,900\nZ9,Elm,400"
     log = f"Time,Sender,Receiver,Amount\n09:00,{logged},Elm,5"
     _, reports = load(log, banks, defaults={"role": "bank"})
-    assert (f'"{logged}" became a new party beside' in reports) == is_doubted
+    assert (f'"{logged}" beside' in reports) == is_doubted
 
 
 @pytest.mark.slow
@@ -245,7 +245,7 @@ def test_a_bank_with_nothing_but_a_name_can_be_kept():
     scenario, reports = load(None, banks, parties={"lines": {"3": "record"}})
     assert {"ash", "oak", "elm"} <= {party.id for party in scenario.genesis.parties}
     assert "blank, and so zero, on line 3" in reports
-    assert 'only a name are skipped: "Oak"' in load(None, f"{BANKS}\nOak,")[1]
+    assert 'a heading or an institution: "Oak"' in load(None, f"{BANKS}\nOak,")[1]
 
 
 def test_a_mark_at_the_end_of_a_file_is_no_row():
@@ -256,4 +256,4 @@ def test_a_mark_at_the_end_of_a_file_is_no_row():
 
 def test_the_advice_on_a_bank_listed_under_two_forms_of_its_code_names_the_code():
     _, reports = load(None, "ID,Name,Balance\n00123,Ash,900\n123,Ash,900")
-    assert 'set names = { 123 = "00123" }' in reports
+    assert 'add names = { 123 = "00123" }' in reports

@@ -49,7 +49,7 @@ def test_name_of_a_validator_means_its_party(tmp_path: Path, use: str, name: str
 def test_new_firm_whose_name_begins_like_a_party_s_gets_a_warning(tmp_path: Path, use: str) -> None:
     scenario = with_name(tmp_path, use, "Kivu Bank S.A. Treasury")
     assert merged_genesis(scenario).parties[-1].id == "kivu-bank-s-a-treasury"
-    assert "became a new party beside bank-a" in str(scenario.warnings)
+    assert 'Treasury" beside bank-a' in str(scenario.warnings)
 
 
 @pytest.mark.parametrize("use", FILES)
@@ -108,8 +108,7 @@ def test_other_vowels_or_groups_of_digits_match_no_declared_party(use, declared,
 
 def test_new_names_that_are_alike_get_a_warning():
     _, read = with_names("payer", ["Acme Ltd.", "ACME  LTD.", "Acme Ltd"])
-    assert read.count("became a new party") == 1
-    assert '"Acme Ltd" became a new party beside acme-ltd' in read
+    assert 'resembles another: "Acme Ltd" beside acme-ltd;' in read
 
 
 @pytest.mark.slow

@@ -141,7 +141,7 @@ def test_ignored_deadlines_have_no_effect_and_get_a_hint_that_works():
     read: list[FileSummary | str] = []
     rows = f"rows = {{ file = 'log.csv', ignore = {options['ignore']}, text = '''{text}''' }}"
     scenario = load_text(f"{SCENARIO}{rows}\nqueue = true", report=read.append)
-    [hint] = [note for note in read[0].notes if note.startswith("hint")]  # "x" is no time
+    hint, _ = (note for note in read[0].notes if note.startswith("hint"))
     assert (rows_of(scenario)[0].deadline, scenario.warnings) == (None, None)
     assert rows_of(log(text, **options, **pasted(hint)))[0].deadline == "11:00:00"
 
@@ -161,7 +161,7 @@ def test_repeated_rows_are_read_with_a_warning_whose_advice_removes_them():
 
 def test_equal_rows_are_repeats_only_with_a_reference():
     assert not log(timed("09:30", "09:30")).warnings
-    text = timed("A,09:30", "B,09:30", "A,09:30", header="UTR,Time")
+    text = timed("A1,09:30", "A2,09:30", "A1,09:30", header="UTR,Time")
     assert "line 4 repeats line 2" in log(text, ignore=["UTR"]).warnings[0]
 
 

@@ -103,7 +103,6 @@ DOUBTS = [
     ("bids", "Tuhansina euroina\nAmount,Price\n500000000,99", "", 1),
     ("bids", "Dealer,Amount,Price\nbank-a,500000000,99\n Kunden,100000000,99", "", 3),
     ("log", "Em milhares\n" + PAY, "", 1),
-    ("log", PAY + "09:01,bank-a,bank-b,7\nTotal,,,12\n09:02,bank-a,bank-b,3", "", 5),
     ("steps", "Belopp i tusental\n" + STEPS.format("bank-a"), "", 1),
     ("latency", "Dalam detik\nfrom,to,rtt\nIslamabad,Lahore,2", "", 1),
 ]

@@ -99,7 +99,7 @@ def test_earlier_schemas_keep_ounces_with_a_warning_unless_a_title_objects() -> 
     (row,), summary = read("Quantity,Amount", "GOLD,1.5,9", schema=3)
     assert row.quantity == "1500 GOLD"
     assert "total 1.500 fine ounces of GOLD" in summary
-    assert "warning: weights without a clear unit" in summary
+    assert "warning: line 2: weights without a clear unit" in summary
     with pytest.raises(ScenarioErrors, match="may give the unit"):
         read("Quantity,Amount", "GOLD,1.5,9", schema=1, title="Weights in grams")
 
