@@ -17,7 +17,6 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 
 from consensus.encoding import canonical
 
-SEED_SIZE: Final = 32
 MEMO_LIMIT: Final = 1 << 16
 """Maximum number of cached verification results; the cache is cleared when full."""
 FAST_MEMO_LIMIT: Final = 1 << 11

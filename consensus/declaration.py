@@ -234,8 +234,6 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Whether the checks can read the protocol's votes: the opposite of ``opaque``."""
         return not self.opaque
 
-    shows_messages = shows_timers = shows_checkpoints = shows_votes
-
     @property
     def speaks_pbft_or_qbft(self) -> bool:
         """Whether the simulator can forge the protocol's messages, and judge its checkpoints."""

@@ -32,7 +32,6 @@ from consensus.effects import Broadcast, Compute, Effect, Send
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.idle import Idle, Skip
 from consensus.messages import CoSignature, FetchProof, Reply, Request, StateProof, signed
-from consensus.parameters import DEFAULT_LIMITS
 from consensus.replica_state.configurations import Configurations
 from consensus.support.elapsed import Elapsed
 from consensus.types import Committee, NodeId, View
@@ -43,7 +42,6 @@ from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
 from nodes.entry import AddressedRequest
 from nodes.ledger.values.replies import PASSED
 
-QUEUE_LIMIT: Final = DEFAULT_LIMITS.client_queue
 MAX_UNANSWERED: Final = 4
 """Unanswered transmissions after which a client suspects that its committee was replaced."""
 QUEUE_FULL: Final = "queue-full"

@@ -18,17 +18,11 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
-from typing import Final
 
 from consensus.limits import BATCH_BYTES
 from consensus.messages import Request
-from consensus.parameters import DEFAULT_LIMITS
 from consensus.protocol import Parameters
 from consensus.types import NodeId
-
-PER_CLIENT_LIMIT: Final = DEFAULT_LIMITS.pool_per_client
-TOTAL_LIMIT: Final = DEFAULT_LIMITS.pool_total
-PROPOSED_LIMIT: Final = DEFAULT_LIMITS.pool_proposed
 
 
 def _accept_any(_request: Request) -> bool:

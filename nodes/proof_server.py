@@ -42,9 +42,6 @@ MAX_HEADERS: Final = 64
 MAX_RECEIPTS: Final = 64
 """The maximum number of receipts per response, unless a single block has more."""
 
-TREES_KEPT: Final = DEFAULT_LIMITS.trees_kept
-"""The default number of checkpoints' state trees that are kept, apart from leased ones."""
-
 
 class ProofServer:
     """Answers the queries of ``observers`` from one validator's blocks and states.

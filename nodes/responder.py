@@ -18,7 +18,6 @@ from consensus.crypto import Signer
 from consensus.effects import Compute, Effect, Send
 from consensus.limits import request_is_bounded
 from consensus.messages import FetchProof, Message, Reply, Request, StateProof, rewritten, signed
-from consensus.parameters import DEFAULT_LIMITS
 from consensus.protocol import Environment, FullProtocol
 from consensus.types import Digest, Sequence
 from nodes.block import Block
@@ -33,7 +32,6 @@ M = TypeVar("M", bound=Message)
 
 PROOFS_PER_PARTY: Final = 4
 """Maximum distinct signed FETCH-PROOFs answered per party and half status interval."""
-REPLIES_KEPT: Final = DEFAULT_LIMITS.replies_kept
 
 
 class Responder:

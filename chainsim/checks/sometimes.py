@@ -41,9 +41,6 @@ HIDDEN: Final = (
 """Events that can't be required of an opaque protocol, whose messages the checks can't read."""
 NOT_APPLICABLE: Final = "not applicable to this protocol"
 
-COVERAGE: Final = SOMETIMES
-"""The general events, such as "view-change" or "crash", which ``Events`` recognises."""
-
 
 class Events:
     """Recognises coverage events, such as a view change, in the trace of one run."""
@@ -105,8 +102,8 @@ class Sometimes(Check):
         self._misses_advised = False
         names = (*names, *self._advised)
         self._events: Final = Events()
-        self._missing = {name for name in names if name in COVERAGE}
-        self._missing_names = {name for name in names if name not in COVERAGE}
+        self._missing = {name for name in names if name in SOMETIMES}
+        self._missing_names = {name for name in names if name not in SOMETIMES}
         """The milestones and fault kinds not seen yet; ``_missing`` has the general events."""
         self._idle: dict[str, str] = {}
         """Fault kind -> the reason why the fault had no effect."""

@@ -21,7 +21,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.checks.suite import CheckResult, CheckSuite, default_check_names
+from chainsim.checks.base import CheckResult
+from chainsim.checks.suite import CheckSuite, default_check_names
 from chainsim.results.figures.downtime.yearly import Downtime
 from chainsim.results.figures.reference import Reference, baseline_reference
 from chainsim.results.figures.run_result import RunResult

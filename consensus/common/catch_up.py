@@ -27,7 +27,6 @@ from consensus.idle import Skip
 from consensus.limits import MAX_MASK_BYTES, MAX_VIEW
 from consensus.messages import Batch, CertifiedBatch, Message, Request, SlotStatus, Status
 from consensus.messages.common import C
-from consensus.parameters import DEFAULT_LIMITS
 from consensus.types import NodeId, Sequence
 
 STATUS: Final[TimerKey] = ("status",)
@@ -39,7 +38,6 @@ CLAIM_INTERVALS: Final = 8
 quorum reports the same height as its own. This leaves time to fetch a proof despite losses."""
 QUESTIONS_PER_FOLLOWER: Final = 16
 """Maximum distinct unsigned STATUS messages answered per sender and half status interval."""
-BATCHES_AHEAD: Final = DEFAULT_LIMITS.batches_ahead
 
 
 def _keeps_progress(now: Status, before: Status) -> bool:

@@ -16,12 +16,10 @@ from consensus.common.pacing import LARGE_LOAD
 from consensus.effects import TimerKey
 from consensus.limits import request_is_bounded
 from consensus.messages import Request
-from consensus.parameters import DEFAULT_LIMITS
 from consensus.types import Digest, NodeId
 
 FORWARD: Final[TimerKey] = ("forward",)
 """The timer after which requests that no proposal contains are forwarded again."""
-FORWARDS_KEPT: Final = DEFAULT_LIMITS.forwards_kept
 
 
 class Requests:

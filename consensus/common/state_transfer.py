@@ -30,12 +30,10 @@ from consensus.common.sources import Sources
 from consensus.effects import Install, SupplyBlocks, TimerKey
 from consensus.events import Installed
 from consensus.messages import CertifiedState, Checkpoint, FetchState, Message, State
-from consensus.parameters import DEFAULT_LIMITS
 from consensus.protocol import TransferStatus
 from consensus.types import Digest, Sequence
 
 TRANSFER: Final[TimerKey] = ("transfer",)
-PIECES_PER_SOURCE: Final = DEFAULT_LIMITS.pieces_per_source
 MAX_PIECE_BYTES: Final = 1 << 20
 """Maximum size of a state piece; larger ones are rejected unread."""
 MAX_PATH: Final = 128

@@ -175,14 +175,6 @@ def _default_declaration() -> Declaration:
     )
 
 
-def log_record_of(name: str) -> Any:
-    """Return the vote log record type of the protocol ``name``.
-
-    Raises ``ConfigurationError`` if there is no such protocol.
-    """
-    return declaration_of(name).log_record
-
-
 def find_protocol(name: str) -> Callable[[Environment], ConsensusProtocol]:
     """Return the replica factory for a key of ``PROTOCOLS`` or for ``"package.module:Name"``.
 

@@ -9,14 +9,11 @@ from __future__ import annotations
 from typing import Final
 
 from consensus.common.future import FutureMessages
-from consensus.parameters import DEFAULT_LIMITS
 from consensus.qbft.core import Core
 from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange
 
 HeightMessage = Proposal | Prepare | Commit | RoundChange
 
-HEIGHTS_AHEAD: Final = DEFAULT_LIMITS.heights_ahead
-EARLY_PER_SENDER: Final = DEFAULT_LIMITS.early_per_sender
 ORDER: Final = (Proposal, Prepare, Commit, RoundChange)
 """The order in which buffered message types are replayed."""
 

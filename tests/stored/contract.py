@@ -19,7 +19,7 @@ from chainsim.cli.group import cli
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.exit_codes import ExitCode
 from chainsim.users_protocols.external import wire
-from consensus.protocol import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS
 from nodes.byzantine import BEHAVIOURS
 from nodes.ledger.transactions import BODIES
 from scenarios.faults import FAULTS

@@ -30,9 +30,9 @@ from chainsim.runs.load_tests.utilisation import Utilisation
 from chainsim.runs.long_runs.forecast import Watch
 from chainsim.studies.planning.cost_figures import Costs, Idle, with_yearly_projection
 from chainsim.studies.planning.disk_use import NEVER_COMPACT, State, peak_disk_use, stored_size
-from chainsim.studies.planning.horizon import ALWAYS_OPEN, YEAR_DAYS, Horizon
+from chainsim.studies.planning.horizon import ALWAYS_OPEN, Horizon
 from chainsim.studies.planning.trades import Trades
-from chainsim.studies.planning.usage import Meter, Work
+from chainsim.studies.planning.usage import Meter
 from chainsim.trace.records import Executed
 from consensus.encoding import encode
 from nodes import durable
@@ -44,8 +44,6 @@ from scenarios.derived_facts import conduct
 from scenarios.plan.timetable import Timetable, timetable_of
 from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US
-
-__all__ = ["YEAR_DAYS", "Costs", "Meter", "Work", "measure", "measure_trades"]
 
 MAX_DOUBLINGS: Final = 2
 """How often a measurement of trades is doubled in length, to tell slow warm-up from overload."""

@@ -29,7 +29,7 @@ MessageFilter = str | tuple[str, ...] | list[str] | Callable[[MessageRow], objec
 
 def _types_may_come_first(delay: Callable[..., Injected]) -> Callable[..., Injected]:
     """Let ``delay("commit", by="20ms")`` work like ``drop("commit")``, although the first parameter
-    of ``delay`` is ``by``, and must stay so for compatibility."""
+    of ``delay`` is ``by``, as the manual shows."""
 
     @wraps(delay)
     def call(self: MessageRules, *arguments: Any, **fields: Any) -> Injected:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from nodes.ledger.conventions.currencies import PKR
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.presets import PRESETS, Preset, conventions
 from nodes.ledger.instruments.pricing import AuctionRules
@@ -17,7 +16,6 @@ from nodes.ledger.instruments.validation import (
 from nodes.ledger.values.records import Series
 
 __all__ = [
-    "CURRENCY",
     "EARLIEST_YEAR",
     "INSTRUMENTS",
     "LATEST_YEAR",
@@ -27,9 +25,6 @@ __all__ = [
     "rule_problems",
     "term_problems",
 ]
-
-CURRENCY: Final = PKR
-"""The currency of all securities under rules version 1."""
 
 
 class Instrument:

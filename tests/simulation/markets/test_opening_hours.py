@@ -19,8 +19,9 @@ from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.folder_writing.recorded import run_recorded, summarise
 from chainsim.runs.load_tests.joint_load import steady_load
 from chainsim.studies.planning.cost_figures import Idle
-from chainsim.studies.planning.costs import Costs, Work, measure
+from chainsim.studies.planning.costs import Costs, measure
 from chainsim.studies.planning.horizon import horizon_of
+from chainsim.studies.planning.usage import Work
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.openings import hours_of

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.checks.sometimes import COVERAGE
 from chainsim.checks.suite import CHECKS, CheckSuite
 from chainsim.trace.records import (
     VIEW_CHANGE_REQUESTED,
@@ -24,6 +23,7 @@ from chainsim.trace.records import (
 )
 from consensus.effects import Claim, Milestone
 from consensus.messages import MESSAGE_TYPES
+from scenarios.tables.expect_spec import SOMETIMES
 from tests.unit.checks.story import Act, Story, executed, hear, judge, tampered
 
 D = b"\x01" * 32
@@ -68,7 +68,7 @@ def happening(name: str) -> list[Record]:
     return records if isinstance(records, list) else [records]
 
 
-@pytest.mark.parametrize("name", [*COVERAGE, "partition", "prepared"])
+@pytest.mark.parametrize("name", [*SOMETIMES, "partition", "prepared"])
 def test_sometimes_check_passes_only_if_the_named_event_occurred(name: str) -> None:
     story = Story()
     context = story.context(sometimes=(name,))

@@ -6,7 +6,7 @@ import msgspec
 
 from chainsim.examples.two_phase import TwoPhase
 from chainsim.testing import cluster
-from consensus.declaring.lookup import log_record_of
+from consensus.declaring.lookup import declaration_of
 from consensus.effects import Effect, Persist
 from consensus.events import Boot, Event
 from consensus.records import LogRecord
@@ -38,7 +38,7 @@ class Undeclared(Counting):
 
 
 def test_declared_custom_log_records_are_restored_at_boot() -> None:
-    assert log_record_of("pbft") is LogRecord
+    assert declaration_of("pbft").log_record is LogRecord
     c = cluster(n=4, protocol=Counting)
     c.run_for("1s")
     for _ in range(2):

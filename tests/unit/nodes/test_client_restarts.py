@@ -13,7 +13,7 @@ from consensus.encoding import encode
 from consensus.events import Boot, Submit, TimerFired
 from consensus.messages import FetchProof, Request
 from consensus.parameters import DEFAULT_LIMITS, Limits
-from nodes.client import MAX_UNANSWERED, QUEUE_LIMIT
+from nodes.client import MAX_UNANSWERED
 from nodes.client_retries import RETRANSMIT
 from nodes.durable import CLIENT_FORMATS
 from nodes.effects import RequestFinal, RequestSigned, SubmissionRefused
@@ -161,10 +161,10 @@ def test_reply_that_the_request_window_has_passed_fails_the_request_and_skips_nu
 @pytest.mark.slow
 def test_full_client_queue_refuses_a_submission_and_names_its_ticket() -> None:
     machine = Machine(window=1)
-    for _ in range(QUEUE_LIMIT + 1):
+    for _ in range(DEFAULT_LIMITS.client_queue + 1):
         machine.submit()
-    assert machine.submit() == [SubmissionRefused(QUEUE_LIMIT + 2, 0, "queue-full")]
-    assert machine.bench.client.outstanding == QUEUE_LIMIT + 1
+    assert machine.submit() == [SubmissionRefused(DEFAULT_LIMITS.client_queue + 2, 0, "queue-full")]
+    assert machine.bench.client.outstanding == DEFAULT_LIMITS.client_queue + 1
 
 
 def test_client_without_replies_asks_the_whole_directory_for_the_committee() -> None:

@@ -11,14 +11,12 @@ from typing import Any
 
 from sortedcontainers import SortedDict, SortedList
 
-from consensus.common.catch_up import BATCHES_AHEAD
 from consensus.common.core import REPORTS_KEPT
-from consensus.common.requests import FORWARDS_KEPT
-from consensus.common.state_transfer import ANSWERS_PER_INTERVAL, PIECES_PER_SOURCE
+from consensus.common.state_transfer import ANSWERS_PER_INTERVAL
+from consensus.parameters import DEFAULT_LIMITS
 from consensus.pbft.core import Core
 from consensus.pbft.future import MESSAGES_PER_SLOT, WINDOWS_KEPT
 from consensus.pbft.timeouts import MAX_SERVED
-from nodes.mempool import PROPOSED_LIMIT, TOTAL_LIMIT
 
 CONTAINERS = (dict, list, set, deque, tuple, SortedDict, SortedList)
 
@@ -81,8 +79,8 @@ LIMITS: dict[str, Limit] = {
     "core.reported": lambda c: n(c) * REPORTS_KEPT,
     "core.out": lambda c: 1_000_000,  # recreated for each event
     "guard.signed": lambda c: 3 * window(c) + 2 + boundaries(c),
-    "requests.forwarded": lambda c: FORWARDS_KEPT,
-    "requests.repeated": lambda c: TOTAL_LIMIT,
+    "requests.forwarded": lambda c: DEFAULT_LIMITS.forwards_kept,
+    "requests.repeated": lambda c: DEFAULT_LIMITS.pool_total,
     "normal.held": window,
     "future.kept": lambda c: n(c) * MESSAGES_PER_SLOT * WINDOWS_KEPT * window(c),
     "checkpoints.votes": lambda c: n(c) * boundaries(c),
@@ -95,11 +93,11 @@ LIMITS: dict[str, Limit] = {
     "answers.given": lambda c: 2 * n(c) * (n(c) + window(c)),
     "catch_up.previous": lambda c: 2 * n(c),
     "catch_up.heard_us": lambda c: 2 * n(c),
-    "catch_up.caught": lambda c: BATCHES_AHEAD,
+    "catch_up.caught": lambda c: DEFAULT_LIMITS.batches_ahead,
     "catch_up.attempts": n,
     "catch_up.attempted": n,
-    "sources.asked": lambda c: PIECES_PER_SOURCE * n(c) * n(c),
-    "sources.open": lambda c: PIECES_PER_SOURCE * n(c),
+    "sources.asked": lambda c: DEFAULT_LIMITS.pieces_per_source * n(c) * n(c),
+    "sources.open": lambda c: DEFAULT_LIMITS.pieces_per_source * n(c),
     "sources.refused": n,
     "sources.without": n,
     "sources.silent": n,
@@ -108,16 +106,16 @@ LIMITS: dict[str, Limit] = {
     "newcomers.heights": lambda c: 2 * n(c),
     "leases.held": lambda c: 2 * n(c),
     "pieces.given": lambda c: 2 * n(c) * ANSWERS_PER_INTERVAL,
-    "timeouts.deadlines": lambda c: TOTAL_LIMIT,
-    "timeouts.left_waiting": lambda c: TOTAL_LIMIT,
+    "timeouts.deadlines": lambda c: DEFAULT_LIMITS.pool_total,
+    "timeouts.left_waiting": lambda c: DEFAULT_LIMITS.pool_total,
     "timeouts.served_us": lambda c: MAX_SERVED,
-    "timeouts.extended": lambda c: TOTAL_LIMIT,
+    "timeouts.extended": lambda c: DEFAULT_LIMITS.pool_total,
     "membership.early": lambda c: n(c) * MESSAGES_PER_SLOT * window(c),
-    "pool.queues": lambda c: TOTAL_LIMIT,
-    "pool.ready": lambda c: TOTAL_LIMIT,
-    "pool.digests": lambda c: TOTAL_LIMIT,
-    "pool.proposed": lambda c: PROPOSED_LIMIT,
-    "pool.oldest": lambda c: TOTAL_LIMIT,
+    "pool.queues": lambda c: DEFAULT_LIMITS.pool_total,
+    "pool.ready": lambda c: DEFAULT_LIMITS.pool_total,
+    "pool.digests": lambda c: DEFAULT_LIMITS.pool_total,
+    "pool.proposed": lambda c: DEFAULT_LIMITS.pool_proposed,
+    "pool.oldest": lambda c: DEFAULT_LIMITS.pool_total,
 }
 """The maximum size of each container under any input."""
 

@@ -9,7 +9,6 @@ import msgspec
 import pytest
 
 from consensus.common import core as core_module
-from consensus.common.catch_up import BATCHES_AHEAD
 from consensus.common.core import REPORTS_KEPT
 from consensus.effects import Broadcast, Send
 from consensus.limits import (
@@ -38,7 +37,7 @@ from consensus.messages import (
     decode,
     signed,
 )
-from consensus.parameters import Limits
+from consensus.parameters import DEFAULT_LIMITS, Limits
 from consensus.pbft.new_view import view_change_is_valid
 from nodes import mempool
 from tests.unit.pbft.bench import CHAIN, Bench, Host
@@ -249,7 +248,7 @@ def test_rule_32_postponed_proposals_below_the_stable_checkpoint_are_dropped() -
 def test_rule_32_certified_batches_are_buffered_only_up_to_their_cap() -> None:
     bench, host = quiet()
     caught(bench, host)
-    assert max(host.replica.core.catch_up._caught) == BATCHES_AHEAD
+    assert max(host.replica.core.catch_up._caught) == DEFAULT_LIMITS.batches_ahead
 
 
 def test_rule_32_request_flood_keeps_forward_and_deadline_tables_bounded() -> None:

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from consensus.messages import Message, signed
+from consensus.parameters import DEFAULT_LIMITS
 from consensus.qbft.core import Core
-from consensus.qbft.early import EARLY_PER_SENDER
 from consensus.qbft.messages import Commit, Prepare, RoundChange
 from tests.unit.pbft import tables
 from tests.unit.pbft.bench import CHAIN
@@ -19,7 +19,7 @@ from tests.unit.qbft.bench import Bench
 pytestmark = pytest.mark.slow
 
 OWN: dict[str, Callable[[Core], int]] = {
-    "early.kept": lambda core: tables.n(core) * EARLY_PER_SENDER,
+    "early.kept": lambda core: tables.n(core) * DEFAULT_LIMITS.early_per_sender,
     "agreement.decisions": tables.window,
     "current.changes": tables.n,
     "current.repeated": tables.n,
@@ -89,7 +89,7 @@ def test_rule_14_a_message_flood_from_one_validator_stays_within_the_per_sender_
             host.receive(message)
         assert over(host.replica.core) == []
     assert host.replica.view == 0
-    assert len(host.replica.core.agreement.early.kept) == EARLY_PER_SENDER
+    assert len(host.replica.core.agreement.early.kept) == DEFAULT_LIMITS.early_per_sender
     bench.decide(1, 2, 3)
     bench.run_for(5_000_000)
     assert len({tuple(each.history) for each in bench.hosts.values()}) == 1

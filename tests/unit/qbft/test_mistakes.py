@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from consensus.messages import Message
-from consensus.qbft.early import EARLY_PER_SENDER
+from consensus.parameters import DEFAULT_LIMITS
 from consensus.qbft.messages import Commit, Prepare, Proposal
 from consensus.qbft.rounds import ROUND
 from tests.unit.qbft.bench import SECOND, Bench, said
@@ -76,8 +76,8 @@ def test_messages_of_future_heights_are_bounded() -> None:
         for view in range(3):
             host.receive(bench.proposal(block, view, height, sender="r0"))
     kept = host.replica.core.agreement.early.kept
-    assert 0 < len(kept) <= EARLY_PER_SENDER
-    assert host.replica.held()["future"] <= EARLY_PER_SENDER
+    assert 0 < len(kept) <= DEFAULT_LIMITS.early_per_sender
+    assert host.replica.held()["future"] <= DEFAULT_LIMITS.early_per_sender
     bench.decide(*range(1, 8))
     bench.run_for(5 * SECOND)  # r3 has a false proposal of r0 for height 5, and gets that block
     assert len({tuple(each.history) for each in bench.hosts.values()}) == 1

@@ -8,7 +8,7 @@ import pytest
 
 from chainsim.examples.one_leader import OneLeader
 from chainsim.runs.assembly.settings import protocol_tuning
-from consensus import protocol
+from consensus.declaring.lookup import PROTOCOLS, Shipped
 from scenarios.json_schema import json_schema
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
 
@@ -41,7 +41,7 @@ def test_invalid_tuning_settings_are_refused(settings: list[str], error: str) ->
 @pytest.mark.slow
 def test_schema_includes_the_tuning_of_shipped_protocols(monkeypatch: pytest.MonkeyPatch) -> None:
     path = f"{OneLeader.__module__}:{OneLeader.__name__}"
-    monkeypatch.setitem(protocol.PROTOCOLS, "one", protocol.Shipped(path))
+    monkeypatch.setitem(PROTOCOLS, "one", Shipped(path))
     table: dict[str, Any] = json_schema()["$defs"]["Consensus"]["properties"]["tuning"]
     gather = table["properties"]["gather"]
     assert (gather["type"], gather["default"]) == ("string", "50ms")

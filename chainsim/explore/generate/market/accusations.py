@@ -88,7 +88,7 @@ def _candidates(protocol: Declaration, plan: Plan, culprit: NodeId) -> Iterator[
         # Add malformed accusations, such as one of an unknown kind.
         yield Misbehaviour(UNKNOWN, accused, truthful[0], truthful[0])
         yield Misbehaviour("conflicting-checkpoint", accused, truthful[0], lies[0])
-        if protocol.opens and protocol.shows_messages:
+        if protocol.opens and protocol.shows_votes:
             yield from _new_view_accusations(protocol.opens, plan, accused, culprit)
     yield Misbehaviour("conflicting-checkpoint", UNKNOWN, lies[0], lies[1])
 

@@ -107,7 +107,7 @@ def byzzfuzz_kinds(base: Scenario, model: FaultModel) -> tuple[str, ...]:
     """The fault kinds that the strategy ``byzzfuzz`` can generate."""
     return (
         ("mangle", BYZANTINE)
-        if protocol_declaration(base).shows_messages
+        if protocol_declaration(base).shows_votes
         else schedule_kinds(base, model)
     )
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.report.wording.outcome import alarms
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.values.window import bound_note, describe_window
 from scenarios.faults import FAULTS
@@ -15,8 +14,6 @@ LASTING: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if not fa
 SUDDEN: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if fault.SUDDEN}
 """Phrases for the fault kinds whose duration is irrelevant."""
 
-STALLS: Final = alarms.STALLS
-"""Phrases for the causes of a stall. The alias keeps a released import path working."""
 
 ASSUMED: Final = {
     "simulated": "The speeds of machines and connections are assumptions, and other random delays "

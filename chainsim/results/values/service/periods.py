@@ -104,10 +104,6 @@ class Period(msgspec.Struct, frozen=True):
         is_halted = self.state in HALTED_STATES
         return is_halted or self.reason.kind in ("clients-cut-off", "messages-lost")
 
-    def blames(self, validators: Iterable[str]) -> bool:
-        """Whether the reason names any of these validators."""
-        return not set(self.reason.nodes).isdisjoint(validators)
-
     def __str__(self) -> str:
         return LABELS[self.state] + (f": {self.cause}" if self.cause else "")
 
