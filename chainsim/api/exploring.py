@@ -198,11 +198,16 @@ def _resumption_notice(journal: Journal, job: Job, plan: Plan, title: str) -> st
     it. Returns "" if the sweep resumes normally."""
     if journal.changed == "hash-seed":
         return "PYTHONHASHSEED has changed, so all seeds of this sweep run again."
+    if journal.changed == "release":
+        return (
+            f"Version {journal.version} began a sweep of {title}, but it read scenarios "
+            "differently, so all seeds run again. Each failure that it found counts unless its "
+            "recorded faults pass now. To drop those failures, leave out --resume."
+        )
     if journal.changed:
         kinds = dict.fromkeys(users_code(job.base, job.model.behaviours).values())
         owners = " or ".join(f"{kind}'s" for kind in kinds)
-        what = f"{owners} code" if journal.changed == "program" else "scenario's schema"
-        return f"The {what} has changed, so all seeds of this sweep run again."
+        return f"The {owners} code has changed, so all seeds of this sweep run again."
     if journal.has_results(plan.first, plan.last):
         if journal.version == __version__:
             return ""

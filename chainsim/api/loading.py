@@ -10,7 +10,7 @@ import os
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 import msgspec
 
@@ -44,6 +44,8 @@ def load(
     is_watched: bool = False,
     report: Report | None = None,
     stored: bool = False,
+    new_network: bool = False,
+    on_migration: loader.OnMigration | None = None,
 ) -> Scenario:
     """Loads and validates a scenario. Raises ``Refused``, listing all its errors.
 
@@ -53,12 +55,22 @@ def load(
     - ``is_watched`` allows any duration, because the user watches the run and can end it.
     - ``report`` receives a summary of each data file, and warnings.
     - ``stored`` says that the file is the scenario saved in a run's folder.
+    - ``new_network`` and ``on_migration`` are those of ``scenarios.loader.load``.
     """
     command_setting = [] if command is None else [commands.setting(command)]
     to_end = to_run and not is_watched
     try:
         changes = [*command_setting, *commands.resolved(overrides)]
-        scenario = _load_source(source, changes, seed, report, stored=stored, to_end=to_end)
+        scenario = _load_source(
+            source,
+            stored=stored,
+            overrides=changes,
+            seed=seed,
+            report=report,
+            to_end=to_end,
+            new_network=new_network,
+            on_migration=on_migration,
+        )
     except ScenarioErrors as errors:
         raise Refused(format_scenario_errors(errors)) from None
     if to_run:
@@ -70,19 +82,9 @@ def load(
     return scenario
 
 
-def _load_source(
-    source: Source,
-    overrides: list[str],
-    seed: int | None,
-    report: Report | None,
-    *,
-    stored: bool,
-    to_end: bool,
-) -> Scenario:
-    load_file = partial(loader.load, overrides=overrides, seed=seed, report=report, to_end=to_end)
-    load_text = partial(
-        loader.load_text, overrides=overrides, seed=seed, report=report, to_end=to_end
-    )
+def _load_source(source: Source, *, stored: bool, **options: Any) -> Scenario:
+    """Passes any kind of source to the loader, with the loader's keyword arguments ``options``."""
+    load_file, load_text = partial(loader.load, **options), partial(loader.load_text, **options)
     if isinstance(source, Scenario):
         return _generated(load_text, loader.resolved_toml(source), source.name)
     if isinstance(source, Mapping):

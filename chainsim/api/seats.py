@@ -252,8 +252,6 @@ def _known_cities(scenario: Scenario) -> list[str]:
 def _spelled(city: str, cities: list[str]) -> str:
     """The city as ``cities`` spells it; a second spelling would count as another site. A new city
     is appended to ``cities``."""
-    if city in cities:  # older schemas may keep two spellings apart
-        return city
     for known in cities:
         if city_key(known) == city_key(city):
             return known

@@ -109,9 +109,9 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = 
         job = _with_goal(job, Goal(plan.worst, attackers, plan.no_evidence), plan)
     elif plan.attackers or plan.no_evidence:
         raise Refused("--attackers and --no-evidence need --worst METRIC")
-    if plan.resume:
-        # Options that were left out take the values with which the sweep began.
-        job = resumable_job(plan.out, job, any_checks=plan.spec is None, any_sizes=not plan.sizes)
+    if plan.resume and plan.spec is None:
+        # An option that was left out takes the value with which the sweep began.
+        job = resumable_job(plan.out, job)
     if job.goal is not None:
         return job
     _refuse_inapplicable_checks(job)

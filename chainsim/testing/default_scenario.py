@@ -29,7 +29,7 @@ ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
 MOST_VALIDATORS: Final = 1000
 
 BASE: Final = """
-schema = 1
+schema = 6
 name = "cluster"
 title = "A cluster of the test kit"
 description = "Short time-outs and a narrow window: everything happens within seconds."

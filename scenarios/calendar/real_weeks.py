@@ -3,7 +3,7 @@
 A timetable maps the simulator's time to business days, which are numbered from 0. Normally each
 business day directly follows the last. Here closed days lie between them, so a timer or a repair
 that begins on Friday evening may end on Saturday. This applies to scenarios with
-``calendar.day = "24h"``, from version 3 of the file format on.
+``calendar.day = "24h"``, unless they set ``calendar.skip_closed_days``.
 
 ``openings_us`` has the times at which the scenario opens its first days; later days follow the
 calendar. An *ordinal* is a date's ``toordinal()``.

@@ -118,6 +118,15 @@ def holders_without_account(market: GenesisSpec) -> set[str]:
     return {id_ for id_, role in roles.items() if role in HOLDER_ROLES and id_ not in owners}
 
 
+def holders_only_in_balances(scenario: Scenario) -> set[str]:
+    """The holders whose accounts all come from ``genesis.balances``."""
+    genesis = scenario.genesis
+    if not genesis.balances:
+        return set()
+    without_rows = merged_genesis(replace(scenario, genesis=replace(genesis, balances=())))
+    return holders_without_account(without_rows) - holders_without_account(merged_genesis(scenario))
+
+
 def _with_balances(spec: GenesisSpec, balances: tuple[BalanceSpec, ...]) -> GenesisSpec:
     """Replace the opening balances of the listed accounts, creating any that are missing.
     Frozen amounts stay in ``balances``."""

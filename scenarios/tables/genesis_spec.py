@@ -79,9 +79,9 @@ class PartySpec(Table, frozen=True, kw_only=True):
     name: str | None = None
     """The party's full name."""
     city: str | None = None
-    """The city of the party's client. Left out: its validator's city, else karachi. From schema 4,
-    a party that sends can't rely on karachi if a fault selects a city. A party that a script
-    registers runs in karachi, or in the first validator's city if the latencies lack karachi."""
+    """The city of the party's client. Left out: its validator's city, else karachi. A party that
+    sends can't rely on karachi if a fault selects a city. A party that a script registers runs in
+    karachi, or in the first validator's city if the latencies lack karachi."""
     licence: Licence | None = None
     """For an exchange: its initial licence state. One whose accounts are listed in ``accounts``
     trades only with ``LICENSED``."""
@@ -105,8 +105,8 @@ class PartySpec(Table, frozen=True, kw_only=True):
     """A second site for the party's client, or ``none``. Left out: that of its validator."""
     balance: tuple[Money, ...] | Literal["none"] | None = None
     """Short for an account ID/cash with these opening balances. A new exchange with it is licensed
-    by default. Left out: from schema 6, an empty account for a ministry, bank, exchange or investor
-    that has no other; ``none`` prevents that."""
+    by default. Left out: an empty account for a ministry, bank, exchange or investor that has no
+    other; ``none`` prevents that."""
 
 
 class AccountSpec(Table, frozen=True, kw_only=True):
@@ -124,7 +124,7 @@ class AccountSpec(Table, frozen=True, kw_only=True):
     cash_account: AccountId | None = None
     """The owner's account that receives this one's coupons and redemptions. Left out: the one
     that pays for its purchases, or else NAME/cash for NAME/bonds, if it has the same custodian.
-    Failing both, and under schemas 1 and 2, the account itself."""
+    Failing both, the account itself."""
 
 
 class BalanceSpec(Table, frozen=True, kw_only=True):
@@ -334,7 +334,7 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     """The full name of the series."""
     pkr_per_usd: Decimal | None = None
     """The exchange rate at which holdings at the start count towards the programme. Left out: they
-    don't count, unless a scenario from schema 3 on states a cap. With 0 they never count."""
+    don't count, unless the scenario states a cap. With 0 they never count."""
     rules: RulesSpec | None = None
     """Restrictions on holders and transfers."""
     underlying: str | None = None
@@ -411,7 +411,7 @@ class PolicySpec(Table, frozen=True, kw_only=True):
 
     programme_cap: Money | None = None
     """The maximum outstanding value of all debt and commodities, in USD at their issue-day rates.
-    Left out: ``"2000000000.00 USD"``, but no cap from schema 3 on with ``include = "none"``."""
+    Left out: ``"2000000000.00 USD"``, but no cap with ``include = "none"``."""
     request_window: Annotated[int, msgspec.Meta(ge=1, le=10_000)] | None = None
     """The maximum number of a party's request numbers that may be open at once. Left out:
     ``64``."""
@@ -489,20 +489,18 @@ class GenesisSpec(Table, frozen=True, kw_only=True):
     balances: Annotated[tuple[BalanceSpec, ...], takes_file("balances")] = ()
     """Opening balances, as a list or a file."""
     rules_version: Annotated[int, msgspec.Meta(ge=RULES_V1, le=LATEST_RULES)] | None = None
-    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: 9 from schema 6,
-    8 from schema 5, 5 from schema 3, otherwise 4, or a later one if the genesis needs it."""
+    """The version of the ledger's rules: 1 for those of release 0.2.0. Left out: the latest."""
     decimals: dict[str, int] | None = None
     """The decimal places of tokens among ``currencies``, like ``{ USDC = 2 }``. At most 6 are
     allowed, so that USD 2 billion fits into one amount. Left out: a token is counted in whole
     units. JSON, database columns and a loaded ``Scenario`` count minor units, so ``"1.63 USDC"`` is
     163 there."""
     weekend: tuple[Weekday, ...] | None = None
-    """The days that are closed in every week, like ``["friday", "saturday"]``. Left out: under
-    schema 3 or later, those of the countries and markets in ``calendar``; else Saturday and
-    Sunday."""
+    """The days that are closed in every week, like ``["friday", "saturday"]``. Left out: those of
+    the countries and markets in ``calendar``; else Saturday and Sunday."""
     cash_scale: Factor | None = None
     """A factor, like 0.75, on the free opening cash of all parties except the issuer (the ministry)
     and the central bank. Each balance is rounded down, but keeps at least one minor unit."""
     country: Country | None = None
     """The country of each party that states none, also if it is registered during the run. Left
-    out: PK; but unknown in an empty genesis, and from schema 6 in a registration."""
+    out: PK; but unknown in an empty genesis and in a registration."""

@@ -312,7 +312,7 @@ class Issues:
                 "",
                 f"an issue to {account.owner} settles on the next business day, at "
                 f"{show_duration(settles_us)}, which the scenario never opens; raise duration, or "
-                "use schema = 6 and its rules version 9, under which it settles at once",
+                "set genesis.rules_version to 9 or later, under which it settles at once",
             )
         return settles_us, self._days.date_of(tomorrow)
 

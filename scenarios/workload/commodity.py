@@ -43,9 +43,8 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     NEEDS_DAYS = True
 
     # The value here is the default for files whose format version (``schema``) is below 6.
-    start: Time = 500_000
-    """When the first business day begins. Use the same ``start`` as in the ``days`` workload. From
-    schema 6, the default is ``"0s"``."""
+    start: Time = 0
+    """When the first business day begins. Use the same ``start`` as in the ``days`` workload."""
     series: str
     """The id of the commodity series."""
     account: AccountId | None = None

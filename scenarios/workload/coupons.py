@@ -45,9 +45,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
 
     NEEDS_DAYS = True
 
-    start: Time = 500_000
-    """When the first business day begins. Use the same ``start`` as in the ``days`` workload. From
-    schema 6, the default is ``"0s"``."""
+    start: Time = 0
+    """When the first business day begins. Use the same ``start`` as in the ``days`` workload."""
     series: tuple[str, ...] = ()
     """The series whose coupons and redemptions are paid. Left out: all series in the genesis. From
     rules version 3 on, this default includes a series that a script defines, unless a script also

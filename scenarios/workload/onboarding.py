@@ -15,7 +15,7 @@ import msgspec
 from nodes.ledger import transactions as tx
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
-from scenarios.tables.genesis_spec import PartyId
+from scenarios.tables.genesis_spec import Country, PartyId
 from scenarios.values.derived_ids import MAX_ID_LENGTH, fitted_id
 from scenarios.values.units import Duration, Time
 from scenarios.verbs.register import PlannedChange, licensing_steps
@@ -47,6 +47,8 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
     clients: Annotated[int, msgspec.Meta(ge=0, le=1_000)] = 0
     """The number of customers that each exchange registers, named ``EXCHANGE-client-1`` and so
     on."""
+    country: Country | None = None
+    """The customers' country of residence. Left out: ``genesis.country``."""
 
     def applicants(self, context: Context) -> tuple[str, ...]:
         """The exchanges that this workload licenses."""
@@ -97,8 +99,8 @@ class Onboarding(Workload, frozen=True, kw_only=True, tag="onboarding"):
 
         def registration(id_: str) -> tx.PartyRegister:
             key = context.keys.party(id_).public_key
-            body = tx.PartyRegister(id=id_, role="investor", public_key=key)
-            return msgspec.structs.replace(body, country=context.country or body.country)
+            country = self.country or context.country
+            return tx.PartyRegister(id=id_, role="investor", public_key=key, country=country)
 
         yield [(name, registration(id_)) for name, id_ in clients]
         yield [(name, tx.AccountOpen(id=f"{id_}/main", owner=id_)) for name, id_ in clients]

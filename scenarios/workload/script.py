@@ -302,7 +302,7 @@ def _with_recovered_key(step: Step, context: Context) -> Step:
 
 def _with_country(step: Step, context: Context) -> Step:
     """Gives a PARTY_REGISTER the scenario's country, unless the step states one."""
-    if step.tx != "PARTY_REGISTER" or not context.country:
+    if step.tx != "PARTY_REGISTER":
         return step
     return msgspec.structs.replace(step, body={"country": context.country, **step.body})
 

@@ -20,7 +20,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Mutant, Planted
-from chainsim.explore.sweep.journal import base_text, hashed
+from chainsim.explore.sweep.journal import base_text
 from chainsim.explore.sweep.outcome import judges
 from chainsim.explore.sweep.runner import OnProgress
 from scenarios.schema import Scenario
@@ -64,7 +64,7 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def digest(self) -> str:
         """A digest of the settings that affect search results; it identifies the journal."""
-        bases = [(n, base_text(b.scenario), hashed(b.model)) for n, b in sorted(self.bases.items())]
+        bases = [(n, base_text(b.scenario), b.model) for n, b in sorted(self.bases.items())]
         judged = [judges(b.scenario) for _, b in sorted(self.bases.items())]
         parts = (__version__, bases, self.module, self.first, self.seeds, judged)
         return sha256(msgspec.json.encode(parts)).hexdigest()

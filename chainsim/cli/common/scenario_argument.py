@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
     from scenarios.files.summary import FileSummary
+    from scenarios.loader import OnMigration
     from scenarios.schema import Scenario
 
 
@@ -35,6 +36,8 @@ def load(
     is_watched: bool = False,
     files: Callable[[str], None] | None = None,
     preview: bool = False,
+    new_network: bool = False,
+    on_migration: OnMigration | None = None,
 ) -> Scenario:
     """Loads a scenario by name or path. Raises ``Refused`` listing all its errors.
 
@@ -46,6 +49,7 @@ def load(
       or if it is too long to finish, unless it ``is_watched`` in the dashboard.
     - ``files`` is called with a summary of each data file that the scenario reads. Without it, only
       the files' warnings are printed. ``preview`` adds first rows and totals to the summaries.
+    - ``new_network`` and ``on_migration`` are those of ``scenarios.loader.load``.
     """
     from chainsim.api import loading
     from scenarios.loading.stage1_read.by_hand import Note
@@ -64,6 +68,8 @@ def load(
         to_run=to_run,
         is_watched=is_watched,
         report=read.append,
+        new_network=new_network,
+        on_migration=on_migration,
     )
     previews = _previews(scenario, read) if preview else {}
     for index, item in enumerate(read):

@@ -8,6 +8,7 @@ from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import complete, load
 from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios.errors import escape_unprintable
+from scenarios.syntax.toml_writer import to_inline_toml
 
 
 @click.command("validate")
@@ -20,8 +21,11 @@ def command(files: tuple[str, ...], overrides: tuple[str, ...] = ()) -> int:
     """Check scenario files or shipped scenarios, and list every error with its location."""
     invalid_files = 0
     for file in files:
+        settings: dict[str, object] = {}
         try:
-            scenario = load(file, overrides, files=output.line, preview=True)
+            scenario = load(
+                file, overrides, files=output.line, preview=True, on_migration=settings.update
+            )
         except Refused as refused:
             invalid_files += 1
             output.note(str(refused))
@@ -30,4 +34,14 @@ def command(files: tuple[str, ...], overrides: tuple[str, ...] = ()) -> int:
                 f"; warning: {escape_unprintable(warning)}" for warning in scenario.warnings or ()
             )
             output.write(f"{file}: {scenario.name} is a valid scenario{doubts}\n")
+            output.write(_describe_migration(settings))
     return ExitCode.USAGE if invalid_files else ExitCode.OK
+
+
+def _describe_migration(settings: dict[str, object]) -> str:
+    """Lists the settings that state the defaults of a file's older schema; empty without any."""
+    if not settings:
+        return ""
+    lines = [f"{path} = {to_inline_toml(value)}" for path, value in settings.items()]
+    listed = "".join(f"    {escape_unprintable(line)}\n" for line in lines)
+    return f"  An older schema implies these settings; state them to keep them under 6:\n{listed}"

@@ -20,7 +20,6 @@ from chainsim.explore.generate.limits import with_small_limits
 from chainsim.explore.generate.model import (
     FaultModel,
     cast_of,
-    explore_table_of,
     is_slow,
     last_beginning_us,
     resized,
@@ -85,7 +84,7 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
     # The order of leaders is drawn only if the base has an [explore] table, and not in two cases:
     # its faults or its time limit were chosen for its present leaders; or it sets QBFT options,
     # perhaps to imitate Besu (a QBFT implementation), where leaders can't be listed.
-    if explore_table_of(base) and not (base.faults or base.expect.within or base.consensus.qbft):
+    if base.explore and not (base.faults or base.expect.within or base.consensus.qbft):
         scenario = with_drawn_leaders(scenario)
     return with_small_limits(with_slow_network(scenario, model.slow_network), model)
 

@@ -27,7 +27,7 @@ from chainsim.explore.generate.faults.rare_faults import TOLERATED_US, rare_kind
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.faults.view_changes import requests_across_hold
 from chainsim.explore.generate.limits import can_add_traffic, may_shrink_windows
-from chainsim.explore.generate.model import FaultModel, cast_of, explore_table_of, is_slow
+from chainsim.explore.generate.model import FaultModel, cast_of, is_slow
 from chainsim.runs.assembly.settings import world_settings
 from scenarios.derived_facts import conduct, protocol_declaration
 from scenarios.faults import Fault, When
@@ -55,7 +55,7 @@ def why_options_are_fixed(scenario: Scenario) -> str | None:
     # ``expect.within`` is a deadline for recovery, and other options may recover more slowly.
     if scenario.expect.within:
         return "they could miss the scenario's expect.within"
-    if not explore_table_of(scenario):
+    if not scenario.explore:
         return "the scenario has no [explore] table"
     return None
 

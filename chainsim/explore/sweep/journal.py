@@ -7,7 +7,8 @@ only if a new result contradicts a saved one.
 
 A resumed sweep may have to discard the saved results, for example because the user's code changed.
 It then copies their failures into the new header, so that a failure is never forgotten until its
-seed has been run again.
+seed has been run again. The same goes for a journal of an earlier release, whose digest of the job
+differs because that release wrote scenarios differently.
 """
 
 from __future__ import annotations
@@ -20,35 +21,21 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim import __version__
-from chainsim.explore.generate.model import FaultModel, former_sizes
 from chainsim.explore.sweep.chunks import CHUNK, Chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal_file import NAME, JournalFile
 from chainsim.explore.sweep.outcome import Outcome
-from chainsim.explore.sweep.recorded_failures import saved_scenario
+from chainsim.explore.sweep.recorded_failures import load_recorded, saved_scenario
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external import hash_seed
-from chainsim.users_protocols.external.protocol_code import UNKNOWN, joint_digest, program_digest
-from scenarios.derived_facts import is_long_run
+from chainsim.users_protocols.external.protocol_code import UNKNOWN, joint_digest
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
 
 FORMAT: Final = 2
-"""The format version of a line. A chunk of version 1 is run again if it has failures, because that
-version stored at most four, and counted a missed ``expect.within`` as one. It is also run again if
-it has a single seed, because it lacks that run's digest."""
-_HASHED_NAMES: Final = {
-    "min_faults": "least",
-    "max_faults": "most",
-    "byzantine": "hostile",
-    "fsyncs": "fsyncs_us",
-    "faults_before": "begin_us",
-    "slow_network": "slow",
-    "steady_traffic": "steady",
-}
-"""A field of ``FaultModel`` -> its name in release 0.1.0, under which it is hashed."""
+"""The format version of a line."""
 
 
 class WrongJournal(Refused):
@@ -62,12 +49,8 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
     job: str
     """Digest of base scenario, strategy, model and mutant."""
     chunk: int
-    program: str = ""
-    """The ``program_digest`` of the protocol; empty in the journals of releases up to 0.4.0."""
-    schema: int = 0
-    """The schema of the base, which ``job`` leaves out; 0 in the journals up to 0.6.0."""
     code: str = ""
-    """The ``joint_digest`` of the user's code; empty in the journals up to 0.9.0."""
+    """The ``joint_digest`` of the user's code."""
     hash_seed: int | None = None
     """The fixed ``PYTHONHASHSEED`` on which the results may depend."""
     failures: tuple[Outcome, ...] = ()
@@ -76,40 +59,15 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
 
 def base_text(base: Scenario) -> str:
     """Return the scenario as TOML without its ``[explore]`` table, to identify it in a journal."""
-    # Earlier releases hashed the text without the schema (the version of the scenario format). To
-    # keep their digests, it is fixed at 1 here, and the real one goes into the header.
-    text = resolved_toml(replace(base, explore=None, schema=1, warnings=None))
-    return text.replace("\nper_usd = 0\n", "\n")  # once loaded, that is the same as no rate
-
-
-def hashed(model: FaultModel) -> dict[str, object]:
-    """Convert a fault model to the dict that is hashed to identify a sweep's journal. It uses the
-    field names of release 0.1.0 and omits unset fields, so that old journals still match."""
-    values = msgspec.structs.asdict(model)
-    del values["policies"]  # These are not faults, and old journals were hashed without them.
-    return {
-        _HASHED_NAMES.get(name, name): value for name, value in values.items() if value is not None
-    }
+    return resolved_toml(replace(base, explore=None, warnings=None))
 
 
 def job_digest(job: Job) -> str:
     """A digest of everything that influences the result of a seed, apart from the version."""
-    parts = [base_text(job.base), job.strategy, hashed(job.model), job.stop_on_failure, job.mutant]
-    # The other settings count only if they are set, so that older journals keep their digests.
-    if STRATEGIES[job.strategy].feedback and not job.goal:
-        parts.append(job.origin)
-    if job.digests:
-        parts.append("twice")
-    if job.further:
-        parts.append(job.further)
-    if job.fail_late:
-        parts.append("fail-late")
-    if job.goal:
-        parts += (job.goal, job.origin)
-        # Releases up to 0.10.0 drew other attacks for long scenarios, so don't match their
-        # journals.
-        if is_long_run(job.base):
-            parts.append("around the business")
+    # A search that learns from its results depends on the seed at which it began.
+    origin = job.origin if job.goal or STRATEGIES[job.strategy].feedback else None
+    options = (job.stop_on_failure, job.mutant, job.digests, job.further, job.fail_late)
+    parts = (base_text(job.base), job.strategy, job.model, job.goal, origin, *options)
     return sha256(msgspec.json.encode(parts)).hexdigest()
 
 
@@ -124,15 +82,13 @@ class Journal:
             version=__version__,
             job=job_digest(job),
             chunk=CHUNK,
-            program=program_digest(job.base.consensus.protocol),
-            schema=job.base.schema,
             code=self.code,
             hash_seed=hash_seed.of(job.base.consensus.protocol),
         )
         self.is_new: Final = not self.path.exists()
-        self.changed: Literal["", "program", "schema", "hash-seed"] = ""
-        """The reason why the saved results can't be used: the user's code, the scenario's schema or
-        the hash seed has changed since the journal was begun. Empty if nothing has."""
+        self.changed: Literal["", "program", "release", "hash-seed"] = ""
+        """The reason why the saved results can't be used: the user's code or the hash seed has
+        changed, or only an earlier release has a journal of this base. Empty if there is none."""
         self.version = __version__
         """The version of chainsim that began the journal."""
         self._job: Final = job
@@ -146,6 +102,8 @@ class Journal:
             saved = self._file.header(Header)
             if not self.is_new and (resume or saved == self._header):
                 self._read(saved)
+            elif resume:
+                self._take_failures_of_earlier_releases()
             if self._done:
                 self._file.resume()
             else:
@@ -212,13 +170,6 @@ class Journal:
         self._done.clear()
         self._file.restart(replace(self._header, failures=tuple(self._failures.values())))
 
-    def _has_same_code(self, saved: Header) -> bool:
-        if self.code == UNKNOWN:
-            return False
-        if saved.code:
-            return saved.code == self.code
-        return saved.program in ("", self._header.program)  # Older journals have no ``code``.
-
     def _read(self, header: Header | None) -> None:
         """Load the saved chunks and failures, as far as they are still valid for this sweep."""
         if header is None:
@@ -226,25 +177,47 @@ class Journal:
         self.version = header.version
         if (header.job, header.chunk) != (self._header.job, self._header.chunk):
             raise WrongJournal(f"{self.path} belongs to another sweep: scenario or settings differ")
-        if not self._has_same_code(header):
+        if self.code == UNKNOWN or header.code != self.code:
             self.changed = "program"
-        elif header.schema and header.schema != self._header.schema:
-            self.changed = "schema"
         elif header.hash_seed not in (None, self._header.hash_seed):
             self.changed = "hash-seed"
-        if header.schema and header.schema != self._header.schema:
-            return  # the failures are those of a scenario with another meaning
+        for count, chunk in self._read_chunks(self._file, header):
+            # With a user's code, failures are always run again: the bug may have been fixed in a
+            # file that the digest doesn't cover.
+            if not (self.changed or (self.code and chunk.failures)):
+                self._done[chunk.first, count] = chunk
+
+    def _read_chunks(self, file: JournalFile, header: Header) -> list[tuple[int, Chunk]]:
+        """Note the failures in a journal, and return its chunks with their numbers of seeds."""
         self._failures.update((failure.seed, failure) for failure in header.failures)
-        for line in self._file.entries(Line):
+        chunks = []
+        for line in file.entries(Line):
             version = line.version or header.version
             chunk = line.chunk if version == __version__ else self._of_release(line.chunk, version)
             self._note_failures(chunk, version)
-            # With a user's code, failures are always run again: the bug may have been fixed in a
-            # file that the digest doesn't cover.
-            if self.changed or (self.code and chunk.failures):
+            chunks.append((line.count, chunk))
+        return chunks
+
+    def _take_failures_of_earlier_releases(self) -> None:
+        """Keep the failures that other releases found with this base, strategy and protocol. Their
+        journals can't show whether the other settings were the same, so their passes are lost."""
+        kept: dict[int, Outcome] = {}
+        for folder in similar_sweep_folders(self.path.parent.parent, self._job):
+            file = JournalFile(folder)
+            header = file.header(Header)
+            if header is None or header.version == __version__:
                 continue
-            if line.format == FORMAT or (line.count > 1 and not chunk.failures):
-                self._done[chunk.first, line.count] = chunk
+            self.changed, self.version = "release", header.version
+            self._failures.clear()  # or else a pass in this journal would erase another's failure
+            self._read_chunks(file, header)
+            kept |= {seed: item for seed, item in self._failures.items() if self._may_concern(item)}
+        self._failures.clear()
+        self._failures.update(kept)
+
+    def _may_concern(self, failure: Outcome) -> bool:
+        """Whether a failure is of this sweep's protocol, or lacks the scenario that would tell."""
+        scenario = load_recorded(failure.scenario, failure.recorded_by)
+        return scenario is None or scenario.consensus.protocol == self._job.base.consensus.protocol
 
     def _of_release(self, chunk: Chunk, version: str) -> Chunk:
         """Prepare a chunk that another release of chainsim wrote: tag each failure with that
@@ -269,27 +242,11 @@ class Line(msgspec.Struct, frozen=True):
     """The version of chainsim that wrote the line; empty up to 0.16.0."""
 
 
-def resumable_job(runs: Path, job: Job, *, any_checks: bool = True, any_sizes: bool = True) -> Job:
-    """Return the variant of ``job`` that has a journal to resume, or else ``job`` itself.
-
-    The sweep may have been begun without the optional checks, or with the committee sizes that an
-    earlier release chose. ``any_checks`` and ``any_sizes`` permit these variants; they are False if
-    the user has specified the checks or the sizes.
-    """
-    former = replace(job.model, sizes=former_sizes(job.base, job.model.sizes))
-    # Up to 0.7.0, some built-in scenarios lacked ``expect.beside``, so also try without it. That is
-    # safe unless the job has a goal (``--worst``), the only case in which the setting is used.
-    expect = replace(job.base.expect, beside=None)
-    uncompared = job.base if job.goal else replace(job.base, expect=expect)
-    candidates = (
-        replace(job, base=base, model=model, further=further)
-        for base in (job.base, uncompared)
-        for model in (job.model, former if any_sizes else job.model)
-        for further in (job.further, () if any_checks else job.further)
-    )
-    return next(
-        (candidate for candidate in candidates if (folder_of(runs, candidate) / NAME).exists()), job
-    )
+def resumable_job(runs: Path, job: Job) -> Job:
+    """Return ``job`` without its optional checks, if only that sweep has a journal to resume."""
+    unchecked = replace(job, further=())
+    begun = (each for each in (job, unchecked) if (folder_of(runs, each) / NAME).exists())
+    return next(begun, job)
 
 
 def folder_of(runs: Path, job: Job) -> Path:

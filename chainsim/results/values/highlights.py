@@ -189,10 +189,10 @@ class HeldBack(msgspec.Struct, frozen=True, kw_only=True):
     blocked: Literal["by-schema", "by-plan", "overtook", "moved"] | msgspec.UnsetType = (
         msgspec.UNSET
     )
-    """Set if the delayed step is an order. ``by-schema``: this step had to wait because the file's
-    schema is older than 5, and the order then blocked it. ``by-plan``: the same, but the plan
-    imposed the wait. ``overtook``: this step did not wait, and settled ``wait_us`` after the order
-    was due. ``moved``: the same for a change of custodian."""
+    """Set if the delayed step is an order. ``by-plan``: the plan made this step wait, and the order
+    then blocked it. ``by-schema``: the same, in a stored run whose old schema imposed the wait.
+    ``overtook``: this step did not wait, and settled ``wait_us`` after the order was due.
+    ``moved``: the same for a change of custodian."""
     is_expected: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the scenario expects the refusal of all these steps."""
 

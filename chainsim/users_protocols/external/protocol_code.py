@@ -18,7 +18,6 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from hashlib import sha256
 from importlib import invalidate_caches
-from inspect import getmodule
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -28,7 +27,7 @@ from chainsim.users_protocols.external import ChildFailure, commands
 from chainsim.users_protocols.external.imported_files import is_edited
 from chainsim.users_protocols.external.imports import Module, is_user_module, locate, users_files
 from consensus.declaring.external import command_of
-from consensus.declaring.lookup import PROTOCOLS, find_protocol, import_named
+from consensus.declaring.lookup import PROTOCOLS, import_named
 from scenarios.support import shell
 
 UNKNOWN: Final = "unknown"
@@ -182,21 +181,3 @@ def _is_outdated(protocol: str, before: _Seen | None, now: Fingerprint) -> bool:
 
 def _spec_of(name: str) -> object:
     return getattr(sys.modules.get(name), "__spec__", None)
-
-
-def program_digest(protocol: str) -> str:
-    """Return the digest as releases up to 0.9.0 computed it, for comparison with searches that they
-    saved. It covers only the protocol's own module, or the files that its command names. It is ""
-    for a built-in protocol."""
-    if protocol in PROTOCOLS:
-        return ""
-    if (command := command_of(protocol)) is not None:
-        files = _named_files(command)
-    else:
-        file = getattr(getmodule(find_protocol(protocol)), "__file__", None)
-        files = [Path(file)] if file else []
-    digest = sha256()
-    for path in files:
-        with suppress(OSError):
-            digest.update(path.read_bytes())
-    return digest.hexdigest()

@@ -19,6 +19,7 @@ from scenarios.loading.stage1_read.sources import Source
 from scenarios.syntax import shorthands
 from scenarios.syntax.overrides import Setting, apply
 from scenarios.syntax.raw import Raw
+from scenarios.tables.meanings import Meanings, Schema
 
 
 class LoadRequest(msgspec.Struct, frozen=True):
@@ -34,6 +35,11 @@ class LoadRequest(msgspec.Struct, frozen=True):
     """Whether the file is a past run's copy, which must open even if a new run would be refused."""
     runs_to_end: bool
     """Whether the caller will simulate the whole duration, which must then not be too long."""
+    is_new_network: bool = False
+    """Whether real nodes will start a chain from it, so that no schema's default lowers the version
+    of the ledger's rules."""
+    assumed_schema: Schema | None = None
+    """The schema with which to try the files that state none, in order to explain their errors."""
 
 
 class Read(msgspec.Struct, frozen=True):
@@ -62,11 +68,27 @@ class Read(msgspec.Struct, frozen=True):
         path = self.by_hand.written_path(path)
         return None if is_within(path, self.overridden) else self.source.defining(path)
 
+    def meanings_of(self, source: Source | None) -> Meanings:
+        """How a file's values are read. A base keeps its own schema. An override (None) has that
+        of the outermost file, and can change it."""
+        return source.meanings if source and source.depth else Meanings.of(self.document)
+
+    def meanings_at(self, path: str) -> Meanings:
+        """How the value at ``path`` is read."""
+        return self.meanings_of(self.origin(path) if self.source.bases() else None)
+
+    @property
+    def newest_schema(self) -> Schema:
+        """The highest schema among the file and its bases."""
+        return max(self.meanings_of(file).version for file in (self.source, *self.source.bases()))
+
 
 def read_file(request: LoadRequest) -> Read:
     """Parse a file and apply its overrides. Raises ``ScenarioErrors`` if the text, a base, or a
     fault in one-line notation can't be parsed."""
-    source = Source(request.text, request.name, request.folder)
+    source = Source(
+        request.text, request.name, request.folder, assumed_schema=request.assumed_schema
+    )
     document = source.document
     by_hand = HandChanges(document)
     errors: list[ScenarioError] = []

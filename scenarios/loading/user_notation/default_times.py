@@ -8,15 +8,13 @@ of the scenario states them explicitly and sends its transactions at the same ti
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any, Final
 
 import msgspec
 
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.opening_hours import OpeningHours
-from scenarios.schema import Calendar
-from scenarios.syntax.raw import tables, tables_with_paths
+from scenarios.syntax.raw import tables
 from scenarios.values.units import UnitError, parse_hours
 from scenarios.workload import WORKLOADS
 from scenarios.workload.steady import Steady
@@ -32,20 +30,14 @@ STARTS_LATER: Final = ("offer", "onboarding")
 """The kinds of workload whose default ``start`` counts from the market's opening."""
 DAILY: Final = ("days", "coupons", "commodity", "market")
 """The kinds of workload whose ``start`` is the beginning of the first business day."""
+SHORT_DAY_US: Final = 20_000_000
+"""The length of the day into which the workloads' default times fit."""
 SENDING_TIMES: Final = {
     "auction": ("opens", "first_bid", "closes", "allots", "settles"),
     "offer": ("start", "close"),
     "onboarding": ("start",),
 }
 """For each kind of workload except scripts, the fields that say when a transaction is sent."""
-
-
-def default_start_to_zero(document: dict[str, Any], applies_to: Callable[[str], bool]) -> None:
-    """Default the ``start`` of daily workloads to 0. ``applies_to`` selects the workloads by their
-    path in the document, such as "workload[0]"."""
-    for path, table in tables_with_paths(document, "workload"):
-        if table.get("kind") in DAILY and applies_to(path):
-            table.setdefault("start", "0s")
 
 
 def default_stop_to_end(document: dict[str, Any]) -> None:
@@ -58,15 +50,14 @@ def default_stop_to_end(document: dict[str, Any]) -> None:
 def fill_default_times(document: dict[str, Any], hours: str, days: DayGrid) -> None:
     """Fill in the workloads' omitted times, in place, to suit ``hours``, such as "09:00-17:00".
 
-    A default time counts from the market's opening. If the market is open for less than the default
-    length of a day, the default times are scaled down in proportion.
+    A default time counts from the market's opening. If the market is open for less than
+    ``SHORT_DAY_US``, the default times are scaled down in proportion.
     """
     try:
         parse_hours(hours)
     except UnitError:  # a later stage of loading reports it
         hours = ALL_DAY
     opens_us, closes_us = OpeningHours(hours, days.day_us, days.openings_us).of_day(0)
-    usual_us = Calendar().day  # the default length of a day
     offset_us = OpeningHours(hours, days.day_us).of_day(0)[0]  # from a day's start to its opening
 
     def after(since_us: int, kind: str, name: str) -> str:
@@ -74,7 +65,8 @@ def fill_default_times(document: dict[str, Any], hours: str, days: DayGrid) -> N
         [default_us] = (
             field.default for field in msgspec.structs.fields(WORKLOADS[kind]) if field.name == name
         )
-        return f"{since_us + default_us * min(usual_us, closes_us - opens_us) // usual_us}us"
+        open_us = min(SHORT_DAY_US, closes_us - opens_us)
+        return f"{since_us + default_us * open_us // SHORT_DAY_US}us"
 
     for table in tables(document, "workload"):
         kind = str(table.get("kind"))

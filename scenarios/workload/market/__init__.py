@@ -49,9 +49,9 @@ class Market(Workload, frozen=True, kw_only=True, tag="market"):
 
     NEEDS_DAYS = False
 
-    start: Time = 500_000
+    start: Time = 0
     """When the first business day opens. The ``start`` of a ``days`` workload overrides this
-    field. From schema 6, the default is ``"0s"``."""
+    field."""
     stop: Time
     """When the workload ends. Allow six business days, so that every deal can finish."""
     cycles: Annotated[int, msgspec.Meta(ge=1, le=10_000)] = 6

@@ -22,7 +22,7 @@ from chainsim.explore.generate.market.unusual import at_end_of_month, with_unusu
 from nodes.ledger.conventions.calendar import add_months
 from nodes.ledger.transactions import SeriesDefine
 from nodes.ledger.values.records import Rules
-from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V5
+from nodes.ledger.versions import RULES_V1, RULES_V3, RULES_V4, RULES_V5
 from scenarios.loading.cross_field_rules.genesis import checked_genesis
 from scenarios.market.genesis import cheap_keys, first_business_day, rules_version, under_rules
 from scenarios.market.genesis_merge import merged_genesis
@@ -147,7 +147,7 @@ def _with_earlier_rules(scenario: Scenario) -> Scenario:
     stream = Stream(scenario.seed, "explore/earlier-rules")
     if scenario.genesis.rules_version or stream.below(4):
         return scenario
-    earlier = under_rules(scenario, stream.between(RULES_V1, RULES_V3))
+    earlier = under_rules(scenario, stream.between(RULES_V1, RULES_V4))
     return earlier if _has_valid_genesis(earlier) else scenario
 
 

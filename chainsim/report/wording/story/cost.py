@@ -271,9 +271,7 @@ def held_back_clauses(summary: RunSummary, names: Names) -> Iterator[str]:
             f"{tx.NOUNS[step.censored_type]} that {step.censored_party} ordered, so this run "
             "can't show whether it would have escaped"
         )
-        # Scenario files with a schema before 5 always make a step wait for such an order.
-        schema = "schema = 5, or " if step.blocked == "by-schema" else ""
-        yield f"to let them race, set {schema}wait = false on both steps"
+        yield "to let them race, set wait = false on both steps"
         return
     length = "until the end" if step.still_waits else f"for {long_duration(step.wait_us)}"
     yield (

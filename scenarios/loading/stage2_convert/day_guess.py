@@ -1,9 +1,9 @@
-"""Supplies the defaults for scenario files in the old formats, ``schema = 1`` to 5.
+"""Guesses the length of a business day for a file of schemas 1 to 5 that states none.
 
-Those formats guess the length of a business day from the rest of the file. The guess must never
-change, or old files would give other results. From schema 6 on, nothing is guessed.
+Those versions of the format took it from the rest of the file. The guess must never change, or old
+files would give other results. ``migration`` states the outcome as ``calendar.day``.
 
-- By default, a day is *short*: it lasts 20 virtual seconds, and the first begins after 500 ms.
+- By default, a day is *short*: it lasts 20 virtual seconds.
 - If the file needs business days only for its *verbs* (actions such as ``issue``), the loader first
   tries *real* days of 24 hours.
 - If the run then lasts less than a day, but seems to need a later day, the loader starts again with
@@ -15,18 +15,17 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
-from typing import Final
+from typing import Final, TypeVar
 
-from scenarios.market import genesis_merge
-from scenarios.schema import Calendar, Scenario
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.syntax.raw import Raw, tables
-from scenarios.tables.genesis_spec import GenesisSpec
-from scenarios.values.units import show_duration
 
-SHORT_DAY: Final = show_duration(Calendar().day)
+SHORT_DAY: Final = "20s"
 _UNDATED: Final = ("verbs", "days", "script", "transfers")
 """The workloads that don't wait for later business days."""
+
+Loaded = TypeVar("Loaded")
 
 
 class _NeedsShortDays(Exception):
@@ -41,13 +40,11 @@ class DayGuess:
         self._may_be_real = may_be_real
         self._is_trial = False
 
-    def try_real_days(self, document: Raw) -> None:
-        """Give the days 24 hours, so that a short outage makes nothing late, unless the file
-        states their length or their hours."""
-        calendar = document.get("calendar", {})
-        if self._may_be_real and isinstance(calendar, dict) and calendar.keys() <= {"start"}:
-            document["calendar"] = calendar | {"day": "24h"}
-            self._is_trial = True
+    def day_for_verbs(self, calendar: Raw) -> str:
+        """The length of the days that only verbs need: 24 hours, so that a short outage makes
+        nothing late, unless the table ``calendar`` states more than their first date."""
+        self._is_trial = self._may_be_real and calendar.keys() <= {"start"}
+        return "24h" if self._is_trial else SHORT_DAY
 
     def keep_if_long(self, scenario: Scenario) -> None:
         """Keep real days for good if the run lasts a day or more."""
@@ -66,19 +63,11 @@ class DayGuess:
             raise _NeedsShortDays
 
 
-def load_guessing_days(attempt: Callable[[DayGuess], Scenario]) -> Scenario:
+def load_guessing_days(attempt: Callable[[DayGuess], Loaded]) -> Loaded:
     """Load a file, and load it again with short days if real ones were tried and don't fit."""
     with suppress(_NeedsShortDays):
         return attempt(DayGuess(may_be_real=True))
     return attempt(DayGuess(may_be_real=False))
-
-
-def holders_without_account(market: GenesisSpec) -> set[str]:
-    """Returns the parties that get an account by default. If the file lists any accounts or crowds
-    of investors, none does: a party without an account is then taken to lack one on purpose."""
-    if market.accounts or market.crowds:
-        return set()
-    return genesis_merge.holders_without_account(market)
 
 
 def short_days_warnings(clock_paths: Iterable[str]) -> Iterator[str]:
