@@ -38,20 +38,6 @@ def all_receipts(block: Block) -> tuple[Receipt, ...]:
     return block.receipts + block.system_receipts
 
 
-def may_lack_results(stored: Receipt) -> bool:
-    """Whether a receipt that was read back from its row may have lost entries of its ``data``.
-
-    ``data`` is a list of (name, value) pairs, but is stored as a JSON object, which keeps only the
-    last value of a repeated name.
-    """
-    # These names can repeat. An authority's order or a redemption adds an entry for each trade
-    # ("dvp"), subscription ("offer") and coupon claim that it ends.
-    repeatable = {"transformed", "claim", "claim_paid"}
-    if not stored.type.startswith(("DVP_", "OFFER_")):
-        repeatable |= {"dvp", "offer"}
-    return any(name.partition(".")[0] in repeatable for name, _ in stored.data)
-
-
 def apply_postings(balances: dict[BalanceKey, int], receipts: Iterable[Receipt]) -> None:
     """Adds the postings of ``receipts`` to ``balances``."""
     for receipt in receipts:

@@ -1,8 +1,8 @@
 """The result of verifying a stored chain, and the text that ``chainsim verify`` prints for it.
 
-A chain is *intact* if every check that was made has passed, and *complete* if its stored data also
-allowed every check. Its *tip* is its last block. A *checkpoint* is a quorum's signatures of the
-results up to some block. ``walk.py`` makes the checks.
+A chain is *intact* if its transactions and their results were checked, and no check failed. It is
+*complete* if its votes could be checked in full too. Its *tip* is its last block. A *checkpoint*
+is a quorum's signatures of the results up to some block. ``walk.py`` makes the checks.
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ import msgspec
 
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.text.foreign import sanitise_line
-from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import plural
 
 _WIDTH: Final = 80
@@ -28,9 +27,7 @@ class Unchecked(StrEnum):
 
     REQUESTS = "requests"
     EXECUTION = "execution"
-    RECEIPTS = "receipts"
     CHECKPOINTS = "checkpoints"
-    MEMBERSHIP = "membership"
     CERTIFICATES = "certificates"
     VOTE_TYPE = "vote-type"
     EVIDENCE = "evidence"
@@ -39,28 +36,14 @@ class Unchecked(StrEnum):
 _UNCHECKED: Final = {
     Unchecked.REQUESTS: "the content of the transactions, and their clients' signatures",
     Unchecked.EXECUTION: "that executing the transactions gives the stored results",
-    Unchecked.RECEIPTS: (
-        "the receipts of a block that ends trades or subscriptions: they don't match its header, "
-        "but the table lists only the last that a transaction ended"
-    ),
     Unchecked.CHECKPOINTS: "the validators' signatures of the results (checkpoints)",
-    Unchecked.MEMBERSHIP: "the changes of the validator set, which were read from the receipts",
     Unchecked.CERTIFICATES: "the votes, whose signed content only the protocol's own code knows",
     Unchecked.VOTE_TYPE: "that the stored type of vote decides a block in this protocol",
-    Unchecked.EVIDENCE: "the execution from the first EVIDENCE on, which needs the protocol's code",
+    Unchecked.EVIDENCE: "the blocks from the first EVIDENCE on, which needs the protocol's code",
 }
 """For each check, its description in the printed list "Not checked"."""
-_IN_DOUBT: Final = {
-    Unchecked.REQUESTS: "transactions",
-    Unchecked.EXECUTION: "results",
-    Unchecked.RECEIPTS: "results",
-    Unchecked.CHECKPOINTS: "results",
-    Unchecked.MEMBERSHIP: "validators",
-    Unchecked.CERTIFICATES: "blocks",
-    Unchecked.VOTE_TYPE: "blocks",
-    Unchecked.EVIDENCE: "results",
-}
-"""For each check, the parts of a chain that could be false if the check is left out."""
+_OF_VOTES: Final = frozenset({Unchecked.CERTIFICATES, Unchecked.VOTE_TYPE})
+"""The checks that concern only who decided the blocks, and not what is in them."""
 
 
 class Checked(msgspec.Struct):
@@ -84,8 +67,6 @@ class Problem(msgspec.Struct, frozen=True):
     height: int | None
     """The block concerned; None if the problem concerns no single block."""
     message: str
-    is_broken_link: bool = False
-    """Whether the block names another parent than the block before it."""
 
 
 class Verification(msgspec.Struct, frozen=True, kw_only=True):
@@ -121,8 +102,8 @@ class Verification(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def intact(self) -> bool:
-        """Whether every check that was made has passed."""
-        return self.problem is None
+        """Whether the transactions and their results were checked, and no check failed."""
+        return self.problem is None and _OF_VOTES.issuperset(self.unchecked)
 
     @property
     def complete(self) -> bool:
@@ -136,8 +117,11 @@ class Verification(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def exit_code(self) -> ExitCode:
-        """The exit code of ``chainsim verify``."""
-        return ExitCode.OK if self.intact else ExitCode.EXPECTATION
+        """The exit code of ``chainsim verify``: 0 if the chain is intact, 1 if it has a problem,
+        and 2 if its data don't allow the checks."""
+        if self.problem is not None:
+            return ExitCode.EXPECTATION
+        return ExitCode.OK if self.intact else ExitCode.USAGE
 
     def as_json(self) -> dict[str, object]:
         """The fields that ``verify --json`` prints."""
@@ -148,8 +132,9 @@ class Verification(msgspec.Struct, frozen=True, kw_only=True):
         return self.intact
 
     def __repr__(self) -> str:
-        lines = _passed(self) if self.problem is None else _failure_paragraphs(self, self.problem)
-        return "\n".join(lines)
+        if self.problem is not None:
+            return "\n".join(_failure_paragraphs(self, self.problem))
+        return "\n".join(_passed(self) if self.intact else _unverified_paragraphs(self))
 
 
 def _failure_paragraphs(result: Verification, problem: Problem) -> Iterator[str]:
@@ -160,14 +145,25 @@ def _failure_paragraphs(result: Verification, problem: Problem) -> Iterator[str]
     yield from map(wrap_paragraph, _remarks(result))
 
 
+def _unverified_paragraphs(result: Verification) -> Iterator[str]:
+    """Yields the paragraphs of the report on a chain whose results can't be checked."""
+    yield "The chain can't be verified: its transactions and results may be false."
+    yield from _unchecked_list(result)
+    yield from map(wrap_paragraph, _remarks(result))
+
+
+def _unchecked_list(result: Verification) -> Iterator[str]:
+    yield "Not checked:"
+    yield from (wrap_paragraph(_UNCHECKED[check], "  - ") for check in result.unchecked)
+
+
 def _passed(result: Verification) -> Iterator[str]:
     """Yields the paragraphs of the report on an intact chain; the headline comes first."""
     chain, extent = f"Chain {result.chain[:8]}", f"up to block {result.height:,}"
     if not result.height:
         yield f"{chain} has no blocks, so only its genesis and balances were checked."
     elif not result.complete:
-        in_doubt = dict.fromkeys(_IN_DOUBT[check] for check in result.unchecked)
-        yield f"Only a partial check: {join_with_and(list(in_doubt))} may be false."
+        yield "Only a partial check: the validators may not have decided these blocks."
         yield f"{chain} passes the checks that its data allows, {extent}."
     elif not result.signed:
         yield f"{chain} is consistent {extent}, but its blocks are unsigned."
@@ -178,8 +174,7 @@ def _passed(result: Verification) -> Iterator[str]:
     if result.height:
         yield from (wrap_paragraph(text, f"  {label:<10}") for label, text in _facts(result))
     if result.unchecked:
-        yield "Not checked:"
-        yield from (wrap_paragraph(_UNCHECKED[check], "  - ") for check in result.unchecked)
+        yield from _unchecked_list(result)
     yield from map(wrap_paragraph, (*_remarks(result), *_unproven_caveats(result)))
 
 
@@ -193,14 +188,8 @@ def _facts(result: Verification) -> Iterator[tuple[str, str]]:
         yield "order", f"{links}, {plural(checked.votes, 'valid vote')} of {sets}"
     else:
         yield "order", links
-    if Unchecked.REQUESTS not in result.unchecked:
-        yield "requests", f"{checked.requests:,} with valid signatures"
-    if checked.executed_blocks == checked.blocks:
-        yield "results", "executed again, with equal receipts, postings and balances"
-    elif Unchecked.RECEIPTS in result.unchecked:
-        yield "results", "the postings add up to the balances"
-    else:
-        yield "results", "the receipts match their headers, and add up to the balances"
+    yield "requests", f"{checked.requests:,} with valid signatures"
+    yield "results", "executed again, with equal receipts, postings and balances"
     if checked.checkpoints:
         yield "", f"the validators signed the results up to block {checked.signed_height:,}"
 

@@ -226,11 +226,8 @@ def _require_signed_results(source: BlockSource) -> None:
     that one more run is enough."""
     origin = source.origin
     reasons, settings = [], []
-    first = next(source.slots(), None)
-    if first is None:
+    if next(source.slots(), None) is None:
         raise Refused("the chain has no blocks, so its validators have signed nothing")
-    if first.block is not None and first.block.batch is None:
-        reasons.append("releases before 0.12.0 stored no checkpoints")
     if origin.protocol not in PROTOCOLS or not origin.vote_type:
         reasons.append(f"proofs need the checkpoints of pbft or qbft, not {origin.protocol}")
         settings.append("--set consensus.protocol=pbft")

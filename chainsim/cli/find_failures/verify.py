@@ -13,7 +13,7 @@ import rich_click as click
 
 from chainsim.cli.common import options, output
 from chainsim.results.storage import run_folder
-from chainsim.support.exit_codes import Refused
+from chainsim.support.exit_codes import ExitCode, Refused
 
 
 @click.command("verify")
@@ -35,7 +35,7 @@ def command(evidence: str, genesis: Path | None, run: str | None, as_json: bool)
     Its links and signatures are checked, and each block is executed again. FILE is a proof from
     show --proof, or a file from a run's evidence/ folder.
 
-    Exits with 0 if it is valid, with 1 if it is readable but wrong, and with 2 if it can't be read.
+    Exits with 0 if it is valid, with 1 if it is wrong, and with 2 if it can't be read or checked.
     """
     from chainsim.chain.proofs.file import is_proof
 
@@ -92,6 +92,8 @@ def _verify_chain(folder: Path, genesis: Path | None, *, as_json: bool) -> int:
         result = replace(result, problem=replace(result.problem, message=message))
     if as_json:
         output.write_json({"folder": folder.as_posix(), **result.as_json()})
+    elif result.exit_code == ExitCode.USAGE:
+        output.note(str(result))
     else:
         output.line(str(result))
     return result.exit_code

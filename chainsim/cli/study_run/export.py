@@ -112,7 +112,7 @@ def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
 
 
 def _export_genesis(run: str, target: Path | None) -> int:
-    from chainsim.api.chains import block_source, read_genesis
+    from chainsim.api.chains import genesis_of_run, read_genesis
     from chainsim.chain.later_genesis import hint_for_files
     from chainsim.chain.proofs.wording import DISCLOSURE
     from chainsim.chain.source import Damage
@@ -124,8 +124,7 @@ def _export_genesis(run: str, target: Path | None) -> int:
     else:
         folder = run_folder.find(run)
         try:
-            with block_source(folder) as source:
-                genesis, hint = source.origin.genesis, source.origin.later_release
+            genesis, hint = genesis_of_run(folder)
         except Damage as damage:
             output.note(f"Nothing was exported, because the chain in {run} is damaged: {damage}.")
             return ExitCode.EXPECTATION

@@ -7,7 +7,7 @@ journals, have spare copies. No key is needed, and nothing is written.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Final
 
@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from chainsim.chain.comparison import block_difference
 from chainsim.chain.origin import build_origin
-from chainsim.chain.rows import all_receipts, block_rows
+from chainsim.chain.rows import block_rows
 from chainsim.chain.source import Damage, Slot
 from chainsim.chain.verdict import Problem
 from chainsim.processes.deployed.archive import ARCHIVE, Archive
@@ -26,12 +26,11 @@ from chainsim.processes.journal import Reader
 from chainsim.trace.records import Certified, Executed
 from consensus.crypto import Ed25519Scheme
 from consensus.declaration import Declaration
-from consensus.messages import Batch, CertifiedState
+from consensus.messages import CertifiedState
 from consensus.records import EpochRecord, StableRecord
 from consensus.types import Digest
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
-from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import BalanceKey
 from nodes.store_file import REWRITE_AFTER, SnapshotRecord, StoreFile
 
@@ -148,19 +147,8 @@ class _Copies:
         self._in_store: Final = in_store
         self.header = block.header
         self.certificate = block.certificate
-        self.batch: Batch | None = block.batch
-
-    def request_digests(self) -> Sequence[Digest]:
-        return [request.digest for request in self._block.batch.requests]
-
-    def receipts(self) -> Sequence[Receipt]:
-        return all_receipts(self._block)
-
-    def has_exact_receipts(self) -> bool:
-        return True
-
-    def as_block(self) -> Block:
-        return self._block
+        self.batch = block.batch
+        self.whole: Block | None = block
 
     def compare(self, block: Block) -> None:
         """Raises ``Damage`` if a stored copy differs from the verifier's ``block``."""

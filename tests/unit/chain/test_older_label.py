@@ -1,12 +1,12 @@
-"""A folder gets no weaker checks unnoticed by claiming that an earlier release wrote it."""
+"""An edited folder can't pass by claiming that an earlier release wrote it."""
 
 import json
 
 import pytest
 
-from chainsim import run
+from chainsim import open_run, run
 from chainsim.api.chains import verify_folder
-from chainsim.chain.verdict import Unchecked, Verification
+from chainsim.chain.verdict import Unchecked
 from tests.unit.chain.edits import execute
 
 pytestmark = pytest.mark.slow
@@ -35,34 +35,26 @@ def relabelled(folder):
     return folder
 
 
-@pytest.mark.parametrize("version", [8, 9])
-def test_later_rules_require_the_signed_tables(tmp_path, version):
-    result = verify_folder(relabelled(recorded(tmp_path, version)))
-    assert (result.exit_code, result.tip) == (1, "")
-    assert f"rules of version {version} must have" in result.problem.message
+@pytest.mark.parametrize("version", [7, 8])
+def test_folder_without_signed_requests_is_not_verified_but_opens(tmp_path, version):
+    folder = relabelled(recorded(tmp_path, version))
+    result = open_run(folder).chain.verify()
+    assert (bool(result), result.intact, result.exit_code, result.problem) == (
+        False,
+        False,
+        2,
+        None,
+    )
+    assert {Unchecked.REQUESTS, Unchecked.EXECUTION} <= set(result.unchecked)
+    assert str(result).startswith("The chain can't be verified: its transactions and results may")
 
 
-def test_an_upgrade_to_later_rules_requires_them_too(tmp_path):
-    step = {"at": "1s", "from": "v0", "cosigners": ["v1", "v2"], "tx": "RULES_UPGRADE"}
-    script = {"kind": "script", "steps": [step | {"body": {"version": 8}}]}
-    folder = recorded(tmp_path, 7, workload=[script])
-    assert verify_folder(folder).complete
-    assert "rules of version 8 must have" in verify_folder(relabelled(folder)).problem.message
+def test_folder_of_a_later_release_fails_without_its_origin(tmp_path):
+    execute(folder := recorded(tmp_path, 7), "DROP TABLE origin")
+    assert verify_folder(folder).exit_code == 1
 
 
 @pytest.mark.parametrize("table", ["batches", "checkpoints"])
 def test_one_missing_table_fails(tmp_path, table):
     execute(folder := recorded(tmp_path, 8), f"DROP TABLE {table}")
     assert verify_folder(folder).problem.message == f"the table {table} is missing"
-
-
-def test_with_earlier_rules_the_first_line_says_what_may_be_false(tmp_path):
-    result = verify_folder(relabelled(recorded(tmp_path, 7)))
-    assert (result.exit_code, result.complete) == (0, False)
-    assert str(result).startswith("Only a partial check: transactions and results may be false.\n")
-
-
-def test_the_first_line_has_room_for_every_omitted_check():
-    first = str(Verification(height=1, unchecked=tuple(Unchecked))).splitlines()[0]
-    assert "transactions, results, validators and blocks" in first
-    assert len(first) <= 80

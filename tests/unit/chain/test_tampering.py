@@ -271,13 +271,11 @@ def test_a_users_protocol_is_verified_without_its_module(copy_of, monkeypatch, p
     assert not verify_folder(folder, genesis_of(folder)).complete
 
 
-def test_evidence_under_unknown_rules_ends_the_execution_and_is_listed(tmp_path):
+def test_evidence_under_unknown_rules_leaves_the_chain_unverified(tmp_path):
     folder = run("evidence-on-record", seed=2, out=tmp_path).folder
     rewrite(folder, lambda _: None, evidence_rules=None)
     result = verify_folder(folder)
-    assert (result.intact, result.unchecked) == (True, ("evidence",))
-    execute(folder, "UPDATE postings SET delta = 1 WHERE rowid = (SELECT max(rowid) FROM postings)")
-    assert problem_of(folder).endswith("its receipts or postings don't match its header")
+    assert (result.intact, result.exit_code, result.unchecked) == (False, 2, ("evidence",))
 
 
 def test_an_unreadable_chain_exits_with_2(copy_of, chainsim):

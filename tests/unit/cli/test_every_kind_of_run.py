@@ -120,7 +120,7 @@ timeline    0      0      0      0      real    0      0      0      0      0
 filter      0      0      0      0      real    0      0      error  0      0
 all         0      0      0      0      real    0      0      error  0      0
 browse      0      0      0      0      0       0      0      0      0      0
-chain       0      0      0      0      0       alone  alone  alone  alone  alone
+chain       0      0      0      0      early   alone  alone  alone  alone  alone
 html        0      0      0      0      0       0      0      0      0      0
 perfetto    0      0      0      0      0       0      0      0      0      0
 charts      0      0      0      0      0       0      0      0      0      0
@@ -169,6 +169,7 @@ REASONS: dict[str, tuple[int, str, Callable[[api.Run], bool]]] = {
     "days": (2, "stress needs real days", lambda run: not run.summary.clock.is_real),
     "assets": (2, "has no assets", lambda run: not has_assets(run.scenario)),
     "older": (2, "an earlier version", lambda run: run.summary.version != api.__version__),
+    "early": (2, "has no signed requests", lambda run: run.summary.version == "0.2.0"),
     "checks": (2, "can't apply your checks", lambda run: bool(run.scenario.expect.checks)),
     "says": (0, "expect.checks is not applied", lambda run: bool(run.scenario.expect.checks)),
     "error": (70, "a mistake of the protocol", lambda run: run.summary.ended == "failed"),
