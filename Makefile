@@ -52,10 +52,9 @@ help:
 	@echo ''
 	@echo 'Anything else:      .venv/bin/python -m chainsim --help'
 
-# The summary is short even in a pipe; ARGS=--verbose prints all of it.
 run:
 	@$(INSTALL) run
-	@CHAINSIM_BRIEF=1 $(PY) -m chainsim run sovereign-day $(ARGS)
+	@$(PY) -m chainsim run sovereign-day $(ARGS)
 
 stress:
 	@$(INSTALL) run

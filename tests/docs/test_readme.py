@@ -87,7 +87,9 @@ def test_the_readmes_tests_pass_and_fail_once_their_subjects_are_broken(pytester
     broken = broken.replace(', reference="invoice-1"', "")  # the retry pays again
     Session(pytester.path).save_scenarios(README)
     pytester.makepyfile(test_ledger=example, test_broken=broken)
-    result = pytester.runpytest("-p", "chainsim.pytest_plugin", "-rf")
+    # Without a quorum on either side, no block is decided, which check("agreement") warns of.
+    options = "-p", "chainsim.pytest_plugin", "-W", "default::chainsim.testing.NoVerdict"
+    result = pytester.runpytest(*options, "-rf")
     result.assert_outcomes(passed=3, failed=3)
     result.stdout.fnmatch_lines(["E *DID NOT RAISE*", "E *assert 39999998000 == 39999999000"])
 
@@ -99,7 +101,7 @@ def test_the_readmes_recipe_pays_coupons_and_repays_the_bill(tmp_path: Path) -> 
     session.save_scenarios(README)
     with (tmp_path / "market.toml").open("a") as market:
         market.write(f"{recipe[1]}\nduration = {recipe[2]}\n")
-    code, output = run("chainsim run market.toml", session)
+    code, output = run("chainsim run market.toml --verbose", session)
     assert code == 0, output
     for payment in ("redemption of BILL", "coupon 1 of BOND", "coupon 1 of SUKUK"):
         assert re.search(rf"{payment} .* on time", output), output

@@ -221,7 +221,7 @@ def test_replay_verifies_a_stored_run_or_says_why_it_cannot(chainsim: Chainsim, 
 def test_replay_of_a_diverging_stored_run_prints_the_new_result_and_exits_5(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
-    done = chainsim("replay", copied(FORK, tmp_path))
+    done = chainsim("replay", copied(FORK, tmp_path), "--verbose")
     assert done.returncode == 5
     assert "safety: violated" in done.stdout
 

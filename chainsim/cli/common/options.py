@@ -59,7 +59,7 @@ verbose: Final[Decorator] = click.option(
     is_flag=True,
     expose_value=False,
     callback=lambda context, _option, value: context.meta.update({_VERBOSE: value}),
-    help="Print the full output on a terminal too; piped output always has it.",
+    help="Print the full output instead of a short summary.",
 )
 speed: Final[Decorator] = click.option(
     "--speed",
@@ -220,8 +220,3 @@ def is_verbose() -> bool:
     """Whether the running command was given ``--verbose``."""
     context = click.get_current_context(silent=True)
     return context is not None and bool(context.meta.get(_VERBOSE))
-
-
-def is_brief() -> bool:
-    """Whether to print only the main results: on a terminal, or if ``CHAINSIM_BRIEF`` is 1."""
-    return (output.on_terminal() or os.environ.get("CHAINSIM_BRIEF") == "1") and not is_verbose()

@@ -68,11 +68,6 @@ def console(*, stderr: bool = False) -> Console:
     )
 
 
-def on_terminal() -> bool:
-    """Whether standard output is a terminal; FORCE_COLOR doesn't make a pipe one."""
-    return sys.stdout.isatty()
-
-
 def can_redraw_progress() -> bool:
     """Whether standard error is a terminal that can redraw a progress line."""
     return sys.stderr.isatty() and os.environ.get("TERM") not in ("dumb", "unknown")

@@ -30,8 +30,8 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
     from chainsim.report.wording.network.quorum import has_only_short_certificates
     from chainsim.trace.unsafe_quorum import FORKING_RUN
 
-    brief = options.is_brief()
-    if not options.is_verbose():
+    brief = not options.is_verbose()
+    if brief:
         # After the user changes a scenario, as with ``--set``, some expectations no longer count.
         # Their line lists in ``missed_keys`` those that the run missed; hide it if there are none.
         # In other lines that field is unset, so they stay.

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 @options.out("Parent directory of the test's folder.")
 @options.jobs_per_core_option("Worker processes.")
 @options.as_json
+@options.verbose
 @click.option(
     "--strict",
     is_flag=True,
@@ -106,7 +107,7 @@ def _list_groups(scenario: Scenario, argument: str, *, as_json: bool) -> None:
 
 def _print_goals(wording: AttackWording, page: Path) -> None:
     """Prints a table of the goals and whether the group reaches them, and the suggested remedy. The
-    notes on method and assumptions follow only if they fit on the screen."""
+    notes on method and assumptions follow only if they fit on the screen, or with ``--verbose``."""
     from rich.console import Group
     from rich.table import Column, Table
     from rich.text import Text
@@ -142,7 +143,7 @@ def _print_goals(wording: AttackWording, page: Path) -> None:
 
     def fits(*parts: Group | Text) -> bool:
         lines = console.render_lines(Group(*parts, *settings))
-        return not console.is_terminal or len(lines) < console.height
+        return options.is_verbose() or len(lines) < console.height
 
     # On a small screen, cut each explanation to one line, so that the headline doesn't scroll away.
     if not fits(answers, closing):

@@ -40,7 +40,7 @@ def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_
     ``further`` has the extra columns of a capacity search, and is otherwise empty. ``tests_load``
     says whether the runs are load tests, made with ``--rate`` or ``--duration``.
     """
-    console, is_brief = output.console(), options.is_brief()
+    console, is_brief = output.console(), not options.is_verbose()
     if tests_load:
         parts = list(load_tables(rows, console.width, further, is_brief=is_brief))
     elif is_brief:

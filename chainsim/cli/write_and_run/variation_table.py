@@ -1,7 +1,7 @@
 """The table of ``run --vary``: one row per setting.
 
-A terminal gets one table of the main figures. In the full output, columns that don't fit go into
-further tables, which repeat the setting columns.
+The short output is one table of the main figures. With ``--verbose``, columns that don't fit go
+into further tables, which repeat the setting columns.
 
 A column that is not listed here shows the figure with that label.
 

@@ -99,7 +99,7 @@ def test_closing_line_counts_what_a_lost_client_never_sent(
     monkeypatch.chdir(tmp_path)
     crash = 'faults=[{ kind = "crash", node = "bank-b", at = "100ms" }]'
     with pytest.raises(SystemExit):
-        main(["run", "gridlock", "--set", crash])
+        main(["run", "gridlock", "--set", crash, "--verbose"])
     closing = " ".join(capsys.readouterr().out.split())
     assert "transactions could never be sent" in closing
     assert "still waited for an earlier one" not in closing, "the others go on without it"

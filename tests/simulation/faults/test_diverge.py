@@ -133,7 +133,7 @@ def test_raft_never_notices_even_after_a_restart_and_the_run_warns_of_different_
 
 @pytest.mark.runs_shipped("diverged-validator")
 def test_validator_that_stopped_voting_is_not_listed_as_caught_up(tmp_path, capsys):
-    assert cli("run", "diverged-validator", "--out", str(tmp_path)) == 0
+    assert cli("run", "diverged-validator", "--out", str(tmp_path), "--verbose") == 0
     table = capsys.readouterr().out.partition("\nValidators")[2]
     row = next(line for line in table.splitlines() if line.startswith("  v1 "))
     assert "only follows the chain; stopped voting" in row

@@ -154,7 +154,7 @@ def test_the_terminal_and_all_tables_give_the_same_amounts(tmp_path, capsys):
         return " ".join(capsys.readouterr().out.split())
 
     (path := tmp_path / "market.toml").write_text(MARKET)
-    text = command("run", path, "--out", tmp_path)
+    text = command("run", path, "--out", tmp_path, "--verbose")
     assert "900.00 EUR of credit stayed overnight" in text
     assert "alder 2027-03-16 900.00 EUR 417.00 EUR 0.00 EUR" in text
     assert "urgent payments: 876.00 EUR of 1,607.00 EUR unsettled, 731.00 EUR late" in text

@@ -39,7 +39,7 @@ def brief_words(summary: RunSummary, scenario: Scenario | None = None) -> str:
 
 
 def full(summary: RunSummary, scenario: Scenario | None = None, width: int = 80) -> str:
-    """The full summary, as ``--verbose`` and a pipe get it."""
+    """The full summary, as ``--verbose`` prints it."""
     console = Console(file=io.StringIO(), width=width, record=True)
     print_summary(console, summary, scenario=scenario)
     return console.export_text()

@@ -1,13 +1,17 @@
-"""A terminal gets the short summary; --verbose and pipes get the full one."""
+"""Terminals and pipes get the short summary, and --verbose prints the full one."""
 
 from __future__ import annotations
+
+import shutil
+import sys
+from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
-from chainsim.cli.common import output
 from chainsim.results.values.money.obligations import Obligations, Total
 from chainsim.results.values.summary import CheckLine, ExpectationLine, FaultLine
+from tests.docs.pages import Session
 from tests.golden.sample_summary import GOOD
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.printed import brief
@@ -15,12 +19,24 @@ from tests.unit.cli.printed import brief
 pytestmark = pytest.mark.slow
 
 
-def test_terminal_gets_the_short_summary_unless_verbose(
-    chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    piped = chainsim("run", small, FORCE_COLOR="1").stdout
-    assert "exactly-once" in piped
-    monkeypatch.setattr(output, "on_terminal", lambda: True)
+@pytest.mark.skipif(sys.platform == "win32", reason="needs a pseudo-terminal")
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run small.toml",
+        "run small.toml --vary consensus.protocol=pbft,qbft --jobs 1",
+        "attack programme role:exchange --jobs 1",
+    ],
+)
+def test_a_pipe_gets_what_a_terminal_shows(tmp_path: Path, small: str, command: str) -> None:
+    session = Session(tmp_path)
+    shown = session.run(f"chainsim {command} 2>/dev/null")
+    shutil.rmtree(tmp_path / "runs", ignore_errors=True)  # so that the folder gets the same name
+    assert session.run(f"chainsim {command} 2>/dev/null | cat") == shown
+    assert len(session.run(f"chainsim {command} --verbose 2>/dev/null | cat")) > len(shown)
+
+
+def test_the_summary_is_short_unless_verbose(chainsim: Chainsim, small: str) -> None:
     short = chainsim("run", small, "--set", "expect.min_height=999")
     assert short.returncode == 1
     assert len(short.stdout.splitlines()) < 24

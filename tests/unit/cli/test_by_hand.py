@@ -93,7 +93,9 @@ def test_late_fault_delays_a_payment_of_the_sandbox(chainsim: Chainsim) -> None:
 
 @pytest.mark.slow
 def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
-    run = chainsim("run", "quick", "--fault", "crash at=2s", "--set", "workload[0].rate=2/s")
+    run = chainsim(
+        "run", "quick", "--fault", "crash at=2s", "--set", "workload[0].rate=2/s", "--verbose"
+    )
     assert run.returncode == 0
     assert "set aside: your changes made within, min_height, max_view_changes" in run.stdout
     assert chainsim("replay", "@last", "--verify").returncode == 0
@@ -175,10 +177,7 @@ def test_limit_on_a_share_gets_a_warning_if_an_added_fault_would_move_the_end(
 
 
 @pytest.mark.slow
-def test_summary_tells_a_long_outage_and_names_who_is_down(
-    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("chainsim.cli.common.options.is_brief", lambda: True)
+def test_summary_tells_a_long_outage_and_names_who_is_down(chainsim: Chainsim) -> None:
     done = chainsim("run", "--fault", "crash v2,v3", "--set", "duration=21s")
     assert "exchange-a, exchange-b down" in done.stdout
     done = chainsim("run", "--fault", "partition for=10s", "--set", "duration=30s")

@@ -46,18 +46,17 @@ def test_a_saved_run_keeps_its_window_until_a_duration_is_set():
         assert run(load_text(saved, overrides=options)).summary.figures["uptime_ppm"] == share
 
 
-@pytest.mark.parametrize("is_brief", [True, False])
-def test_the_heading_says_that_a_run_was_lengthened(chainsim, monkeypatch, is_brief):
-    monkeypatch.setattr("chainsim.cli.common.options.is_brief", lambda: is_brief)
+@pytest.mark.parametrize("options", [(), ("--verbose",)])
+def test_the_heading_says_that_a_run_was_lengthened(chainsim, options):
     Path("edges.toml").write_text(TEXT)
-    assert "lengthened from 60 s" in chainsim("run", "edges.toml", halt(10, 20)).stdout
-    assert "lengthened" not in chainsim("run", "edges.toml").stdout
+    assert "lengthened from 60 s" in chainsim("run", "edges.toml", halt(10, 20), *options).stdout
+    assert "lengthened" not in chainsim("run", "edges.toml", *options).stdout
 
 
 @pytest.mark.parametrize(("length", "code"), [("for=20s", 0), ("", 4)])
 def test_an_outage_whose_end_stops_the_run_is_over(chainsim, length, code):
     fault = f"--fault=crash nodes=mof,sbp at=10s {length}"
-    done = chainsim("run", "quick", fault, "--limit", "longest outage <= 100s")
+    done = chainsim("run", "quick", fault, "--limit", "longest outage <= 100s", "--verbose")
     assert done.returncode == code
     assert ("time down at least" in done.stdout) == (not length)
 

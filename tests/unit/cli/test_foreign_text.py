@@ -41,8 +41,8 @@ def test_untrusted_text_is_sanitised_in_terminal_html_and_csv(
     chainsim: Chainsim, tmp_path: Path
 ) -> None:
     (tmp_path / "foreign.toml").write_text(SCENARIO, encoding="utf-8")
-    for command in ("show", "run"):
-        done = chainsim(command, "./foreign.toml")
+    for command in (["show"], ["run", "--verbose"]):
+        done = chainsim(*command, "./foreign.toml")
         assert done.returncode == 0, done.stderr
         assert SHOWN in done.stdout
         assert not CONTROL_CHARACTERS.search(done.stdout + done.stderr)

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from rich.cells import chop_cells
 
 from chainsim import run
-from chainsim.cli.common import options, output, run_output
+from chainsim.cli.common import output, run_output
 from chainsim.results.values.summary import CheckLine, ExpectationLine, RunSummary
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.printed import brief_words
@@ -42,15 +42,12 @@ def last_screen(text: str) -> str:
 
 @pytest.fixture(autouse=True)
 def _terminal(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(output, "on_terminal", lambda: True)
     monkeypatch.setattr(output, "invocation", lambda: "chainsim")
     monkeypatch.setenv("COLUMNS", "80")
 
 
 @pytest.fixture
-def screen(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Screen:
-    monkeypatch.setattr(options, "is_verbose", lambda: False)
-
+def screen(capsys: pytest.CaptureFixture[str]) -> Screen:
     def show(summary: RunSummary) -> str:
         run_output.show(summary, as_json=False)
         return last_screen(capsys.readouterr().out)

@@ -87,7 +87,7 @@ def test_a_failure_violates_safety_in_the_checks_words_and_leaves_the_digest(pro
 
 @pytest.mark.slow
 def test_the_story_quotes_a_check_and_does_not_doubt_the_ledger(chainsim: Chainsim, small) -> None:
-    printed = " ".join(chainsim("run", small, "--set", setting(Never)).stdout.split())
+    printed = " ".join(chainsim("run", small, "--set", setting(Never), "--verbose").stdout.split())
     assert "height 1: no {block} of the primary is good. No money was misplaced" in printed
     assert "ownership is uncertain" not in printed.lower()
 
@@ -246,6 +246,7 @@ def test_a_returned_verdict_is_an_error_and_no_pass(chainsim: Chainsim, small: s
 @pytest.mark.slow
 def test_the_test_kit_takes_classes_that_a_replay_can_import() -> None:
     network = cluster(checks=[Never])
+    network.run_for("1ms")  # so that the validators have started
     with pytest.warns(Untested), pytest.warns(NoVerdict, match="had no block"):
         network.check()
     network.submit("a")

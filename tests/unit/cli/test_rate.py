@@ -132,7 +132,7 @@ def test_row_of_a_load_test_stays_on_a_full_screen():
 
 @pytest.mark.slow
 def test_short_summary_has_one_line_for_a_load_and_json_keeps_the_other_rates(chainsim, small: str):
-    printed = chainsim("run", small, CHAINSIM_BRIEF="1").stdout
+    printed = chainsim("run", small).stdout
     assert [line.split()[0] for line in printed.splitlines() if "0/s" in line] == ["load"]
     assert [line.split()[0] for line in printed.splitlines() if "p50" in line] == ["finality"]
     figures = json.loads(chainsim("run", small, "--json").stdout)["figures"]
@@ -141,7 +141,7 @@ def test_short_summary_has_one_line_for_a_load_and_json_keeps_the_other_rates(ch
 
 @pytest.mark.slow
 def test_load_test_prints_one_median(chainsim: Chainsim):
-    printed = chainsim("run", "--rate", "5", "--duration", "3s", *CHEAP, CHAINSIM_BRIEF="1").stdout
+    printed = chainsim("run", "--rate", "5", "--duration", "3s", *CHEAP).stdout
     assert printed.count("p50") == 1
 
 
@@ -167,14 +167,14 @@ def test_limit_on_a_percentile_decides_the_exit_code_of_each_seed(chainsim: Chai
 def test_lists_give_a_row_for_each_size_and_rate_with_the_figures_of_single_runs(chainsim):
     options = ("--duration", "2s", *CHEAP, *SLOW_CPU)
     lists = ("run", "--rate", "10,100", "--validators", "4,7", "--jobs", "1", *options)
-    done = chainsim(*lists, "--chart", "load.svg", CHAINSIM_BRIEF="1")
+    done = chainsim(*lists, "--chart", "load.svg")
     heading, *rows = (line.split() for line in done.stdout.splitlines()[:5])
     assert heading == ["validators", "offered", "served", "p50", "p95", "p99", "keeps", "up"]
     assert [(row[0], row[1], row[-1]) for row in rows] == [
         *(("4", "10/s", "yes"), ("4", "100/s", "cpu.execute")),
         *(("7", "10/s", "yes"), ("7", "100/s", "cpu.execute")),
     ]
-    single = words(chainsim("run", "--rate", "100", *options, CHAINSIM_BRIEF="1").stdout)
+    single = words(chainsim("run", "--rate", "100", *options).stdout)
     assert f"served about {rows[1][2].removeprefix('~')} p50 {rows[1][3]}" in single
     assert "limit: cpu.execute in a separate trial of 20 s with even arrivals" in single
     assert "cpu.execute=10ms serves" in single

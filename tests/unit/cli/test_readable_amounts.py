@@ -89,7 +89,7 @@ def market(tmp_path: Path) -> str:
 
 
 def test_unmet_balance_reads_as_a_face_value_in_every_text(chainsim, market, tmp_path) -> None:
-    summary = words(chainsim("run", market, "--junit", "junit.xml").stdout)
+    summary = words(chainsim("run", market, "--junit", "junit.xml", "--verbose").stdout)
     assert f"balance a/bonds: wanted {WANTED}, got {GOT}" in summary
     assert "balance mof/cash: 1,234,567 JPY" in summary
     assert "transactions offered: <= 20,000, got 0" in summary

@@ -182,7 +182,7 @@ def test_stall_exits_4_unless_expected_or_ignored(
 ) -> None:
     (tmp_path / "stall.toml").write_text(SMALL + STALL)
     arguments = ("run", "./stall.toml", "--set", f"expect.liveness={liveness}")
-    done = chainsim(*arguments, "--set", "expect.within=2s")
+    done = chainsim(*arguments, "--set", "expect.within=2s", "--verbose")
     assert done.returncode == code
     assert "First violation: liveness at" in done.stdout
     words = {
@@ -301,7 +301,7 @@ def test_ctrl_c_saves_the_partial_run_and_exits_130(small: str, tmp_path: Path) 
 
 @pytest.mark.slow
 def test_summary_shows_failures_without_colour(chainsim: Chainsim, small: str) -> None:
-    arguments = ("run", small, "--set", "expect.min_height=999")
+    arguments = ("run", small, "--set", "expect.min_height=999", "--verbose")
     plain = chainsim(*arguments, NO_COLOR="1", FORCE_COLOR="1")
     assert "\x1b[3" not in plain.stdout
     for words in ("FAILS", "an expectation fails", "replay", "at least 999"):

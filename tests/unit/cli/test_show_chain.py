@@ -21,7 +21,7 @@ FIRST_OF_EACH_RELEASE = list({path.parent: name for name, path in reversed(RUNS.
 @pytest.mark.slow
 def test_a_summary_suggests_show_first_and_a_scenario_stays_a_scenario(chainsim):
     assert "need a run" in chainsim("show", "gridlock", "3").stderr
-    lines = chainsim("run", "gridlock").stdout.splitlines()
+    lines = chainsim("run", "gridlock", "--verbose").stdout.splitlines()
     assert [line.split()[0] for line in lines[-3:]] == ["browse", "verify", "replay"]
     assert chainsim("show", "gridlock", "block", "3").stdout.startswith("Block 3 of 9")
     scenario = chainsim("show", "gridlock")

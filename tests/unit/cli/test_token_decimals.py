@@ -138,7 +138,8 @@ def test_every_output_shows_a_token_with_its_decimals(
     assert chainsim("export", str(folder), "--format", "beancount").returncode == 0
     assert f"  {coupon} USDC\n" in next(tmp_path.rglob("journal.beancount")).read_text()
     assert chainsim("replay", str(folder), "--verify").returncode == 0
-    shown = " ".join(chainsim("run", str(folder / "scenario.toml"), COLUMNS="200").stdout.split())
+    done = chainsim("run", str(folder / "scenario.toml"), "--verbose", COLUMNS="200")
+    shown = " ".join(done.stdout.split())
     for text in (f"{coupon} USDC", f"to settle 2,000,000,000.{zeros} USDC", f"has 0.{zeros} USDC"):
         assert text in shown
     assert f"a/bonds: {coupon} USDC" in chainsim("show", str(folder / "scenario.toml")).stdout

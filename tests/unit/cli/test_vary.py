@@ -14,7 +14,6 @@ from msgspec.structs import replace
 from rich.console import Console
 
 from chainsim.api.results import Variation
-from chainsim.cli.common import output
 from chainsim.cli.write_and_run.variation_table import COSTS, tables
 from chainsim.runs.build import build
 from chainsim.studies.planning.setting_labels import headings, labels
@@ -128,7 +127,7 @@ def test_vary_moves_columns_that_do_not_fit_to_a_further_table(
     chainsim: Chainsim, small: str
 ) -> None:
     pause, crash = (f'{{kind="{kind}",node="v1",at="1s",for="1s"}}' for kind in ("pause", "crash"))
-    varied = ("--vary", f"faults=[],[{pause},{crash}]")
+    varied = ("--vary", f"faults=[],[{pause},{crash}]", "--verbose")
     narrow = chainsim("run", small, *varied).stdout.splitlines()
     assert max(map(len, narrow)) <= 80
     wide = chainsim("run", small, *varied, COLUMNS="200").stdout.splitlines()
@@ -302,17 +301,14 @@ def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_forma
 
 
 @pytest.mark.slow
-def test_vary_prints_one_table_on_a_terminal_and_all_tables_with_verbose(
-    chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_vary_prints_one_table_and_all_tables_with_verbose(chainsim: Chainsim, small: str) -> None:
     varied = ("run", small, "--vary", "consensus.protocol=pbft,qbft")
-    piped = chainsim(*varied).stdout
-    monkeypatch.setattr(output, "on_terminal", lambda: True)
+    full = chainsim(*varied, "--verbose").stdout
     _, heading, pbft, _, hint, _estimate = chainsim(*varied).stdout.splitlines()
     assert heading.split()[:5] == ["protocol", "verdict", "served", "p50", "p99"]
-    assert piped.splitlines()[2].split()[:6] == pbft.split()[:6]
+    assert full.splitlines()[2].split()[:6] == pbft.split()[:6]
     assert "--verbose" in hint
-    assert chainsim(*varied, "--verbose").stdout == piped
+    assert full.count("pbft") > 1
     narrow = chainsim(*varied, COLUMNS="28").stdout.splitlines()
     assert narrow[1].split() == ["protocol", "verdict", "p99"]
 

@@ -129,7 +129,8 @@ def test_shrinking_shortens_the_requests_and_drops_the_settings_of_the_base() ->
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "command", ["run plain.toml --junit out.xml", "explore plain.toml --seeds 1 --junit out.xml"]
+    "command",
+    ["run plain.toml --verbose --junit out.xml", "explore plain.toml --seeds 1 --junit out.xml"],
 )
 def test_terminal_and_junit_do_not_mention_finance(command: str, chainsim) -> None:
     Path("plain.toml").write_text(SMALL)

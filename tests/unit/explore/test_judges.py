@@ -49,7 +49,7 @@ def test_a_specification_only_failure_is_saved_replayed_and_shrunk(
         assert group["category"] == "rule 4"
 
         folder = Path(group["run_dir"])
-        assert "rule 4" in chainsim("replay", str(folder)).stdout
+        assert "rule 4" in chainsim("replay", str(folder), "--verbose").stdout
         assert chainsim("replay", str(folder)).returncode == 3
         assert group["shrunk"] == f"{folder.as_posix()}/smallest.toml"
         assert chainsim("run", group["shrunk"], "--spec").returncode == 3

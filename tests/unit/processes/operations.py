@@ -30,8 +30,9 @@ def broken(result) -> list[str]:
 
 
 def collected(tmp_path: Path, *paths: Path) -> str:
-    """The output of the command, on one line."""
-    result = CliRunner().invoke(command, [*map(str, paths), "--out", str(tmp_path / "runs")])
+    """The full output of the command, on one line."""
+    options = "--verbose", "--out", str(tmp_path / "runs")
+    result = CliRunner().invoke(command, [*map(str, paths), *options])
     assert result.exception is None, result.output
     return " ".join(result.output.split())
 

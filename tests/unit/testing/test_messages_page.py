@@ -41,7 +41,7 @@ def outside(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 def test_protocol_with_custom_messages_passes_the_quick_scenario(
     chainsim: Chainsim, name: str
 ) -> None:
-    done = chainsim("run", "quick", "--set", f"consensus.protocol={name}", COLUMNS="200")
+    done = chainsim("run", "quick", f"--set=consensus.protocol={name}", "--verbose", COLUMNS="200")
     assert done.returncode == 0, done.stdout
     assert re.search(r"offer \d+ +assent \d+ +reply", done.stdout)
 

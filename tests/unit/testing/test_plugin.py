@@ -79,7 +79,7 @@ def test_failed_check_prints_a_command_that_replays_the_run(pytester: pytest.Pyt
     line = replay_line(result)
     shown = command(pytester.path, line)
     assert shown.returncode == 3, shown.stderr
-    assert "a fork" in shown.stdout
+    assert "the ledger forked" in shown.stdout
     assert command(pytester.path, f"{line} --verify").returncode == 0
 
 

@@ -1,4 +1,4 @@
-"""The rows that ``--verbose``, piped output and the HTML report add to a run's short summary.
+"""The rows that ``--verbose`` and the HTML report add to a run's short summary.
 
 Each ``Row`` is a label and a line of text, on the money, the effects of attacks, or the validators.
 The short summary begins with a sentence or two, the ``opening``, which the rows don't repeat.

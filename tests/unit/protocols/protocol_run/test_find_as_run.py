@@ -110,6 +110,7 @@ def test_a_timeline_shows_a_lie_a_twin_and_what_a_slow_sync_released(monkeypatch
 
 
 @pytest.mark.parametrize("stored", [PAXOS_FORK, LIE_AND_TWIN], ids=["fork", "lie and twin"])
+@pytest.mark.filterwarnings("ignore:release 0.9.0 saved this file")
 def test_perfetto_rebuilds_the_messages_of_a_find_without_a_trace(stored, tmp_path):
     folder = shutil.copytree(stored, tmp_path / "find")
     assert cli("report", str(folder), "--format", "perfetto") == 0
@@ -163,6 +164,7 @@ class DecidesOnce(Mute):
             self.decide(1, token)
 
 
+@pytest.mark.filterwarnings("ignore:release 0.9.0 saved this file")
 def test_a_cluster_takes_the_network_of_a_find_and_warns_of_the_steps():
     with pytest.warns(UserWarning, match="leaves out the steps"):
         assert cluster(scenario=PAXOS_FORK / "scenario.toml").nodes == ("n1", "n2", "n3")
