@@ -128,3 +128,13 @@ def test_show_writes_toml_as_utf_8_in_any_locale() -> None:
     arguments = ["show", "quick", "--toml", "--set", "title=Crédit Łódź"]
     result = CliRunner(charset="cp1252").invoke(cli, arguments)
     assert "Crédit Łódź".encode() in result.stdout_bytes
+
+
+def test_validate_prints_the_settings_of_the_migration(chainsim):
+    assert chainsim("validate", "quick").stdout.splitlines()[1:] == [
+        "  An older schema implies these settings; state them to keep them under 6:",
+        '    calendar.day = "20s"',
+        "    ends_with_work = true",
+        "    genesis.rules_version = 4",
+    ]
+    assert len(chainsim("validate", "programme").stdout.splitlines()) == 1
