@@ -93,7 +93,7 @@ def command(
     from chainsim.processes.deployed.deploy import deploy
     from chainsim.processes.local.feasibility import ignored_hardware_note
     from nodes.ledger.versions import LATEST_RULES
-    from scenarios.market.genesis import under_rules
+    from scenarios.market.genesis import rules_version
 
     machines = hosts.replace(",", " ").split()
     if steps := [step for step in (survivors, lost, successor) if step]:
@@ -117,16 +117,15 @@ def command(
             raise Refused("--join takes the network's settings as they are: leave out --set")
         _create_joiner_folder(Path(scenario), join, out, machines, port)
         return
-    loaded = load(scenario, overrides)
+    loaded = load(scenario, overrides, new_network=True)
     require_internal(loaded.consensus.protocol, "deploy")
-    version = loaded.genesis.rules_version or LATEST_RULES
-    if flaws := recovery.known_flaws(version):
+    if flaws := recovery.known_flaws(rules_version(loaded)):
         raise Refused(
             f"genesis.rules_version: {flaws}. Leave it out to get the latest rules, or pass "
             f"--set genesis.rules_version={LATEST_RULES}"
         )
     with refuse_file_errors():
-        sites = deploy(under_rules(loaded, version), out, machines, port)
+        sites = deploy(loaded, out, machines, port)
     rows = []
     for name, site in sites.items():
         # A site has a validator's addresses. A party that only sends transactions has none.
