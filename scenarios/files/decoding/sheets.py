@@ -334,7 +334,8 @@ def _grid_rows(values: list[list[object]], marks: Marks) -> Iterator[SheetRow]:
                 open_merges[column - 1] = bottom, cells[column - 1]
         if has_content:
             formats = (marks.formats.get((line, n + 1), "") for n in range(len(cells)))
-            styled = (marks.indents.get((line, n + 1), 0) for n in range(len(cells)))
+            # A step of a cell's style counts as two spaces, since one space may be a slip.
+            styled = (2 * marks.indents.get((line, n + 1), 0) for n in range(len(cells)))
             indents = tuple(map(add, styled, map(_indent_width, raw)))
             yield SheetRow(
                 line,

@@ -57,9 +57,10 @@ def check_double_counting(
     ``read`` has the line numbers of the rows that were read as data.
     """
     value, rows = partial(amount_of, table, "amount"), list(table.records)
-    parents = dict(_indented_lines(header, read))
+    indented = {line: (parent, step) for line, parent, step in _indented_lines(header, read)}
+    parents = {line: parent for line, (parent, _) in indented.items()}
     _check_heading_sums(table, parents, options)
-    parts = set(parents)  # the lines that may repeat a part of another row
+    parts = set(_indented_parts(table, indented))  # the lines that may repeat a part of another
     totals = list(filter(value, totals))
     # A list of timed events is searched for subtotals only if it is known to have totals.
     if totals or "time" not in table.headers:
@@ -89,6 +90,21 @@ def check_double_counting(
     if "time" not in table.headers:  # a row with its own time is an event, wherever it stands
         cause = "a row below a total, or set off from the one above, may repeat a part of "
         options.doubt_rows(f"{cause}other rows", read & parts)
+
+
+def _indented_parts(table: Table, indented: dict[int, tuple[int, int]]) -> Iterator[int]:
+    """Yield the lines that may be a part of their parent. ``indented`` maps each line to that
+    parent and the spaces between them. One space is a slip, unless such rows add up to the parent.
+    """
+    if not indented:
+        return
+    amounts = {row.line: amount_of(table, "amount", row) or Decimal(0) for row in table.records}
+    sums = defaultdict[int, Decimal](Decimal)
+    for line, (parent, _) in indented.items():
+        sums[parent] += amounts.get(line, 0)
+    for line, (parent, step) in indented.items():
+        if step > 1 or sums[parent] == amounts.get(parent):
+            yield line
 
 
 def _check_heading_sums(table: Table, parents: dict[int, int], options: Reading) -> None:
@@ -141,13 +157,13 @@ def _worded_as_parts(table: Table, options: Reading) -> Iterator[int]:
             yield row.line
 
 
-def _indented_lines(header: Header, read: set[int]) -> Iterator[tuple[int, int]]:
-    """Yield (line, parent line) for each row whose party is indented under a row that was ``read``.
-    If a row has several parents, the nearest comes last."""
+def _indented_lines(header: Header, read: set[int]) -> Iterator[tuple[int, int, int]]:
+    """Yield (line, parent line, spaces) for each row whose party is indented under a row that was
+    ``read``. If a row has several parents, the nearest comes last."""
     columns = [n for n, (key, _) in header.places.items() if key in _PARTIES]
     parents: list[tuple[int, int]] = []  # (indentation, line)
     for row in header.sheet.rows[header.index + 1 :]:
         depth = sum(indent for n, indent in enumerate(row.indents) if n in columns)
         parents = [parent for parent in parents if parent[0] < depth]
-        yield from ((row.line, line) for _, line in parents if line in read)
+        yield from ((row.line, line, depth - indent) for indent, line in parents if line in read)
         parents.append((depth, row.line))

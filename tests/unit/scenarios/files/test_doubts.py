@@ -147,6 +147,7 @@ DOUBTS = [
      {"skip = [4]": "12 EUR"}),
     ("register", f"{HELD}Oak,50|Of which banks,7|Yew,9", "", total,
      {"skip = [3]": "59 EUR", 'lines.3 = "record"': "66 EUR"}),
+    ("register", f"{HELD}Banks,50| Oak,7| Yew,43|Fir,9", "", total, {"skip = [3, 4]": "59 EUR"}),
     ("register", HELD + LOTS * 2, "", total,
      {"skip = [7, 8, 9, 10, 11]": "83 EUR", 'lines.7-11 = "record"': "166 EUR"}),
     ("register", workbook(hidden_row=3), "", total,
@@ -193,6 +194,7 @@ SOUND = [
     ("register", f"{HELD}Oak,100|Yew,100|Fir,200", 400),
     ("register", f"{HELD}Oak,100|Yew,100|Fir,200|Box,100|Bay,100|Fig,200|Ivy,50", 850),
     ("register", f"{HELD}Oak,100|Yew,200|Fir,300|Bay,50|Box,300", 950),
+    ("register", f"{HELD}Oak,420| Yew ,50|Fir,3", 473),
     ("register", f"{HELD}Oak,420|de Volksbank,50", 470),
     (
         "list",

@@ -101,7 +101,7 @@ DOUBTS = [
     ("balances", [HEADER, ["Benki", 5], ["Kiasi kwa mamilioni"]], NEW, 3),
     ("balances", HOLDERS + "Total,730\nKasy,15\nSkarb,26\nRazem,41", NEW, 7),
     ("bids", "Tuhansina euroina\nAmount,Price\n500000000,99", "", 1),
-    ("bids", "Dealer,Amount,Price\nbank-a,500000000,99\n Kunden,100000000,99", "", 3),
+    ("bids", "Dealer,Amount,Price\nbank-a,500000000,99\n  Kunden,100000000,99", "", 3),
     ("log", "Em milhares\n" + PAY, "", 1),
     ("steps", "Belopp i tusental\n" + STEPS.format("bank-a"), "", 1),
     ("latency", "Dalam detik\nfrom,to,rtt\nIslamabad,Lahore,2", "", 1),
