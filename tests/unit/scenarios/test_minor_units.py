@@ -155,6 +155,18 @@ def test_series_amount_with_a_decimal_point_is_in_major_units_everywhere(
     assert load_text(resolved_toml(scenario), stored=True) == scenario
 
 
+@pytest.mark.parametrize(
+    ("meaning", "held"), [("B", {"B": 1200}), ("billion", {"PKR": 12 * 10**11})]
+)
+def test_series_named_like_a_scale_needs_the_option_names(tmp_path: Path, meaning, held) -> None:
+    rest, rows = BOND.format(id="B", currency="EUR"), "a/file,12.00 B,\n"
+    settings = ["schema=6", "genesis.accounts[0].balance=[]"]
+    with pytest.raises(ScenarioErrors, match='names = { B = "B" }'):
+        with_file(tmp_path, rows, settings, rest)
+    settings.append(f'genesis.balances={{ file = "b.csv", names.B = "{meaning}" }}')
+    assert opening(with_file(tmp_path, rows, settings, rest), "a/file") == held
+
+
 def test_metal_with_a_decimal_point_is_in_ounces_except_in_a_stored_scenario() -> None:
     text = TEXT + SCRIPT.format(amount="2.000 GOLD")
     assert '"2000 GOLD"' in resolved_toml(load_text(text))

@@ -222,3 +222,12 @@ def test_registers_of_round_lots_load(load):
 def test_calendar_with_two_holidays_has_no_column_of_yes_and_no(load):
     rows = "Date,Holiday|2027-08-02,Eid|2027-08-03,Eid|2027-09-01,Ashura"
     assert closed(load("holidays", rows)) == 3
+
+
+def test_event_whose_rule_is_disputed_is_refused_with_the_edits_that_settle_it(load):
+    rule = "RRULE:FREQ=YEARLY;COUNT=2;BYMONTHDAY=2"
+    text = "BEGIN:VCALENDAR|BEGIN:VEVENT|DTSTART;VALUE=DATE:20270802|{}|END:VEVENT|END:VCALENDAR"
+    with pytest.raises(ScenarioErrors, match=f"{rule};BYMONTH=8 "):
+        load("holidays", text.format(rule))
+    days = load("holidays", text.format(f"{rule};BYMONTH=8")).genesis.calendar
+    assert list(map(str, days)) == ["2027-08-02", "2028-08-02"]

@@ -175,3 +175,11 @@ def test_script_converts_weights_to_ounces(
     text += f"[workload.steps]\nfile = 'steps.csv'\ntext = '''{content}'''\n{options}\n{METALS}"
     script: Any = load_text(text).workload[0]
     assert script.steps[0].body["amount"] == f"{minor} GOLD"
+
+
+def test_weight_with_its_own_unit_in_a_scaled_column_must_be_confirmed() -> None:
+    table = "Quantity (000 oz),Amount", "GOLD,5 oz,9", "GOLD,7 oz,9"
+    with pytest.raises(ScenarioErrors, match='lines = { 3 = "record" }'):
+        read(*table, schema=6)
+    rows, _ = read(*table, schema=6, options="lines.3 = 'record'")
+    assert [row.quantity for row in rows] == ["5000 GOLD", "7000 GOLD"]
