@@ -9,7 +9,7 @@ indented "of which: banks". The user settles each case in the scenario: the opti
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from decimal import Decimal
 from functools import partial
@@ -94,16 +94,14 @@ def check_double_counting(
 
 def _indented_parts(table: Table, indented: dict[int, tuple[int, int]]) -> Iterator[int]:
     """Yield the lines that may be a part of their parent. ``indented`` maps each line to that
-    parent and the spaces between them. One space is a slip, unless such rows add up to the parent.
+    parent and the spaces between them. One space before a lone row with its own amount is a slip.
     """
     if not indented:
         return
-    amounts = {row.line: amount_of(table, "amount", row) or Decimal(0) for row in table.records}
-    sums = defaultdict[int, Decimal](Decimal)
-    for line, (parent, _) in indented.items():
-        sums[parent] += amounts.get(line, 0)
+    amounts = {row.line: amount_of(table, "amount", row) for row in table.records}
+    children = Counter(parent for parent, _ in indented.values())
     for line, (parent, step) in indented.items():
-        if step > 1 or sums[parent] == amounts.get(parent):
+        if step > 1 or children[parent] > 1 or amounts.get(line) == amounts.get(parent):
             yield line
 
 

@@ -159,7 +159,7 @@ def test_series_amount_with_a_decimal_point_is_in_major_units_everywhere(
     ("meaning", "held"), [("B", {"B": 1200}), ("billion", {"PKR": 12 * 10**11})]
 )
 def test_series_named_like_a_scale_needs_the_option_names(tmp_path: Path, meaning, held) -> None:
-    rest, rows = BOND.format(id="B", currency="EUR"), "a/file,12.00 B,\n"
+    rest, rows = BOND.format(id="B", currency="EUR").replace("1 B", "1.00 B"), "a/file,12.00 B,\n"
     settings = ["schema=6", "genesis.accounts[0].balance=[]"]
     with pytest.raises(ScenarioErrors, match='names = { B = "B" }'):
         with_file(tmp_path, rows, settings, rest)

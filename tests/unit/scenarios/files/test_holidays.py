@@ -29,7 +29,7 @@ from tests.unit.scenarios.registers import remedy
     "content",
     [
         "date,holiday\n2021-03-23,Pakistan Day\n2021-05-13,Eid\n2021-05-14,Eid\n",
-        "Day;Date;Holiday\nTuesday;23.03.2021;a\nThursday;13.05.2021;b\nFriday;14.05.2021;b\n",
+        "Day;Date;Holiday\nTuesday;23.03.2021;Day\nThursday;13.05.2021;Eid\nFriday;14.05.2021;Eid\n",
         "23 March 2021\nThu 13-May-21\nMay 14th 2021\n",
         "Holiday,From,To\nPakistan Day,3/23/2021,\nEid,5/13/2021,5/14/2021\n",
         "BEGIN:VCALENDAR\r\n" + EVENT.format("20210323", "20210324")

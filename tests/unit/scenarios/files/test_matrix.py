@@ -99,7 +99,8 @@ def test_unit_option_applies_to_a_square_table(tmp_path: Path) -> None:
 def test_zero_latency_in_a_list_of_city_pairs_is_accepted_with_a_warning_under_schema_1(
     tmp_path: Path,
 ) -> None:
-    made = with_matrix(tmp_path, "from,to,ms\na1,b1,0\n", "a1", "b1")
+    (tmp_path / "regions.csv").write_text("from,to,ms\na1,b1,0\n", encoding="utf-8")
+    made = load_text(f'cities = ["a1", "b1"]\n{SCENARIO}', overrides=["schema=1"], folder=tmp_path)
     assert (one_way_us(made, "a1", "b1"), len(made.warnings)) == (0, 1)
 
 

@@ -26,6 +26,8 @@ def read(header: str, *rows: str, options: str = "", schema: int = 4, title: str
     content = "\n".join(lines)
     text = SCENARIO.replace("schema = 2", f"schema = {schema}")
     text += f"[workload.rows]\nfile = 'log.csv'\ntext = '''{content}'''\n{options}\n{METALS}"
+    if schema > 4:  # later schemas refuse whole numbers beside a series
+        text = re.sub(r'"(\d+) (BUND|GOLD|SILVER)"', r'"\1.0 \2"', text)
     reports: list[Any] = []
     return rows_of(load_text(text, report=reports.append)), "\n".join(map(str, reports))
 
@@ -179,7 +181,7 @@ def test_script_converts_weights_to_ounces(
 
 def test_weight_with_its_own_unit_in_a_scaled_column_must_be_confirmed() -> None:
     table = "Quantity (000 oz),Amount", "GOLD,5 oz,9", "GOLD,7 oz,9"
-    with pytest.raises(ScenarioErrors, match='lines = { 3 = "record" }'):
+    with pytest.raises(ScenarioErrors, match=r'lines = \{ 2 = "record" \}'):
         read(*table, schema=6)
-    rows, _ = read(*table, schema=6, options="lines.3 = 'record'")
+    rows, _ = read(*table, schema=6, options="lines.2 = 'record'")
     assert [row.quantity for row in rows] == ["5000 GOLD", "7000 GOLD"]
