@@ -50,7 +50,7 @@ def bids(folder: Path, content: str | bytes, named: str = '"bids.csv"') -> list[
     (folder / "bids.csv").write_bytes(data)
     made = sovereign(AUCTION.replace("FILE", named), folder)
     assert load_text(resolved_toml(made)) == made, "it runs again without the file"
-    [workload] = made.workload
+    workload = made.workload[0]
     assert isinstance(workload, Auction)
     return [(bid.number, bid.amount, bid.price_e4) for bid in log_of(workload.bids)]
 

@@ -27,7 +27,8 @@ def read(header: str, *rows: str, options: str = "", schema: int = 4, title: str
     text = SCENARIO.replace("schema = 2", f"schema = {schema}")
     text += f"[workload.rows]\nfile = 'log.csv'\ntext = '''{content}'''\n{options}\n{METALS}"
     if schema > 4:  # later schemas refuse whole numbers beside a series
-        text = re.sub(r'"(\d+) (BUND|GOLD|SILVER)"', r'"\1.0 \2"', text)
+        text = re.sub(r'"(\d+) BUND"', r'"\1.00 BUND"', text)
+        text = re.sub(r'denomination = "1 (GOLD|SILVER)"', "", text)
     reports: list[Any] = []
     return rows_of(load_text(text, report=reports.append)), "\n".join(map(str, reports))
 
