@@ -17,7 +17,7 @@ def test_data_files_resolve_relative_to_the_scenario_file(tmp_path: Path) -> Non
     (folder / "bids.csv").write_text(BID_FILE, encoding="utf-8")
     text = "\ufeff" + BASE + AUCTION.replace("FILE", '"bids.csv"')
     (folder / "own.toml").write_text(text.replace("2021-03-03", '"2021-03-03"'), encoding="utf-8")
-    [auction] = load(str(folder / "own.toml")).workload
+    auction = load(str(folder / "own.toml")).workload[0]
     assert isinstance(auction, Auction)
     assert log_of(auction.bids)[2].price_e4 == 940_000
 

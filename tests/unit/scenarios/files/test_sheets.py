@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from scenarios.files import expand, table
+from scenarios.files import table
 from scenarios.files.decoding import sheets
 from scenarios.files.decoding import sheets as reading
 from scenarios.files.decoding.sheets import decoded
@@ -106,10 +106,9 @@ def test_where_ignores_the_case_of_turkish_letters(one, other):
 
 
 @pytest.mark.slow
-def test_a_calendar_in_an_old_workbook_is_not_decoded_as_text(tmp_path: Path) -> None:
-    (tmp_path / "days.xls").write_bytes(b"\xd0\xcf\x11\xe0" + b"\0\0\xdc\xdc" * 200)
-    [error], _ = expand({"genesis": {"calendar": "days.xls"}}, tmp_path)
-    assert "as a workbook" in error.message
+def test_a_calendar_in_an_old_workbook_is_not_decoded_as_text(load) -> None:
+    with pytest.raises(ScenarioErrors, match="as a workbook"):
+        load("calendar", b"\xd0\xcf\x11\xe0" + b"\0\0\xdc\xdc" * 200)
 
 
 @pytest.mark.slow
