@@ -71,7 +71,7 @@ class _DeployedParty(GivesHints):
             raise Refused('pay: expected two texts, like pay("10.00 USD", to="alice")')
         otherwise = 'use submit("TRANSFER", ...)'
         try:
-            plain = plain_amount(amounts_of(self._names, comma_thousands=True), amount, "pay")
+            plain = plain_amount(amounts_of(self._names), amount, "pay")
             money = self._names.money(plain, "pay")
             source = self._names.account(self.id, money.asset, "from").id
             to = self._names.id_of(to, "to")

@@ -163,9 +163,7 @@ class _BodyReader:
     def _notation(self, units: Mapping[str, str]) -> TypedAmounts:
         series = self._genesis.series
         precious = [item.id for item in series if commodity_unit(item.metal, None) == OUNCES]
-        return TypedAmounts(
-            self._genesis.currencies, self._tokens, units, comma_thousands=True, precious=precious
-        )
+        return TypedAmounts(self._genesis.currencies, self._tokens, units, precious=precious)
 
 
 def _subject(type_name: str, fields: Mapping[str, Any]) -> str:
