@@ -1,5 +1,7 @@
 """If every deal states its cash accounts, no later step changes what happened before it."""
 
+from functools import partial
+
 import pytest
 
 import chainsim
@@ -10,13 +12,14 @@ from tests.properties.custody_markets import (
     with_later_steps,
     with_stated_accounts,
 )
+from tests.simulation.steps.second_accounts import as_stored
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::UserWarning")]
 
 
-def earlier_postings(market):
+def earlier_postings(market, load=chainsim.load):
     """Every change of a balance before the appended steps, with its time and block."""
-    postings = chainsim.run(chainsim.load(market)).postings.rows()
+    postings = chainsim.run(load(market)).postings.rows()
     return [row for row in postings if row["time_us"] < AFTER_ALL_S * 1_000_000]
 
 
@@ -29,6 +32,7 @@ def test_appended_steps_change_no_earlier_balance(seed):
 
 
 @pytest.mark.acceptance
-def test_appended_steps_change_earlier_balances_if_the_accounts_are_guessed():
+def test_appended_steps_change_earlier_balances_if_a_stored_run_guessed_the_accounts():
     markets = map(custody_market, range(20))
-    assert any(earlier_postings(with_later_steps(it)) != earlier_postings(it) for it in markets)
+    postings = partial(earlier_postings, load=as_stored)
+    assert any(postings(with_later_steps(market)) != postings(market) for market in markets)

@@ -1,15 +1,14 @@
 """``pay_from`` and ``proceeds_to``, and the guess of a deal's cash accounts without them."""
 
-import warnings
-
 import pytest
 
 import chainsim
-from chainsim.testing import cluster
-from tests.simulation.steps.second_accounts import ISSUE, PURCHASE, SALE, document
+from chainsim.testing import WrongUse, cluster
+from scenarios.loader import brief_toml
+from tests.simulation.steps.second_accounts import ISSUE, PURCHASE, SALE, as_stored, document
 from tests.simulation.steps.verb_market import codes
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*(pay_from|proceeds_to) = ")]
+pytestmark = pytest.mark.slow
 
 STATED = {"pay_from": "ida/till"}
 
@@ -44,10 +43,17 @@ def cash_after(*steps, **settings):
     return cash_of(run)
 
 
-def warnings_of(*steps, **settings):
-    with warnings.catch_warnings(record=True, action="always") as warned:
+def stored_cash_after(*steps, **settings):
+    run = chainsim.run(as_stored(document(*steps, **settings)))
+    run.check()
+    return cash_of(run)
+
+
+def errors_of(*steps, **settings):
+    """The loader's errors, each on a line."""
+    with pytest.raises(chainsim.Refused) as refused:
         chainsim.load(document(*steps, **settings))
-    return [str(warning.message) for warning in warned]
+    return [line.strip() for line in str(refused.value).splitlines()[1:]]
 
 
 # Stated accounts
@@ -105,11 +111,13 @@ def test_a_repetition_with_another_cash_account_is_other_business():
     assert codes(chainsim.run(chainsim.load(tables))) == ["OK", "E_DUP"]
 
 
-def test_the_kit_states_accounts_and_repeats_a_fallback():
+def test_the_kit_states_accounts_and_refuses_to_guess():
     net = cluster(scenario=chainsim.load(document(workload=[logged("ida/safe")])))
     net.run_for("5s")
     ida, west = net.party("ida"), net.party("west")
-    assert west.sell("100 USD BOND", to="ida/safe", for_="1500 USD").ok
+    with pytest.raises(WrongUse, match='write pay_from = "ida/safe"'):
+        west.sell("100 USD BOND", to="ida/safe", for_="1500 USD")
+    assert west.sell("100 USD BOND", to="ida/safe", for_="1500 USD", pay_from="ida/safe").ok
     assert west.sell("100 USD BOND", to="ida", for_="7 USD", pay_from="ida/safe").ok
     assert ida.sell("100 USD BOND", to="west", for_="120 USD", proceeds_to="ida/till").ok
     assert net.party("ministry").issue("100 USD BOND", to="ida", pay_from="ida/till").ok
@@ -117,7 +125,17 @@ def test_the_kit_states_accounts_and_repeats_a_fallback():
     assert cash_of(chainsim.run(net.scenario)) == {"cash": 1000, "safe": 93, "till": 20}
 
 
-# The fallback of a purchase
+def test_the_kit_refuses_to_guess_after_a_payment_of_its_own():
+    net = cluster(scenario=chainsim.load(document()))
+    assert net.party("west").sell("100 USD BOND", to="ida/safe", for_="1 USD").ok
+    assert net.party("north").pay("5 USD", to="ida/safe").ok
+    with pytest.raises(WrongUse, match="pay_from"):
+        net.party("ministry").issue("100 USD BOND", to="ida/safe")
+    assert net.party("ministry").issue("100 USD BOND", to="ida/safe", pay_from="ida/cash").ok
+    assert net.reproduces()
+
+
+# The fallback of a purchase in a stored run
 
 
 @pytest.mark.parametrize(
@@ -132,7 +150,7 @@ def test_the_kit_states_accounts_and_repeats_a_fallback():
     ],
 )
 def test_a_purchase_that_the_usual_account_cannot_pay_uses_the_named_one(deal, settings):
-    run = chainsim.run(chainsim.load(document(deal, **settings)))
+    run = chainsim.run(as_stored(document(deal, **settings)))
     run.check()
     assert cash_of(run) == {"cash": 1000, "safe": 100}
     deals = [row for row in run.settlements.rows() if row["payer"] == "ida"]
@@ -141,7 +159,7 @@ def test_a_purchase_that_the_usual_account_cannot_pay_uses_the_named_one(deal, s
 
 def test_a_purchase_does_not_count_on_an_unordered_payment_of_a_crashed_bank():
     workload = [logged("ida/safe"), unordered("ida/cash", "5s", "south")]
-    cash = cash_after(PURCHASE, workload=workload, faults=[down("south")])
+    cash = stored_cash_after(PURCHASE, workload=workload, faults=[down("south")])
     assert cash == {"cash": 2600, "safe": 100}
 
 
@@ -152,7 +170,7 @@ def test_a_coupon_pays_for_a_purchase():
     dates = {"issue_date": "2026-03-02", "maturity_date": "2030-03-02"}
     tables["genesis"]["series"][0] |= dates | {"coupon": "5%"}
     tables["calendar"]["day"] = "20s"
-    run = chainsim.run(chainsim.load(tables))
+    run = chainsim.run(as_stored(tables))
     run.check()
     assert cash_of(run) == {"cash": 1000, "safe": 100}
 
@@ -160,7 +178,7 @@ def test_a_coupon_pays_for_a_purchase():
 def test_a_purchase_from_the_named_account_is_accepted_again_once_the_seller_has_its_bonds():
     delivery = {"at": "5s", "pay": "100 USD BOND", "from": "west", "to": "south"}
     settings = {"workload": [unordered("ida/safe")], "faults": [down("west")]}
-    cash = cash_after(delivery, PURCHASE | {"from": "south"}, **settings)
+    cash = stored_cash_after(delivery, PURCHASE | {"from": "south"}, **settings)
     assert cash == {"cash": 1000, "safe": 100}
 
 
@@ -177,46 +195,65 @@ def test_a_purchase_from_the_named_account_is_accepted_again_once_the_seller_has
 )
 def test_a_purchase_stays_with_the_usual_account_if_its_price_arrives_there(top_up, faults):
     settings = {"workload": [unordered("ida/safe"), top_up], "faults": faults}
-    assert cash_after(PURCHASE, **settings) == {"cash": 1100, "safe": 1600}
+    assert stored_cash_after(PURCHASE, **settings) == {"cash": 1100, "safe": 1600}
 
 
 @pytest.mark.parametrize("faults", [[], [down("south")]])
 def test_a_purchase_that_only_the_usual_account_can_pay_settles(faults):
     settings = {"workload": [logged("ida/cash", "south/cash")], "faults": faults}
-    today = chainsim.run(chainsim.load(document(PURCHASE, **settings)))
+    today = chainsim.run(as_stored(document(PURCHASE, **settings)))
     assert codes(today) == ["OK"]
 
 
 def test_an_expected_refusal_has_no_fallback():
-    cash = cash_after(PURCHASE | {"expect_code": "E_FUNDS"}, workload=[unordered("ida/safe")])
+    cash = stored_cash_after(
+        PURCHASE | {"expect_code": "E_FUNDS"}, workload=[unordered("ida/safe")]
+    )
     assert cash == {"cash": 1000, "safe": 1600}
 
 
-# The warning
+# The refusal to guess
 
 SPENDING = logged("south/cash", "ida/safe", "90 USD", "00:00:20")
 
 
-def test_proceeds_that_a_log_spends_get_a_warning_with_the_field_that_repairs_the_file():
-    (warning,) = warnings_of(SALE, workload=[SPENDING])
-    assert "into ida/cash, although a coupon or another step may use ida/safe" in warning
-    assert 'write proceeds_to = "ida/safe"' in warning
-    repaired = SALE | {"proceeds_to": "ida/safe"}
-    assert warnings_of(repaired, workload=[SPENDING]) == []
-    assert cash_after(repaired, workload=[SPENDING]) == {"cash": 1000}
+def test_proceeds_that_a_log_spends_are_refused_with_the_field_that_repairs_the_file():
+    (error,) = errors_of(SALE, workload=[SPENDING])
+    assert error == (
+        "steps[0]: other steps make it unclear which account gets the proceeds; "
+        'write proceeds_to = "ida/safe" or "ida/cash"'
+    )
+    assert cash_after(SALE | {"proceeds_to": "ida/safe"}, workload=[SPENDING]) == {"cash": 1000}
 
 
-def test_all_guesses_share_one_warning():
+def test_deals_with_the_same_accounts_share_one_error():
     deposit = {"at": "1s", "pay": "1600 USD", "from": "north", "to": "ida/safe"}
-    (warning,) = warnings_of(deposit, SALE, SALE | {"at": "10s"}, ISSUE)
-    assert 'proceeds_to = "ida/safe" or "ida/cash" in all 2 such deals' in warning
-    assert "from ida/safe instead of ida/cash, because of other steps; write pay_from" in warning
+    sales, purchase = errors_of(deposit, SALE, SALE | {"at": "10s"}, ISSUE)
+    assert (sales[:8], sales.endswith("in all 2 such deals")) == ("steps[1]", True)
+    assert (purchase[:8], "pay_from" in purchase) == ("steps[3]", True)
 
 
-def test_a_fallback_gets_the_warning_only_if_cash_can_reach_the_named_account():
-    assert warnings_of(SALE, PURCHASE, workload=[logged("ida/till")]) == []
-    (warning,) = warnings_of(PURCHASE, workload=[logged("ida/safe")])
-    assert 'write pay_from = "ida/safe"' in warning
+def test_a_purchase_is_refused_only_if_cash_can_reach_the_named_account():
+    chainsim.load(document(SALE, PURCHASE, workload=[logged("ida/till")]))
+    (error,) = errors_of(PURCHASE, workload=[logged("ida/safe")])
+    assert "pay_from" in error
+
+
+def test_a_stored_run_and_a_find_that_guessed_still_replay(tmp_path):
+    scenario = as_stored(document(SALE, workload=[SPENDING]))
+    run = chainsim.run(scenario, out=tmp_path)
+    (find := tmp_path / "find.toml").write_text(brief_toml(scenario))
+    for file in (run.folder / "scenario.toml", find):
+        assert chainsim.run(file).summary.digest == run.summary.digest
+
+
+def test_a_users_file_that_begins_like_a_find_is_refused():
+    tables = {"schema": 6, "name": "mine", "seed": 1} | document(workload=[SPENDING])
+    tables["workload"].append({"kind": "verbs", "steps": [SALE]})
+    del tables["steps"]
+    tables["genesis"]["rules_version"] = 12
+    with pytest.raises(chainsim.Refused, match="proceeds_to"):
+        chainsim.load(tables)
 
 
 @pytest.mark.parametrize(

@@ -3,19 +3,21 @@
 import pytest
 
 import chainsim
+from tests.simulation.steps.second_accounts import as_stored
 from tests.simulation.steps.verb_market import market
 
-# `test_deal_cash.py` tests the warning of a guessed account.
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*(pay_from|proceeds_to) = ")]
+pytestmark = pytest.mark.slow
 
 OPEN = 'at = "20s", tx = "ACCOUNT_OPEN", expect_code = "OK"'
 
 
 def balances(steps, accounts=(), **settings):
-    """Ida's and Ann's balances in major units, after steps that must all succeed."""
+    """Ida's and Ann's balances in major units, after steps that must all succeed.
+
+    The scenario is that of a stored run. `test_deal_cash.py` tests which guesses are refused."""
     document = market(f'duration = "2m"\nsteps = [{steps}]') | {"schema": 6} | settings
     document["genesis"]["accounts"] = [{"owner": "ida", **account} for account in accounts]
-    run = chainsim.run(chainsim.load(document))
+    run = chainsim.run(as_stored(document))
     run.check()
     rows = zip(*(run.balances[key] for key in ("account", "asset", "amount_minor")), strict=True)
     return {

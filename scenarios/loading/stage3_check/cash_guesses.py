@@ -1,11 +1,11 @@
-"""Warns if chainsim had to guess the cash account of a sale or an issue in a scenario.
+"""Refuses a sale or an issue whose cash account would depend on a scenario's other steps.
 
 Suppose that a bank buys a bond into its account at another custodian. The scenario's action (a
 *verb*) names that account, but not where the cash comes from. The planner, which expands verbs into
 transactions, must guess between the *named* account and the party's *usual* cash account (see
 ``scenarios.verbs.cash_accounts``). The same goes for a seller's proceeds.
 
-A guess for the usual account gets no warning if the named account only ever holds securities.
+The guess is accepted only if it is the usual account, and the named one holds only securities.
 """
 
 from __future__ import annotations
@@ -16,35 +16,72 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
+from scenarios.errors import ScenarioError
+from scenarios.plan.context import cheap_context
 from scenarios.plan.order import Holding, body_of
+from scenarios.schema import Scenario
 from scenarios.verbs.cash_accounts import CASH_FIELDS, CashGuess
+from scenarios.verbs.spec import Verb, VerbError
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.coupons import Coupons
 from scenarios.workload.log import Log
 from scenarios.workload.script import Script
-
-MAX_EXPLAINED: Final = 5
-"""The maximum number of different guesses that the warning explains."""
+from scenarios.workload.verbs import Verbs, planner_after
 
 
-def cash_warnings(
-    context: Context, guesses: Sequence[CashGuess], verb_steps: Sequence[Submission]
-) -> Iterator[str]:
-    """Yield at most one warning, which gives the field to write for each doubtful guess."""
-    # Only the verbs of a file get a warning, not those typed into a running network.
-    guesses = [guess for guess in guesses if not guess.verb.typed]
+def cash_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report the deals of an otherwise valid scenario that must state their cash account. Deals
+    with the same accounts share one error."""
+    if not _may_name_account(scenario):
+        return
+    context = cheap_context(scenario)
+    planner = planner_after(context, 0)
+    steps: list[Submission] = []
+    paths: dict[Verb, str] = {}
+    for index, workload in enumerate(context.workloads):
+        if not isinstance(workload, Verbs):
+            continue
+        for step in workload.expand(planner)[0]:
+            if step.is_typed:  # It came after the file's own verbs were planned.
+                continue
+            steps.append(step)
+            if step.verb and _is_deal(step.verb.spec):
+                paths.setdefault(step.verb.spec, f"workload[{index}].{step.path}")
+    # A verb that was typed into a running network was judged then.
+    guesses = [guess for guess in planner.cash_accounts.guesses if not guess.verb.typed]
     if not guesses:
         return
-    uses = _CashUses(context, verb_steps)
-    alike: dict[tuple[str, str, str], list[CashGuess]] = {}
+    uses = _CashUses(context, steps)
+    alike: dict[tuple[str, str], list[CashGuess]] = {}
     for guess in guesses:
-        if _needs_warning(guess, uses):
-            alike.setdefault((guess.side, guess.named, guess.choice.account), []).append(guess)
-    sentences = [_explanation(group) for group in list(alike.values())[:MAX_EXPLAINED]]
-    if unexplained := sum(map(len, list(alike.values())[MAX_EXPLAINED:])):
-        sentences.append(f"Further deals that need `pay_from` or `proceeds_to`: {unexplained:,}")
-    if sentences:
-        yield ". ".join(sentences)
+        if _depends_on_steps(guess, uses):
+            alike.setdefault((guess.side, guess.named), []).append(guess)
+    for first, *others in alike.values():
+        extent = f" in all {len(others) + 1:,} such deals" if others else ""
+        yield ScenarioError(paths[first.verb], _explanation(first) + extent)
+
+
+def require_independent(context: Context, steps: Sequence[Submission], guess: CashGuess) -> None:
+    """Raise ``VerbError`` if other steps affect the guess for a verb that a user has just typed.
+    ``steps`` are the transactions of all other verbs."""
+    if _depends_on_steps(guess, _CashUses(context, steps)):
+        raise VerbError("", _explanation(guess))
+
+
+def _is_deal(verb: Verb) -> bool:
+    return bool(verb.sell or verb.issue)
+
+
+def _may_name_account(scenario: Scenario) -> bool:
+    """Whether a deal names anything but a party of the file. If none does, there is no guess, and
+    the verbs need not be planned once more."""
+    parties = {None, *(party.id for party in scenario.genesis.parties)}
+    for workload in scenario.workload:
+        if isinstance(workload, Verbs):
+            deals = filter(_is_deal, workload.steps)
+            if any(not parties.issuperset((deal.from_, deal.to)) for deal in deals):
+                return True
+    return False
 
 
 class _CashUses:
@@ -83,8 +120,8 @@ class _CashUses:
                 self.first_credit_us.setdefault((account, currency), at_us)
 
 
-def _needs_warning(guess: CashGuess, uses: _CashUses) -> bool:
-    """Whether a guess deserves a warning: the planner chose the named account, or it chose the
+def _depends_on_steps(guess: CashGuess, uses: _CashUses) -> bool:
+    """Whether other steps affect a guess: the planner chose the named account, or it chose the
     usual one although other transactions use the named one for cash."""
     if guess.choice.account == guess.named:
         return True
@@ -96,18 +133,7 @@ def _needs_warning(guess: CashGuess, uses: _CashUses) -> bool:
     return bool(guess.choice.reserve) and credit_us is not None and credit_us <= guess.at_us
 
 
-def _explanation(alike: list[CashGuess]) -> str:
-    """The warning's sentence about a group of deals with the same guess."""
-    guess = alike[0]
-    named, usual = guess.named, guess.usual
-    cash = "pays its proceeds into" if guess.side == "from" else "takes its price from"
-    if guess.choice.account == named:
-        choice = f"{cash} {named} instead of {usual}, because of other steps"
-    elif guess.choice.reserve:
-        choice = f"{cash} {usual}, or from {named} if only that account can pay"
-    else:
-        choice = f"{cash} {usual}, although a coupon or another step may use {named} for cash"
-    remedy = f'write {CASH_FIELDS[guess.side]} = "{named}" or "{usual}"'
-    if len(alike) > 1:
-        remedy += f" in all {len(alike):,} such deals"
-    return f'"{guess.verb}" {choice}; {remedy}'
+def _explanation(guess: CashGuess) -> str:
+    cash = "gets the proceeds" if guess.side == "from" else "pays the price"
+    remedy = f'{CASH_FIELDS[guess.side]} = "{guess.named}" or "{guess.usual}"'
+    return f"other steps make it unclear which account {cash}; write {remedy}"
