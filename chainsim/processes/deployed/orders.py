@@ -131,12 +131,25 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
         if signed is None or signed.written != written:
             raise Unusable(str(error)) from None
         return Order(signed.operation, signed.reference, written, (), relative)
+    if type_name == "PRICE_FIX" and not (reference and chain.earlier_use(reference)):
+        _refuse_misnamed_metal(genesis, str(fields.get("metal")))
     tokens = token_decimals(genesis)
     operation = _encode(type_name, fields, genesis.rules_version, tokens, chain, warnings)
     if reference and len(operation) > MAX_OPERATION_BYTES - _REFERENCE_BYTES:
         size = f"{len(operation):,} bytes (at most {MAX_OPERATION_BYTES - _REFERENCE_BYTES:,})"
         raise Unusable(f"--body is too large to add a reference: it has {size}")
     return Order(operation, reference or "", written, tuple(warnings), relative)
+
+
+def _refuse_misnamed_metal(genesis: Genesis, named: str) -> None:
+    """Raises ``Unusable`` if a price names a commodity of the genesis, but not by its metal. Any
+    other name may be that of a later series, which only the ledger knows."""
+    commodities = [series for series in genesis.series if series.metal]
+    if any(series.metal == named for series in commodities):
+        return
+    for series in commodities:
+        if named.casefold() in (series.id.casefold(), series.metal.casefold()):
+            raise Unusable(f'body.metal: "{named}" would price nothing; write "{series.metal}"')
 
 
 def orders_of(folder: Folder | ChainNow, items: list[tuple[str, Any]]) -> list[Order]:

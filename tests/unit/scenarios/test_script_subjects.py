@@ -7,6 +7,7 @@ from datetime import date
 import pytest
 
 import chainsim
+from chainsim.testing import WrongUse, cluster
 from tests.simulation.steps.vault_market import with_vault
 
 DAY = date(2027, 3, 3)
@@ -38,6 +39,12 @@ def test_step_that_names_nothing_is_refused_unless_it_expects_that(version, type
     with pytest.raises(chainsim.Refused, match=error):
         chainsim.load(market(version, type_name, body))
     chainsim.load(market(version, type_name, body, expect_code="E_TERMS"))
+
+
+def test_operators_price_under_the_id_of_its_series_is_refused_before_it_is_sent():
+    bank = cluster(scenario=market(11, "PRICE_FIX", PRICE | {"metal": "gold"})).party("cb")
+    with pytest.raises(WrongUse, match='would price nothing; write "gold"'):
+        bank.submit("PRICE_FIX", PRICE | {"metal": "GOLD"})
 
 
 def test_price_may_precede_its_series_only_under_rules_that_accept_it():
