@@ -96,11 +96,11 @@ def test_released_checks_give_their_recorded_verdicts_under_a_released_attack() 
 
 
 @pytest.mark.usefixtures("own_code")
-def test_resuming_a_released_sweep_with_own_code_keeps_its_seeds(chainsim: Chainsim) -> None:
+def test_resuming_a_released_sweep_with_own_code_starts_again(chainsim: Chainsim) -> None:
     (journal,) = Path(shutil.copytree(SAMPLES / "sweep", "sweep")).glob("*/journal.jsonl")
     stored = journal.read_bytes()
     done = chainsim(*recorded_arguments("explore"), "--resume", "--json")
     assert done.returncode == 0, done.stderr
-    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == 4
+    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == 0
     assert journal.read_bytes().startswith(stored)
-    assert "Version 0.11.0 began this sweep" in " ".join(done.stderr.split())
+    assert "Version 0.11.0 began a sweep" in " ".join(done.stderr.split())

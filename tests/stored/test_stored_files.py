@@ -12,7 +12,6 @@ import msgspec
 import pytest
 
 import chainsim as api
-from chainsim import __version__
 from chainsim.benchmark import runner
 from chainsim.explore.sweep.journal import Header, Line
 from scenarios.loader import load
@@ -111,68 +110,23 @@ def test_the_failures_in_a_released_sweep_journal_keep_their_numbers_of_events()
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", PLAIN_SWEEPS, indirect=True)
-def test_resuming_a_sweep_keeps_the_results_in_a_released_journal(chainsim, release: Path) -> None:
+def test_resuming_a_released_sweep_starts_again_and_says_why(chainsim, release: Path) -> None:
     (journal,) = Path(shutil.copytree(release / "sweep", "runs")).glob("*/journal.jsonl")
     stored = journal.read_bytes()
-    header, *lines = map(json.loads, stored.splitlines())
     base, strategy, _ = journal.parent.name.removeprefix(".explore-").rsplit("-", 2)
     chosen = () if strategy == "swarm" else ("--strategy", strategy)
-    # The base scenario of 6f8ddc4 differs, so its journal belongs to another sweep.
-    resumed = 0 if release.name == "6f8ddc4" else sum(line["count"] for line in lines)
-    seeds = str(resumed or 1)
-    done = chainsim("explore", base, *chosen, "--seeds", seeds, "--jobs", "1", "--resume", "--json")
+    done = chainsim("explore", base, *chosen, "--seeds", "1", "--jobs", "1", "--resume", "--json")
     assert done.returncode == 0, done.stderr
-    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == resumed
-    assert journal.read_bytes().startswith(stored)
-    assert ("began this sweep" in done.stderr) == (resumed > 0 and header["version"] != __version__)
-    assert ("is of another scenario text or other settings" in done.stderr) == (not resumed)
-
-
-@pytest.fixture
-def released_examples(monkeypatch) -> None:
-    """Fingerprints see Paxos and HotStuff as released, before they declared ``skip_idle``."""
-    read_bytes = Path.read_bytes
-
-    def as_released(path: Path) -> bytes:
-        if path.name not in ("paxos.py", "hotstuff.py"):
-            return read_bytes(path)
-        return re.sub(rb"    skip_idle = .*\n", b"", read_bytes(path))
-
-    monkeypatch.setattr(Path, "read_bytes", as_released)
-    # Otherwise this process would take the two versions for an edit since the import.
-    monkeypatch.setattr("chainsim.users_protocols.external.protocol_code._seen", {})
+    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == 0
+    assert journal.read_bytes() == stored
+    version = json.loads(stored.splitlines()[0])["version"]
+    assert (
+        f"Version {version} began a sweep of {base}, but it read scenarios differently, so all "
+        "seeds run again. Each failure that it found counts unless its recorded faults pass now."
+    ) in " ".join(done.stderr.split())
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("released_examples")
-@pytest.mark.parametrize(
-    ("sample", "version"),
-    [
-        ("dfea528/sweep", "0.8.0"),
-        ("e9ebb4c/passed-sweep", "0.9.0"),
-        ("d26e56b/passed-sweep", "0.10.0"),
-    ],
-)
-def test_resuming_a_released_sweep_of_a_node_keeps_its_passed_seed_and_warns_of_new_draws(
-    chainsim, sample: str, version: str
-) -> None:
-    """A journal belongs to its protocol's code: an edit of Paxos or HotStuff ends it."""
-    folder = Path(shutil.copytree(STORED / sample, "runs"))
-    (journal,) = folder.glob("*/journal.jsonl")
-    stored = journal.read_bytes()
-    _program, *arguments = shlex.split((folder / "command.txt").read_text("utf-8"))
-    # Seed 1 failed in 0.8.0, and the failures of a user's protocol always run again.
-    done = chainsim(*arguments, "--out", "runs", "--seeds", "1", "--resume", "--json")
-    assert done.returncode == 0, done.stderr
-    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == 1
-    assert journal.read_bytes().startswith(stored)
-    notice = " ".join(done.stderr.split())
-    assert f"Version {version} began this sweep" in notice
-    assert "The remaining seeds may be drawn differently" in notice
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("released_examples")
 @pytest.mark.parametrize("commit", sized(NODE_SWEEPS[-1:], NODE_SWEEPS[1:]))
 def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_saved_find(
     chainsim, commit: str
@@ -184,7 +138,7 @@ def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_save
     done = chainsim(*arguments, *options)
     assert done.stdout, done.stderr
     assert json.loads(done.stdout)["sweeps"][0]["resumed"] == 0
-    assert len(list(folder.glob("*/journal.jsonl"))) == 1  # the sweep is recognised as the same
+    assert json.loads(done.stdout)["sweeps"][0]["failures"] == 1
     find = sorted(stored.glob("explore-protocol-*/*"))
     assert {file.name for file in find} >= {"scenario.toml", "smallest.toml", "summary.json"}
     for file in find:
@@ -192,16 +146,13 @@ def test_resuming_a_released_sweep_runs_its_failed_seed_again_and_keeps_the_save
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("hash_seed", "resumed"), [("7", 1), ("8", 0)])
-def test_a_released_sweep_with_a_hash_seed_resumes_only_under_that_seed(
-    chainsim, hash_seed: str, resumed: int
-) -> None:
+def test_a_released_sweep_with_a_hash_seed_starts_again(chainsim) -> None:
     folder = Path(shutil.copytree(STORED / "54e9525/sweep", "runs"))
     variable, _program, *arguments = shlex.split((folder / "command.txt").read_text("utf-8"))
     assert variable == "PYTHONHASHSEED=7"
-    done = chainsim(*arguments, "--out", "runs", "--resume", "--json", PYTHONHASHSEED=hash_seed)
+    done = chainsim(*arguments, "--out", "runs", "--resume", "--json", PYTHONHASHSEED="7")
     assert done.returncode == 0, done.stderr
-    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == resumed
+    assert json.loads(done.stdout)["sweeps"][0]["resumed"] == 0
 
 
 def test_a_released_benchmark_file_loads_without_loss(release: Path) -> None:

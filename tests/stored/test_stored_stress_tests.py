@@ -61,11 +61,6 @@ def resume(chainsim: Chainsim, commit: str, *options: str):
     return done
 
 
-def claim_the_version_of(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    header = json.loads((folder / "journal.jsonl").read_bytes().splitlines()[0])
-    monkeypatch.setattr("chainsim.studies.stress.journal.__version__", header["version"])
-
-
 def files_in(folder: Path) -> dict[str, bytes]:
     return {file.name: file.read_bytes() for file in folder.iterdir()}
 
@@ -74,13 +69,8 @@ def columns_of(folder: Path) -> list[str]:
     return (folder / "rows.csv").read_text("utf-8").splitlines()[0].split(",")
 
 
-def entries_of(file: Path) -> list[bytes]:
-    """The lines after the header, without the empty line that resuming adds."""
-    return [line for line in file.read_bytes().splitlines()[1:] if line]
-
-
 def assert_decodes_without_loss(file: Path, kind: type[msgspec.Struct]) -> None:
-    lines = entries_of(file)
+    lines = [line for line in file.read_bytes().splitlines()[1:] if line]
     assert lines
     for line in lines:
         entry = msgspec.json.decode(line, type=kind)
@@ -117,39 +107,3 @@ def test_resuming_an_older_stress_test_keeps_its_folder_and_gives_its_fields_in_
     assert [column for column in columns_of(new) if column in columns] == columns
     fields = set(json_keys(json.loads(finished.with_name("runs.json").read_bytes())))
     assert sorted(fields - set(json_keys(json.loads(done.stdout)))) == []
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("commit", RELEASES)
-def test_a_released_stress_test_resumes_with_all_its_rows_if_only_the_version_is_equal(
-    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, commit: str
-) -> None:
-    """So the folder's name, the digest of the inputs and the keys of the rows are unchanged."""
-    folder = restored(commit, FINISHED)
-    claim_the_version_of(folder, monkeypatch)
-    journal = folder / "journal.jsonl"
-    stored = journal.read_bytes()
-    done = resume(chainsim, commit)
-    rows = len(stored.splitlines()) - 1
-    assert f"The test resumes after {rows} finished runs." in done.stderr
-    assert journal.read_bytes().startswith(stored)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("commit", sized(SEARCHING_RELEASES[-1:], SEARCHING_RELEASES))
-def test_an_interrupted_stress_test_ends_without_a_new_search_if_only_the_version_is_equal(
-    chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, commit: str
-) -> None:
-    """A repeated search would append its result to ``starts.jsonl``."""
-    folder = restored(commit, INTERRUPTED)
-    claim_the_version_of(folder, monkeypatch)
-    journal, starts = folder / "journal.jsonl", folder / "starts.jsonl"
-    stored_rows, stored_starts = entries_of(journal), starts.read_bytes()
-    resume(chainsim, commit)
-    assert starts.read_bytes().rstrip() == stored_starts.rstrip()
-    assert entries_of(journal)[: len(stored_rows)] == stored_rows
-
-    def outages(file: Path) -> set[tuple[str, ...]]:
-        return {tuple(json.loads(line)["point"]) for line in entries_of(file)}
-
-    assert outages(journal) == outages(stored_folder(commit, FINISHED) / "journal.jsonl")

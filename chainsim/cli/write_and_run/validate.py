@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 import rich_click as click
 
 from chainsim.cli.common import options, output
@@ -9,6 +11,9 @@ from chainsim.cli.common.scenario_argument import complete, load
 from chainsim.support.exit_codes import ExitCode, Refused
 from scenarios.errors import escape_unprintable
 from scenarios.syntax.toml_writer import to_inline_toml
+
+MAX_SETTINGS: Final = 30
+"""The maximum number of settings that are listed for a file of an older schema."""
 
 
 @click.command("validate")
@@ -43,5 +48,9 @@ def _describe_migration(settings: dict[str, object]) -> str:
     if not settings:
         return ""
     lines = [f"{path} = {to_inline_toml(value)}" for path, value in settings.items()]
+    if len(lines) > MAX_SETTINGS:  # A large register can have a setting for each holder.
+        lines[MAX_SETTINGS:] = [
+            f"and {len(lines) - MAX_SETTINGS:,} more; chainsim show FILE has all"
+        ]
     listed = "".join(f"    {escape_unprintable(line)}\n" for line in lines)
     return f"  An older schema implies these settings; state them to keep them under 6:\n{listed}"

@@ -25,7 +25,6 @@ from chainsim.support.text.quantities import plural
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, running_digest
 from scenarios.loader import resolved_toml
 from scenarios.user_code.users_code import users_code, users_code_of_all
-from scenarios.workload.coupons import Coupons
 
 FORMAT: Final = 1
 STARTS: Final = "starts.jsonl"
@@ -143,10 +142,6 @@ def _inputs_digest(variants: Variants, code: dict[str, str]) -> str:
     digest = sha256()
     for scenario in markets.values():
         digest.update(resolved_toml(scenario).encode())
-        if any(isinstance(workload, Coupons) for workload in scenario.workload):
-            # Older journals of such scenarios have wrong figures: they counted the repayment of
-            # unissued units as held up. This extra text changes the hash, so they aren't reused.
-            digest.update(b"only issued units")
         for name in users_code(scenario):
             digest.update(code[name].encode())
     return digest.hexdigest()

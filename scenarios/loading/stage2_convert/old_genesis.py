@@ -28,7 +28,13 @@ from scenarios.market.genesis_merge import (
     holders_without_account,
     merged_genesis,
 )
-from scenarios.places.cities import client_cities, default_city, in_known_cities, party_cities
+from scenarios.places.cities import (
+    client_cities,
+    default_city,
+    in_known_cities,
+    party_cities,
+    stated_cities,
+)
 from scenarios.plan.clients import fault_selectors
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, is_fully_converted
@@ -120,12 +126,14 @@ def with_cities(scenario: Scenario, settings: Settings) -> Scenario:
     """State the cities that were defaults up to schema 3.
 
     An included party stayed in its own city, even if its validator was elsewhere. And a fault of a
-    city also hit the nodes and clients that were there only by default.
+    city also hit the nodes and clients that were there only by default, so all are placed if a
+    fault selects a city, or if the file names one that a stress test could take down.
     """
     if not scenario.validators:
         return scenario
     selects_city = any(name.startswith("city:") for _, name in fault_selectors(scenario))
-    if selects_city:
+    places_all = selects_city or bool(stated_cities(scenario))
+    if places_all:
         scenario = _with_placed_nodes(scenario, settings)
     market = merged_genesis(scenario)
     nodes = {node.id: node.city for node in ledger_nodes(scenario)}
@@ -134,10 +142,10 @@ def with_cities(scenario: Scenario, settings: Settings) -> Scenario:
     parties = {
         id_: {"city": str(city)}
         for id_, city in in_known_cities(scenario, own_cities).items()
-        if city != today[id_] or (selects_city and not placed[id_])
+        if city != today[id_] or (places_all and not placed[id_])
     }
     scenario = _with_entries(scenario, "parties", parties, settings)
-    if not selects_city:
+    if not places_all:
         return scenario
     # A crowd with a custodian is in the custodian's city.
     unplaced = (crowd.id for crowd in market.crowds if not (crowd.city or crowd.custodian))
@@ -171,8 +179,8 @@ def with_pakistans_market(scenario: Scenario, settings: Settings) -> Scenario:
         scenario = _with_entries(scenario, "series", rates, settings)
     if not has_cash_accounts(scenario):
         return scenario
-    paired = usual_cash_accounts(market.accounts).keys()
-    paired |= paying_accounts(market.accounts, scenario.workload).keys()
+    paired = set(usual_cash_accounts(market.accounts))
+    paired.update(paying_accounts(market.accounts, scenario.workload))
     listed = {account.id for account in scenario.genesis.accounts}
     accounts: dict[str, Settings] = {}
     for account in market.accounts:

@@ -117,6 +117,7 @@ def test_shrinking_shortens_the_requests_and_drops_the_settings_of_the_base() ->
     text = loader.brief_toml(work.scenario)
     assert size_of(work.scenario) == 4 + 2
     assert re.findall(r"^\[+([\w.]+)", text, re.MULTILINE) == [
+        "calendar",
         "consensus",
         "network",
         "network.latency",

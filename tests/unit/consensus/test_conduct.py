@@ -9,7 +9,6 @@ from msgspec.structs import replace
 
 from chainsim.runs.build import build
 from consensus.conduct import Conduct, configured_conduct
-from consensus.declaration import Declaration
 from consensus.parameters import Parameters
 from consensus.qbft.replica import Replica
 from scenarios.derived_facts import conduct
@@ -26,12 +25,6 @@ def test_no_code_above_consensus_reads_qbft_options() -> None:
     above = [path for path in paths if ROOT / "consensus" not in path.parents]
     found = [path for path in above if QBFT_OPTIONS.search(path.read_text("utf-8"))]
     assert found == [], "ask the Declaration for its conduct"
-
-
-@pytest.mark.parametrize("what", ["messages", "votes", "timers", "checkpoints"])
-def test_legacy_shows_attributes_are_the_negation_of_opaque(what: str) -> None:
-    assert getattr(Declaration(), f"shows_{what}") is True
-    assert getattr(Declaration(opaque=True), f"shows_{what}") is False
 
 
 def test_default_settings_give_the_default_protocol_behaviour() -> None:

@@ -7,12 +7,11 @@ from chainsim.explore.generate.budget import Budget, scenario_for_search
 from chainsim.explore.generate.environment import size_problem
 from chainsim.explore.generate.faults.fault_changes import mutated
 from chainsim.explore.generate.model import MODELS, FaultModel, hostile_in, model_of, resized
-from chainsim.explore.sweep.journal import job_digest
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
 from scenarios.support.rng import Stream
-from tests.unit.explore.support import QUICK, a_job, shipped_base
+from tests.unit.explore.support import QUICK, shipped_base
 
 
 def fault(kind, node="", at="100ms", more=""):
@@ -31,12 +30,11 @@ SILENT = 'behaviour="silent"'
 
 
 @pytest.mark.parametrize("name", MODELS)
-def test_a_released_base_scenario_without_an_explore_table_keeps_its_fault_model_and_journal(name):
+def test_a_base_of_schema_1_without_an_explore_table_gets_the_shipped_one(name):
     base = load(name)
-    released = replace(base, explore=None, schema=1)
-    assert model_of(released) == MODELS[name] != FaultModel()
+    released = load_text(f'schema = 1\nname = "{name}"\nduration = "9s"\nvalidators = 4')
+    assert model_of(released) == model_of(base) != FaultModel()
     assert model_of(base) == model_of(replace(base, name="mine"))
-    assert job_digest(a_job(base=released)) == job_digest(a_job(base=base))
 
 
 @pytest.mark.slow

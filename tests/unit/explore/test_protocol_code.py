@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib
-import json
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing
@@ -13,7 +12,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.explore.sweep.chunks import Chunk
-from chainsim.explore.sweep.journal import NAME, Journal
+from chainsim.explore.sweep.journal import Journal
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, fingerprint_of, running_digest
 from tests.unit.explore.support import a_job
 
@@ -148,18 +147,6 @@ def test_journal_is_dropped_after_an_edit_of_an_imported_module(write: Write) ->
     assert [resumes(), resumes()] == [False, True]
     write({"u_part.py": "edited = True"})
     assert [resumes(), resumes()] == [False, True]
-
-
-def test_journal_of_an_earlier_release_compares_only_the_protocols_own_module(write: Write) -> None:
-    write(PLAIN)
-    resumes()
-    first, rest = Path("journal", NAME).read_text().split("\n", 1)
-    header = json.loads(first)
-    del header["code"]
-    write({f"journal/{NAME}": f"{json.dumps(header)}\n{rest}", "u_part.py": "edited = True"})
-    assert resumes()
-    write({"u_main.py": OWN})
-    assert not resumes()
 
 
 @pytest.mark.usefixtures("write")

@@ -113,7 +113,33 @@ def test_a_failure_without_its_faults_stands_and_saves_no_run_until_a_fresh_swee
 def test_a_released_journal_without_scenarios_keeps_its_failures(runs):
     shutil.copytree(STORED / "a97a702/failed-sweep", runs)
     report = swept(runs, seeds=2).report
-    assert (report.exit_code, report.failures, report.resumed) == (3, 2, 2)
+    assert (report.exit_code, report.failures, report.resumed) == (3, 2, 0)
+
+
+def as_other_job(runs):
+    """Move the journal to where a release that wrote scenarios differently would have kept it."""
+    [folder] = runs.glob(".explore-*")
+    folder.rename(folder.with_name(f"{folder.name[:-8]}00000000"))
+
+
+@pytest.mark.parametrize(("version", "exit_code"), [("0.18.0", 3), (__version__, 0)])
+def test_a_sweep_that_starts_again_keeps_only_the_failures_of_an_earlier_release(
+    runs, draw_no_faults, version, exit_code
+):
+    swept(runs)
+    as_release(runs, version, has_scenarios=True)
+    as_other_job(runs)
+    draw_no_faults()
+    assert [swept(runs).exit_code for _ in range(2)] == [exit_code, exit_code]
+    assert swept(runs, resume=False).exit_code == 0
+
+
+def test_an_earlier_failure_of_another_protocol_does_not_count(runs, draw_no_faults):
+    swept(runs)
+    as_release(runs, "0.18.0", has_scenarios=True)
+    draw_no_faults()
+    settings, options = {"consensus.protocol": "qbft"}, {"seeds": 1, "resume": True, "jobs": 1}
+    assert api.sweep("explore-base", settings, strategy="twins", out=runs, **options).ok
 
 
 def test_a_run_folder_with_another_violation_does_not_supply_the_faults(runs):

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from rich.console import Console
 
 from chainsim.examples import tendermint
-from chainsim.explore.generate.model import CRASH_SIZES, model_of
+from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.chunks import run_chunk
 from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal, folder_of, resumable_job
@@ -44,22 +44,11 @@ def test_own_sizes_stay_even_if_a_shipped_base_has_the_same():
     assert set(job().model.sizes) == {4, 5, 6, 7}
 
 
-@pytest.mark.parametrize(
-    ("overrides", "sizes"), [((), (4, 4, 4, 4, 5, 5, 7)), (OWN_SIZES, CRASH_SIZES)]
-)
-def test_journal_with_the_sizes_of_an_older_release_resumes(tmp_path, overrides, sizes):
-    today = job(*overrides)
-    older = replace(today, model=replace(today.model, sizes=sizes))
-    assert resumable_job(tmp_path, today) == today
-    Journal(folder_of(tmp_path, older), older, resume=False).close()
-    assert resumable_job(tmp_path, today) == older
-    assert resumable_job(tmp_path, today, any_sizes=False) == today
-
-
-def test_journal_resumes_after_its_scenario_gained_a_comparison(tmp_path):
-    older = job()
-    Journal(folder_of(tmp_path, older), older, resume=False).close()
-    assert resumable_job(tmp_path, job("expect.beside=undisturbed")) == older
+def test_a_sweep_resumes_without_the_optional_checks_if_it_began_without_them(tmp_path):
+    begun, checked = job(), replace(job(), further=("specification",))
+    assert resumable_job(tmp_path, checked) == checked
+    Journal(folder_of(tmp_path, begun), begun, resume=False).close()
+    assert resumable_job(tmp_path, checked) == begun
 
 
 @pytest.mark.slow

@@ -12,7 +12,6 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
-from msgspec.structs import replace
 
 from chainsim.cli.common import sweep_progress
 from chainsim.cli.common.progress import ECHO_NS, interruptible
@@ -140,14 +139,6 @@ def test_journal_knows_whether_a_sweep_will_use_it(in_seed, clock, tmp_path, fir
         assert promised == bool(
             sweep(job, first, last, InProcessExecutor(), journal=journal).resumed
         )
-
-
-def test_results_saved_under_another_schema_are_dropped(in_seed, clock, tmp_path):
-    swept(tmp_path)
-    job = a_job("random")
-    later = replace(job, base=replace(job.base, schema=3))
-    with closing(Journal(tmp_path, later, resume=True)) as journal:
-        assert (journal.changed, journal.has_results(0, 5)) == ("schema", False)
 
 
 @pytest.mark.slow

@@ -55,10 +55,10 @@ def test_without_a_stated_city_only_parties_are_tested():
     assert "states no city" in grid.notes[0]
 
 
-def test_a_default_city_is_not_tested_and_schema_4_asks_for_the_missing_one():
+def test_schema_3_tests_a_default_city_and_schema_4_asks_for_the_missing_one():
     unplaced = MARKET.replace(', city = "west"', "")
     cities = column(grid_of(unplaced, targets=["city"]), 0)
-    assert cities == ["city:north", "city:south", "city:east"]
+    assert cities == ["city:north", "city:south", "city:east", "city:karachi"]
     with pytest.raises(Refused, match=r"no city: cedar.*--targets party"):
         grid_of(unplaced.replace("schema = 3", "schema = 4"))
 
