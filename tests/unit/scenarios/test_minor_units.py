@@ -14,6 +14,7 @@ from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
+from tests.unit.scenarios.bare_market import bodies
 
 TEXT = """
 schema = 1
@@ -140,6 +141,12 @@ body = {{ source = "a/cash", target = "a/file", amount = "{amount}" }}
 """
 
 
+def transferred(scenario: Scenario) -> Money:
+    """The amount of the transfer that ``SCRIPT`` plans."""
+    [transfer] = bodies(scenario, "TRANSFER")
+    return transfer.amount
+
+
 @pytest.mark.parametrize("series", ["B", "BND"])
 @pytest.mark.parametrize(("currency", "minor"), [("EUR", 1200), ("JPY", 12), ("KWD", 12_000)])
 def test_series_amount_with_a_decimal_point_is_in_major_units_everywhere(
@@ -151,7 +158,7 @@ def test_series_amount_with_a_decimal_point_is_in_major_units_everywhere(
         tmp_path, f"a/file,{amount},\n", [f'genesis.accounts[0].balance=["{amount}"]'], rest
     )
     assert opening(scenario) == opening(scenario, "a/file") == {series: minor}
-    assert f'amount = "{minor} {series}"' in resolved_toml(scenario).partition("TRANSFER")[2]
+    assert transferred(scenario) == Money(series, minor)
     assert load_text(resolved_toml(scenario), stored=True) == scenario
 
 
@@ -161,16 +168,20 @@ def test_series_amount_with_a_decimal_point_is_in_major_units_everywhere(
 def test_series_named_like_a_scale_needs_the_option_names(tmp_path: Path, meaning, held) -> None:
     rest, rows = BOND.format(id="B", currency="EUR").replace("1 B", "1.00 B"), "a/file,12.00 B,\n"
     settings = ["schema=6", "genesis.accounts[0].balance=[]"]
-    with pytest.raises(ScenarioErrors, match='names = { B = "B" }'):
+    with pytest.raises(ScenarioErrors, match=r'names = \{ B = "B" \}'):
         with_file(tmp_path, rows, settings, rest)
     settings.append(f'genesis.balances={{ file = "b.csv", names.B = "{meaning}" }}')
     assert opening(with_file(tmp_path, rows, settings, rest), "a/file") == held
 
 
-def test_metal_with_a_decimal_point_is_in_ounces_except_in_a_stored_scenario() -> None:
+@pytest.mark.parametrize(("stored", "thousandths"), [(False, 2000), (True, 2)])
+def test_metal_with_a_decimal_point_is_in_ounces_except_in_a_stored_scenario(
+    stored: bool, thousandths: int
+) -> None:
     text = TEXT + SCRIPT.format(amount="2.000 GOLD")
-    assert '"2000 GOLD"' in resolved_toml(load_text(text))
-    assert '"2.000 GOLD"' in resolved_toml(load_text(text, stored=True))
+    scenario = load_text(text, stored=stored)
+    assert transferred(scenario) == Money("GOLD", thousandths)
+    assert load_text(resolved_toml(scenario)) == scenario
 
 
 def test_log_gives_the_quantity_of_metal_in_ounces(tmp_path: Path) -> None:
@@ -181,4 +192,5 @@ def test_log_gives_the_quantity_of_metal_in_ounces(tmp_path: Path) -> None:
         "2033-08-20", "2200-12-31"
     )
     text += '[calendar]\nday = "5s"\n[[workload]]\nkind = "log"\nrows = "log.csv"\n'
-    assert '"1500 B"' in resolved_toml(load_text(text, folder=tmp_path))
+    [row] = load_text(text, folder=tmp_path).workload[0].rows
+    assert row.quantity == "1500 B"
