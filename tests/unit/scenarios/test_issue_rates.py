@@ -126,7 +126,6 @@ def test_the_warning_names_the_issue_the_reason_and_the_remedy() -> None:
         "2027-03-31 and that step. The ledger needs it to count the issue against the programme "
         "cap in USD, and will answer E_FX_STALE. Supply it in time, with per_usd = "
         "{ KES = RATE } in the days workload"
-        ", or set schema = 3 for a market without a cap"
     )
 
 
