@@ -12,7 +12,7 @@ from chainsim.explore.shrink.passes import spelt_out
 from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.runs.build import build
 from chainsim.testing.random_scenarios.generator import generate, validated
-from nodes.ledger.versions import RULES_V4
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import brief_toml, load, load_text, shipped
 from scenarios.market.genesis import rules_version
 from scenarios.schema import Scenario
@@ -68,10 +68,10 @@ def test_explicit_values_that_differ_from_derived_defaults_round_trip(settings: 
 def test_brief_toml_adds_only_schema_seed_rules_version_and_start_date_to_the_input() -> None:
     scenario = load_text(BARE)
     assert tomllib.loads(brief_toml(scenario)) == tomllib.loads(BARE) | {
-        "schema": 1,
+        "schema": 6,
         "seed": 1,
         "calendar": {"start": scenario.calendar.start},
-        "genesis": {"rules_version": RULES_V4},
+        "genesis": {"rules_version": LATEST_RULES},
     }
 
 

@@ -1,6 +1,7 @@
 """Who is in a city: spellings, inheritance, defaults, and the column of a register."""
 
 import pickle
+import re
 
 import pytest
 
@@ -45,18 +46,25 @@ def load(*settings, text=KENYA):
     return load_text(text, overrides=settings)
 
 
-def warnings(*settings, text=KENYA):
+def warnings(*settings):
     read = []
-    load_text(text, overrides=settings, report=read.append)
+    load_text(KENYA, overrides=settings, report=read.append)
     return "\n".join(item for item in read if isinstance(item, str))
+
+
+def migrated_cities(*settings):
+    """The cities that loading states for a file of schema 3, by the id of the node or party."""
+    stated = {}
+    load_text(KENYA, overrides=["schema=3", *settings], on_migration=stated.update)
+    places = (re.search(r"\[(.+)\]\.city$", path) for path in stated)
+    return {place[1]: stated[place.string] for place in places if place}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "late"),
-    [(DECLARED, 100_00), ((*DECLARED, "schema=3"), 0), ((REGISTER, "schema=3"), 130_00)],
+    [(DECLARED, 100_00), ((*DECLARED, "schema=3"), 100_00), ((REGISTER, "schema=3"), 130_00)],
 )
-@pytest.mark.filterwarnings("ignore:.*count as two cities")
 def test_outage_of_a_city_delays_the_payments_of_its_banks(settings, late):
     (row,) = chainsim.vary(load(*settings), {"expect.beside": ["undisturbed"]}, jobs=1).rows
     assert row.money.impact("KES").figure("value_failed_or_late") == late
@@ -81,8 +89,6 @@ def test_party_inherits_the_city_of_its_validator_unless_it_states_one():
     own = 'genesis.parties=[{id="sbp", city="dubai"}]'
     assert client_cities(load(*settings, own, text=CASH))["sbp"] == "dubai"
     assert client_cities(load(*settings, "schema=3", text=CASH))["sbp"] == "karachi"
-    fault = 'faults=[{kind="crash", node="city:london", at="1s"}]'
-    assert "sbp is in karachi" in warnings(*settings, "schema=3", fault, text=CASH)
 
 
 @pytest.mark.slow
@@ -104,12 +110,12 @@ def test_idle_party_needs_no_city_and_adds_none():
 
 
 @pytest.mark.slow
-def test_older_schema_warns_only_if_a_fault_selects_a_city():
-    assert "in karachi only by default: east, west;" in warnings("schema=3")
-    assert '"nairobi" and "Nairobi" count as two' in warnings("schema=3", *DECLARED)
-    mixed = "cities=[]", "validators[0].city=nairobi"
-    assert "in islamabad only by default: v1, v2, v3;" in warnings("schema=3", *mixed)
-    assert warnings("schema=3", "faults[0].node=v0") == warnings("schema=3", REGISTER) == ""
+def test_older_schema_states_default_cities_only_if_a_fault_selects_a_city():
+    assert migrated_cities() == dict.fromkeys(("cb", "east", "west"), "karachi")
+    assert migrated_cities(REGISTER) == {"cb": "karachi"}
+    mixed = migrated_cities(REGISTER, "cities=[]", "validators[0].city=nairobi")
+    assert mixed == {"cb": "karachi"} | dict.fromkeys(("v1", "v2", "v3"), "islamabad")
+    assert migrated_cities("faults[0].node=v0") == {}
 
 
 @pytest.mark.parametrize("schema", [1, 4])

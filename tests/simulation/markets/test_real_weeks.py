@@ -1,4 +1,4 @@
-"""Under schema 3, the clock of real days runs through weekends and holidays."""
+"""The clock of real days runs through weekends and holidays."""
 
 from datetime import date, datetime, time, timedelta
 
@@ -176,19 +176,16 @@ def test_a_step_on_saturday_is_refused_by_its_date_and_reported_by_its_time():
     assert warning.startswith("workload[1].steps[0].at falls on 2027-03-13")
 
 
-def test_schema_2_names_schema_3_only_if_the_run_meets_a_closed_day():
-    [warning] = warnings_of("", "schema=2")
-    assert "first on 2027-03-13" in warning
-    assert not warnings_of("", "schema=2", "duration=24h")
-    assert not warnings_of("", "schema=2", "calendar.day=20s")
-    assert not warnings_of()
-    with pytest.raises(ScenarioErrors, match="unless you set schema = 3"):
-        week("", "schema=2", outage("2027-03-13T06:00:00", "6h"))
-
-
-@pytest.mark.parametrize(("stated", "schema"), [("", 2), ("schema = 3", 3)])
-def test_a_variant_of_a_released_scenario_gets_schema_3_only_if_it_says_so(stated, schema):
-    assert load_text(f'extends = "coupon-day-partition"\n{stated}').schema == schema
+@pytest.mark.parametrize("setting", ["schema=2", "calendar.skip_closed_days=true"])
+def test_a_skipped_weekend_takes_no_time_so_no_fault_can_begin_in_it(setting):
+    on_monday = outage("2027-03-15T06:00:00", "6h")
+    assert week("", on_monday).faults[0].at == 78 * HOUR_US
+    assert week("", setting, on_monday).faults[0].at == 30 * HOUR_US
+    on_saturday = outage("2027-03-13T06:00:00", "6h")
+    with pytest.raises(ScenarioErrors, match=r"unless you set calendar\.skip_closed_days = false"):
+        week("", setting, on_saturday)
+    remedied = week("", setting, on_saturday, "calendar.skip_closed_days=false")
+    assert remedied.faults[0].at == 30 * HOUR_US
 
 
 def test_a_load_until_a_mistyped_year_is_refused_without_visiting_its_days():

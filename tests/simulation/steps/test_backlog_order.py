@@ -77,28 +77,10 @@ def test_transfers_have_no_order_in_older_schemas_and_compressed_days(setting):
     assert {step.ordering for step in plan if step.type == "TRANSFER"} == {"none"}
 
 
-@pytest.mark.parametrize(
-    ("setting", "warns"),
-    [
-        ("faults[0].node=city:karachi", True),
-        ("faults[0].node=city:islamabad", True),
-        ("faults[0].node=v0", False),
-        ("faults[0].for=10s", False),
-        ("faults[0].at=2027-03-01T18:00:00", False),
-        ("schema=4", False),
-    ],
-)
-def test_older_schema_warns_if_an_outage_holds_up_several_payers(setting, warns):
-    read = []
-    load("schema=3", setting, report=read.append)
-    assert any("keep the planned order" in warning for warning in read) == warns
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("base", ["sovereign-week", "national-day"])
-def test_variant_of_a_shipped_stress_test_keeps_schema_3_unless_it_states_another(base):
-    assert load_text(f'extends = "{base}"').schema == 3
-    assert load_text(f'schema = 4\nextends = "{base}"').schema == 4
+def test_variant_of_a_shipped_stress_test_has_the_same_workloads_as_its_base(base):
+    assert load_text(f'extends = "{base}"').workload == chainsim.load(base).workload
 
 
 SLOW_NETWORK = """

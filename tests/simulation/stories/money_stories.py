@@ -13,6 +13,7 @@ FLOATER = (
 )
 COUPONS = '[[workload]]\nkind = "coupons"\n'
 MARKET = """
+schema = 1
 name = "story"
 duration = "45s"
 validators = 4

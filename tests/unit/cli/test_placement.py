@@ -99,7 +99,7 @@ def test_fault_on_an_owner_hits_the_observer_that_the_gate_counts_once_it_joins(
     [
         ("validators[2].owner=B", '"b" and "B" count as two owners'),
         ("validators[2].owner=north", '"North" and "north" count as two owners'),
-        ("validators[2].city=London", '"london" and "London" count as two cities'),
+        ("validators[2].city=lon-don", '"london" and "lon-don" count as two cities'),
         ("validators[2].owner=a", 'owner = "a" does not include the validator a'),
     ],
 )

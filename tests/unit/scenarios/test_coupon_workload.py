@@ -39,12 +39,13 @@ def plan(*overrides: str) -> list[tuple[int, Any]]:
         transaction = decode(submission.operation)
         assert transaction is not None
         assert (submission.party, transaction.type) == ("sbp", submission.type)
-        found.append((submission.at_us, transaction.body))
+        if submission.type != "DAY_OPEN":
+            found.append((submission.at_us, transaction.body))
     return found
 
 
 def test_coupon_workload_declares_pays_and_redeems_on_the_due_day() -> None:
-    day = 40 * SECOND + SECOND // 2
+    day = 40 * SECOND
     assert plan() == [
         (day + 2 * SECOND, CouponDeclare(series=PIB, number=4)),
         (day + 4 * SECOND, CouponPay(series=PIB, number=4)),
@@ -59,7 +60,7 @@ def test_coupon_workload_repeats_all_pages_on_each_attempt() -> None:
         "workload[0].pages=2",
         "workload[0].attempts=2",
     )
-    day = 40 * SECOND + SECOND // 2
+    day = 40 * SECOND
     page = CouponPay(series=PIB, number=4, limit=3)
     once = [
         (day + 2 * SECOND, CouponDeclare(series=PIB, number=4)),
@@ -70,7 +71,7 @@ def test_coupon_workload_repeats_all_pages_on_each_attempt() -> None:
 
 
 def test_default_page_count_covers_the_known_holders_and_the_last_page_is_unlimited() -> None:
-    crowd = f'id="c", owner="client-3", custodian="bank-a", count=25, balance=["10000000 {PIB}"]'
+    crowd = f'id="c", owner="client-3", custodian="bank-a", count=25, balance=["100000 PKR {PIB}"]'
     settings = (f"genesis.crowds=[{{{crowd}}}]", f'workload[0].series=["{PIB}"]')
     found = plan(*settings, "workload[0].page=20")
     assert [body.limit for _, body in found[1:]] == [20, None]
@@ -93,7 +94,7 @@ parties = [
   { id = "ex", role = "vasp", licence = "LICENSED" },
 ]
 accounts = [{ id = "mof/cash", owner = "mof", balance = ["309.00 USD"] }]
-crowds = [{ id = "h", investors = true, custodian = "ex", count = 3, balance = ["10000 BOND"] }]
+crowds = [{ id = "h", investors = true, custodian = "ex", count = 3, balance = ["100 USD BOND"] }]
 [[genesis.series]]
 id = "BOND"
 instrument = "bond"
@@ -141,7 +142,7 @@ def test_refused_page_is_harmless_if_a_retry_completes_the_payment() -> None:
 
 
 def test_zero_opening_balance_needs_a_known_asset_and_does_not_misplace_other_errors() -> None:
-    text = PAGES.replace("309.00 USD", "0.00 EUR").replace("10000 BOND", "1 BOND")
+    text = PAGES.replace("309.00 USD", "0.00 EUR").replace("100 USD BOND", "0.01 USD BOND")
     with pytest.raises(ScenarioErrors) as caught:
         load_text(text)
     assert 'genesis.accounts[0].balance: unknown asset "EUR"' in str(caught.value)

@@ -22,7 +22,7 @@ name = "easter"
 duration = "120h"
 validators = 4
 consensus.signatures = "fast"
-calendar = { start = 2027-03-22, day = "24h" }
+calendar = { start = 2027-03-22, day = "24h", skip_closed_days = true }
 genesis = { include = "sovereign", calendar = [2027-03-25, 2027-03-26] }
 workload = [{ kind = "days", start = "0s" }]
 faults = [{ kind = "crash", node = "v0", at = "1s" }]
@@ -190,7 +190,7 @@ def test_schema_patterns_accept_dates_only_for_points_in_time() -> None:
     assert re.search(amount["pattern"], "1000.00 PHP RTB-31")
 
 
-def holdings(amount: str, *settings: str, report=None):
+def holdings(amount: str, *settings: str):
     transfer = (
         f'{{at="1s",from="sbp",tx="TRANSFER",body={{source="a",target="b",amount="{amount}"}}}}'
     )
@@ -200,11 +200,11 @@ def holdings(amount: str, *settings: str, report=None):
         f'expect.balance=[{{account="exchange-a/bonds",amount="{amount}"}}]',
         f"workload=[{script(transfer)}]",
     ]
-    return load_text(EASTER, "easter", [*places, *settings], report=report)
+    return load_text(EASTER, "easter", [*places, *settings])
 
 
-def test_face_value_in_major_units_loads_like_its_minor_units() -> None:
-    assert holdings(f"100000.00 PKR {BOND}") == holdings(f"10000000 {BOND}")
+def test_face_value_in_major_units_loads_like_the_minor_units_of_schema_4() -> None:
+    assert holdings(f"100000.00 PKR {BOND}", "schema=4") == holdings(f"10000000 {BOND}", "schema=4")
 
 
 def test_face_value_uses_its_own_currency_even_if_the_series_is_named_like_a_currency() -> None:
@@ -217,11 +217,8 @@ def test_face_value_uses_its_own_currency_even_if_the_series_is_named_like_a_cur
     assert scenario == holdings("500 ALL", *settings) == load_text(resolved_toml(scenario))
 
 
-def test_face_value_without_a_currency_is_read_as_major_units_with_a_warning() -> None:
-    reported: list[object] = []
-    scenario = holdings(f"10000000.00 {BOND}", report=reported.append)
-    assert scenario.genesis == holdings(f"10000000.00 PKR {BOND}").genesis
-    assert [f'write "1000000000 {BOND}"' in str(it) for it in reported].count(True) == 1
+def test_face_value_without_a_currency_is_read_as_major_units() -> None:
+    assert holdings(f"10000000.00 {BOND}") == holdings(f"10000000.00 PKR {BOND}")
 
 
 def test_text_that_looks_like_a_face_value_or_a_date_is_left_alone() -> None:

@@ -40,36 +40,34 @@ body = { date = 2027-02-04, rate = 70 }
 
 
 def fixings(text, *settings):
-    """The planned (day of the month, rate) pairs, and the number of warnings of a duplicate."""
-    read, keys = [], Keys(1, "fast")
-    scenario = load_text(resolved_toml(load_text(text, overrides=settings, report=read.append)))
+    """The planned (day of the month, rate) pairs."""
+    keys = Keys(1, "fast")
+    scenario = load_text(resolved_toml(load_text(text, overrides=settings)))
     plan = submissions(scenario, make_genesis(scenario, keys), keys)
     bodies = [body_of(it) for it in plan if it.type == "FX_FIX"]
-    return [(it.date.day, it.rate_e4 // 10_000) for it in bodies], sum("E_DUP" in w for w in read)
+    return [(it.date.day, it.rate_e4 // 10_000) for it in bodies]
 
 
 def test_change_on_a_closed_day_applies_from_the_next_business_day():
-    assert fixings(TEXT) == ([(3, 50), (4, 50), (5, 50), (8, 60)], 0)
+    assert fixings(TEXT) == [(3, 50), (4, 50), (5, 50), (8, 60)]
 
 
-@pytest.mark.parametrize("day", ["24h", "10s"])
-def test_scripted_rate_replaces_the_daily_one_until_the_next_change(day):
-    found = fixings(TEXT + SCRIPT, f"calendar.day={day}")
-    assert found == ([(3, 50), (4, 70), (5, 70), (8, 60)], 0)
+@pytest.mark.parametrize("setting", ["calendar.day=24h", "calendar.day=10s", "schema=2"])
+def test_scripted_rate_replaces_the_daily_one_until_the_next_change(setting):
+    assert fixings(TEXT + SCRIPT, setting) == [(3, 50), (4, 70), (5, 70), (8, 60)]
 
 
 @pytest.mark.parametrize(
-    ("setting", "warnings"),
+    "setting",
     [
-        ("schema=2", 1),
-        ("workload[1].steps[0].expect_code=E_DUP", 0),
-        ("workload[1].steps[0].from=east", 0),
-        ("workload[1].steps[0].at=2027-02-05T00:00:00", 0),
+        "workload[1].steps[0].expect_code=E_DUP",
+        "workload[1].steps[0].from=east",
+        "workload[1].steps[0].at=2027-02-05T00:00:00",
     ],
 )
-def test_daily_rate_stays_under_schema_2_or_if_the_step_will_be_refused(setting, warnings):
+def test_daily_rate_stays_if_the_step_will_be_refused(setting):
     planned = [(3, 50), (4, 50), (4, 70), (5, 50), (8, 60)]
-    assert fixings(TEXT + SCRIPT, setting) == (planned, warnings)
+    assert fixings(TEXT + SCRIPT, setting) == planned
 
 
 def test_wrong_order_currency_and_rate_of_changes_are_all_reported():
@@ -92,7 +90,7 @@ def test_rate_out_of_range_is_reported_with_the_limit_that_it_breaks(rate, messa
 
 
 def test_highest_rate_is_accepted():
-    planned, _ = fixings(TEXT, "workload[0].per_usd.EGP=100000")
+    planned = fixings(TEXT, "workload[0].per_usd.EGP=100000")
     assert planned[0] == (3, 100_000)
 
 
@@ -120,7 +118,7 @@ pkr_per_usd = 157.1
         fixed = bodies(scenario, "FX_FIX")
         assert fixed[1] == FxFixing(date=datetime.date(2021, 3, 24), rate_e4=1_571_000)
         times = [s.at_us for s in plan(scenario) if s.type == "DAY_OPEN"]
-        assert times == [500_000 + k * 20_000_000 for k in range(5)]
+        assert times == [k * 20_000_000 for k in range(5)]
 
     def test_count_limits_the_number_of_opened_days(self) -> None:
         scenario = load_text(self.TEXT, overrides=["workload[0].count=2"])

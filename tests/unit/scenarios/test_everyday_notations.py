@@ -152,10 +152,8 @@ def test_a_weight_that_is_unclear_or_of_no_metal_is_refused(amount):
         ("1,000 USD BOND", "1000 USD BOND"),
     ],
 )
-def test_from_schema_6_a_comma_before_three_digits_marks_thousands(amount, plain):
-    assert paid(amount) == plain
-    with pytest.raises(ScenarioErrors, match="may mark thousands or decimals"):
-        paid(amount, schema=5)
+def test_a_comma_before_three_digits_marks_thousands(amount, plain):
+    assert paid(amount) == paid(amount, schema=5) == plain
 
 
 @pytest.mark.parametrize(

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text
 from scenarios.loading.stage1_read.fault_line import read_fault_line
+from scenarios.support.data_files import shipped_text
 
 MARKET = 'schema = 6\nname = "mine"\nextends = "programme"\nreplace = ["workload", "expect"]\n'
 AUCTION = """
@@ -51,8 +54,13 @@ def test_byzantine_fault_without_a_behaviour_says_where_they_are_listed(line: st
         ('steps = [{ issue = "1 oz GOLD", to = "ministry" }]', False),
     ],
 )
-def test_auction_without_a_business_day_gets_a_remedy(opener: str, is_warned: bool) -> None:
-    """Schema 6 opens the day instead."""
+def test_auction_without_a_business_day_gets_a_remedy(
+    tmp_path: Path, opener: str, is_warned: bool
+) -> None:
+    """Schema 6, in the file or in its base, opens the day instead."""
+    base = shipped_text("programme").replace("schema = 6", "schema = 5")
+    (tmp_path / "base.toml").write_text(base, encoding="utf-8")
+    text = MARKET.replace('"programme"', '"base.toml"') + opener + AUCTION
     warnings: list = []
-    load_text(MARKET + opener + AUCTION, overrides=["schema=5"], report=warnings.append)
+    load_text(text, overrides=["schema=5"], folder=tmp_path, report=warnings.append)
     assert any('add a workload of kind = "days"' in str(text) for text in warnings) == is_warned

@@ -104,7 +104,7 @@ rules = { countries = ["PK", "AE"], max_balance = "5000000.00 PKR", window_days 
 window_limit = "1000000.00 PKR", approval = true }
 [[genesis.accounts]]
 id = "pd-1/bonds"
-balance = ["10000000 PIB-3Y-20AUG2023"]
+balance = ["100000.00 PKR PIB-3Y-20AUG2023"]
 [genesis.policies.claim_topics]
 identity = ["pvara", "bank-a"]
 """

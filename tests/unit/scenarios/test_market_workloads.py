@@ -48,7 +48,7 @@ id = "GOLD"
 instrument = "commodity"
 metal = "gold"
 issue_date = 2021-03-03
-denomination = "1 GOLD"
+denomination = "0.001 GOLD"
 issuer_account = "mof/cash"
 [[workload]]
 kind = "commodity"
@@ -62,6 +62,7 @@ ONBOARDING = """
 [[genesis.parties]]
 id = "exchange-c"
 role = "exchange"
+licence = "NONE"
 [[workload]]
 kind = "onboarding"
 clients = 2
@@ -135,7 +136,7 @@ id = "crowd"
 owner = "client-3"
 custodian = "bank-a"
 count = 12
-balance = ["10000000 PIB-5Y-05MAR2024", "5.00 PKR"]
+balance = ["100000.00 PKR PIB-5Y-05MAR2024", "5.00 PKR"]
 """
 
 
@@ -158,7 +159,7 @@ def test_crowd_expands_to_numbered_funded_accounts() -> None:
     ("text", "error"),
     [
         (CROWD.replace("client-3", "nobody"), 'genesis.crowds[0].owner: unknown party "nobody"'),
-        (CROWD.replace("10000000", "1"), "genesis.crowds[0].balance: not a multiple of the"),
+        (CROWD.replace("100000.00", "0.01"), "genesis.crowds[0].balance: not a multiple of the"),
         (CROWD.replace("count = 12\n", ""), "genesis.crowds[0].count: missing for the new crowd"),
         (TRADES.replace("bank-a", "bank-c"), 'workload[0].between[2]: "bank-c" has no account'),
         (TRADES.replace("PIB-5Y", "PIB-6Y"), 'workload[0].series: unknown series "PIB-6Y'),

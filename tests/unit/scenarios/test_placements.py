@@ -13,6 +13,7 @@ from scenarios.plan.submissions import submissions
 from scenarios.support.keys import Keys
 
 HEAD = """
+schema = 1
 name = "placements"
 duration = "45s"
 validators = 1

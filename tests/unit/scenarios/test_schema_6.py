@@ -6,6 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.transactions import PartyRegister, decode
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml, shipped
 from scenarios.market.genesis import make_genesis
 from scenarios.plan.submissions import plan_of
@@ -53,8 +54,9 @@ def test_a_day_has_24_hours_from_zero_where_older_schemas_guess(line, older_day)
     assert clock(market(ISSUE, line, schema=5)) == (older_day, [500_000])
 
 
-def test_a_chain_starts_with_rules_version_9():
-    assert [genesis_of(market(schema=schema)).rules_version for schema in (5, 6)] == [8, 9]
+def test_a_chain_starts_with_the_latest_rules():
+    versions = [genesis_of(market(schema=schema)).rules_version for schema in (5, 6)]
+    assert versions == [8, LATEST_RULES]
 
 
 def test_an_error_does_not_make_the_loader_try_short_days():

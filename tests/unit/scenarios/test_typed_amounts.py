@@ -57,6 +57,7 @@ def loaded(text, **options):
 @pytest.mark.parametrize(
     ("typed", "amount"),
     [
+        ("1,000 PKR", "1000.00 PKR"),
         ("1,000,000 PKR", "1000000.00 PKR"),
         ("2bn USD", "2000000000.00 USD"),
         ("Rs 5 crore", "50000000.00 PKR"),
@@ -79,7 +80,7 @@ def test_typed_amount_has_one_value_in_every_schema(typed, amount):
 @pytest.mark.parametrize(
     ("typed", "message"),
     [
-        ("1,000 PKR", "1000 or 1,000.00"),
+        ("1,000 KWD", "thousands or decimals"),
         ("1000,000 PKR", "thousands or decimals"),
         ("€500.000", "thousands or decimals"),
         ("1,000,000 TB", "minor units"),
