@@ -5,7 +5,7 @@ import warnings
 import pytest
 
 import chainsim
-from chainsim.testing import CheckFailed, Inconclusive, NotReached, Untested
+from chainsim.testing import CheckFailed, Inconclusive, NotReached
 
 PAXOS = "chainsim.examples.paxos:Paxos"
 TWO_PHASE = "chainsim.examples.two_phase:TwoPhase"
@@ -82,16 +82,13 @@ def test_a_request_that_is_open_after_the_end_of_the_run_still_warns(cluster):
         c.check()
 
 
-def test_the_warning_is_raised_only_by_a_filter_that_names_its_class(cluster):
+def test_the_warning_names_the_line_of_the_test_and_an_error_filter_raises_it(cluster):
     c = after_one_request(cluster)
     c.submit("b")
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.resetwarnings()
-        warnings.simplefilter("error")
-        warnings.simplefilter("error", Untested)
+    with warnings.catch_warnings(record=True, action="always") as caught:
         c.check()
         assert [(each.category, each.filename) for each in caught] == [(Inconclusive, __file__)]
-        warnings.simplefilter("error", Inconclusive)
+        warnings.simplefilter("error")
         with pytest.raises(Inconclusive):
             c.check()
 

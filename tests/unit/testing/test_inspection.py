@@ -173,6 +173,7 @@ def test_run_until_waits_for_a_state_transfer() -> None:
     ("protocol", "lost", "fact"),
     [("pbft", "commit", "waiting for"), ("raft", "append-entries", "Messages still sent")],
 )
+@pytest.mark.filterwarnings("ignore:`drop` can't lose single messages")
 def test_failing_settle_gives_the_facts_before_any_deadline(protocol, lost, fact) -> None:
     c = cluster(protocol=protocol)
     c.drop(lost)
@@ -200,7 +201,7 @@ def test_failing_settle_does_not_blame_the_protocol_for_an_isolated_validator() 
 def test_named_check_without_a_verdict_warns_and_fails_only_on_request(name: str) -> None:
     c = cluster()
     c.submit("a")
-    with warnings.catch_warnings(record=True, action="error") as caught:
+    with warnings.catch_warnings(record=True, action="always") as caught:
         warnings.simplefilter("ignore", Inconclusive)
         c.check(name)
     assert [(each.category, each.filename) for each in caught] == [(NoVerdict, __file__)]

@@ -52,6 +52,7 @@ def test_trace_interrupted_during_an_fsync_is_a_prefix_of_the_complete_trace(
         assert comparison.finish() is None
 
 
+@pytest.mark.filterwarnings("ignore:`drop` can't lose single messages")
 def test_saved_run_of_a_test_with_an_unhealed_fault_stops_soon_after_the_test(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
