@@ -125,7 +125,8 @@ class Economics(MoneyProperty):
         only redirected cash remains. Return the accounts to check."""
         security, accounts = self.books.securities[series], self._coupons[series, number]
         coupon = security.coupons.get(number)
-        if coupon is None or not coupon.is_over:
+        # Of an inherited coupon, the deals and payments on the earlier chain are unknown.
+        if coupon is None or not coupon.is_over or coupon.is_inherited:
             return set()
         for account, face in coupon.held.items():
             accounts.received[account] -= coupon_books.earned(security, coupon, face)

@@ -151,6 +151,8 @@ class DueCoupon(msgspec.Struct):
     last: str = ""
     """The last account paid; pages follow the order of account ids."""
     is_over: bool = False
+    is_inherited: bool = False
+    """Whether the record date had passed when a recovery began this chain."""
 
     def has_paid(self, account: str) -> bool:
         return self.is_over or account <= self.last

@@ -170,6 +170,8 @@ def _coupons(books: Books, entries: Entries) -> None:
             due.orders[account] = _freeze_orders_dict(note.orders if note else ())
     for security in books.securities.values():
         security.coupons = dict(sorted(security.coupons.items()))
+        for coupon in security.coupons.values():
+            coupon.is_inherited = True
 
 
 def _trades(books: Books, entries: Entries) -> None:

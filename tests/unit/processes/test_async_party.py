@@ -164,7 +164,12 @@ async def test_pay_reads_amounts_as_scenarios_do_and_submit_takes_cosigners(
     assert [signature.party for signature in block.batch.requests[0].cosignatures] == ["vault"]
 
 
-async def test_pay_reaches_a_new_account_only_by_its_full_id(network, autojump_clock) -> None:
+async def test_pay_reaches_a_new_account_only_by_its_full_id(
+    tmp_path, nursery, autojump_clock, monkeypatch
+) -> None:
+    # These rules let a stranger open an account under any name.
+    old = SCENARIO.replace('include = "cash"', 'include = "cash", rules_version = 8')
+    network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, old)
     await network.start()
     async with dealer(network) as party:
         assert (await party.submit("ACCOUNT_OPEN", {"id": "elm/cash", "owner": party.id})).ok
