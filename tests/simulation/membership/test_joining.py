@@ -155,6 +155,7 @@ def test_in_a_large_market_a_client_starts_with_its_first_typed_verb() -> None:
     network = started(idle_banks=100)
     assert network.party("north").pay("5 USD", to="south").ok
     assert boots_us(network, "north") == [1_000_001]
+    network.settle()
     assert_sound(network)
     network.crash("north")  # in a file, a fault's clients run from the start
     assert_sound(network)
@@ -170,6 +171,7 @@ def test_a_party_that_was_registered_by_hand_can_be_paid() -> None:
     assert network.balance("ann/cash") == 10_00
     with pytest.raises(WrongUse, match="key"):
         network.party("ann").pay("1 USD", to="north")
+    network.settle()
     assert_sound(network)
 
 

@@ -100,6 +100,7 @@ def violations(c: Cluster) -> set[tuple[str, str]]:
 
 # Under correct code, the outdated candidate never leads, and so sends nothing that could be lost.
 @pytest.mark.filterwarnings("ignore:the fault drop did nothing")
+@pytest.mark.filterwarnings("ignore:`drop` can't lose single messages")
 @pytest.mark.parametrize("name", MISTAKES)
 def test_rule_19_claims_check_fails_for_each_raft_mutant_and_passes_for_correct_code(
     name: str,
