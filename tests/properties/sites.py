@@ -32,6 +32,8 @@ def site_market(
     has_addressed_steps: bool = False,
     has_leaders: bool = False,
     has_shortfalls: bool = False,
+    has_onboarding: bool = False,
+    has_clock_settings: bool = False,
 ) -> Table:
     """The scenario file of a seed, as tables. The protocols take turns by seed."""
     draw = Stream(seed, "sites")
@@ -93,9 +95,33 @@ def site_market(
         _address_steps(Stream(seed, "sites/addressed"), market)
     if has_leaders and protocol != "raft":
         _list_leaders(Stream(seed, "sites/leaders"), market)
+    if has_onboarding:
+        _add_onboarding(Stream(seed, "sites/onboarding"), market)
+    if has_clock_settings:
+        _set_clock(Stream(seed, "sites/clock"), market)
     if has_shortfalls:  # These come last, so that they leave the other draws as they are.
         _add_shortfalls(Stream(seed, "sites/shortfalls"), market)
     return market
+
+
+def _set_clock(draw: Stream, market: Table) -> None:
+    """State when the run ends and whether closed days take time, whatever the schema implies."""
+    market["ends_with_work"] = not draw.below(2)
+    market["calendar"]["skip_closed_days"] = not draw.below(2)
+
+
+def _add_onboarding(draw: Stream, market: Table) -> None:
+    """An exchange is licensed stage by stage, and registers two customers from home or abroad."""
+    city = _cities(market)[0]
+    market["genesis"]["country"] = "DE"
+    market["genesis"]["parties"] += [
+        {"id": "licensor", "role": "licensor", "city": city},
+        {"id": "registrar", "role": "registrar", "city": city},
+        {"id": "venue", "role": "exchange", "licence": "NONE", "city": city},
+    ]
+    onboarding = {"kind": "onboarding", "clients": 2, "step": "10m"}
+    onboarding["start"] = f"{draw.between(OPENS, OPENS + HOUR)}m"
+    market["workload"].append(onboarding | draw.pick(({}, {"country": "AE"})))
 
 
 def _list_leaders(draw: Stream, market: Table) -> None:
