@@ -69,6 +69,7 @@ FREEZE_PART = order("FREEZE", 'account="birch/a", amount="70.00 USD", order="o1"
 SEIZE = order("FORCED_TRANSFER", leg("70.00 USD", target="alder") + ', order="o1"', COSIGNED)
 RECOVER = order("KEY_RECOVER", 'party="birch"', COSIGNED + ', expect_code="OK"')
 PAY = step("6s", "birch", "TRANSFER", leg("40.00 USD"), RACING)
+WAITING_PAY = PAY.replace(RACING, ", wait=true")
 QUEUE = PAY.replace("TRANSFER", "PAYMENT_QUEUE")
 PROPOSE = step(
     "2s",
@@ -178,23 +179,23 @@ OUTAGE = 'faults=[{kind="crash", nodes=["v0", "v1"], at="4s", for="9s"}]'
 @pytest.mark.parametrize("fault", [censor("FREEZE"), OUTAGE])
 def test_a_wait_for_the_blocking_order_is_told_and_keeps_the_exit_code(market, fault):
     bound = 'expect.metric=[{name="value_escaped", op="==", value="0.00 USD"}]'
-    summary = api.run(market(FREEZE, PAY.replace(RACING, "")), [fault, bound]).summary
+    summary = api.run(market(FREEZE, WAITING_PAY), [fault, bound]).summary
     text = told(summary)
     assert "transfer of birch was made to wait for the freeze that court ordered" in text
-    assert "set schema = 5, or wait = false on both steps |" in text
+    assert "set wait = false on both steps |" in text
     assert summary.money.impacts[0].is_lower_bound("value_escaped")
     assert summary.exit_code == 0
 
 
 def test_a_fault_that_delays_no_order_leaves_the_figure_exact(market):
-    path = market(FREEZE, PAY.replace(RACING, "").replace("6s", "5010ms"))
+    path = market(FREEZE, WAITING_PAY.replace("6s", "5010ms"))
     summary = api.run(path, [OUTAGE.replace("4s", "20s")]).summary
     assert not summary.highlights.held_back
     assert not summary.money.impacts[0].is_lower_bound("value_escaped")
 
 
 def test_a_step_that_waits_for_a_censored_one_is_told_with_a_remedy_that_works(market):
-    path = market(FREEZE.replace("birch", "alder"), PAY.replace(RACING, ""))
+    path = market(FREEZE.replace("birch", "alder"), WAITING_PAY)
     text = told(api.run(path, [censor("FREEZE")]).summary)
     assert "assumes that birch cooperates: its transfer was held back" in text
     assert "set wait = false in workload[0].steps[0] |" in text
@@ -268,7 +269,7 @@ def test_the_summary_says_how_value_escaped(market, steps, fault, phrases):
 
 
 def test_a_run_that_cannot_show_an_escape_is_amber(market):
-    path = market(order("PARTY_BAR", 'party="birch", order="o1"'), PAY.replace(RACING, ""))
+    path = market(order("PARTY_BAR", 'party="birch", order="o1"'), WAITING_PAY)
     summary = api.run(path, [censor("PARTY_BAR")]).summary
     assert (summary.exit_code, summary.outcome.concerns) == (0, ("untested-order",))
     assert "might have escaped" in brief_words(summary)

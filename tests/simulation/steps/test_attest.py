@@ -60,9 +60,9 @@ def test_a_report_of_anything_but_a_commodity_is_an_error_of_the_file(amount, er
         chainsim.load(with_vault({"attest": amount}))
 
 
-def test_only_a_file_with_the_verb_gets_rules_11():
-    assert rules_version(chainsim.load(with_vault())) == 9
-    assert rules_version(chainsim.load(with_vault(attest("5s", 0)))) == 11
+def test_a_file_of_schema_5_gets_rules_11_only_with_the_verb():
+    assert rules_version(chainsim.load(with_vault(schema=5))) == 9
+    assert rules_version(chainsim.load(with_vault(attest("5s", 0), schema=5))) == 11
 
 
 def test_a_file_whose_only_step_is_a_report_gets_a_business_day():
@@ -158,7 +158,9 @@ def test_a_redemption_waits_for_the_report_of_an_absent_vault():
 
 @pytest.mark.parametrize("workloads", [[], [DAILY]])
 def test_a_report_in_the_kit_upgrades_the_rules_and_binds_the_later_steps_of_the_file(workloads):
-    net = after("3s", with_vault(issue("35s", 1), workload=[{"kind": "days"}, *workloads]))
+    document = with_vault(issue("35s", 1), workload=[{"kind": "days"}, *workloads])
+    document["genesis"]["rules_version"] = 9
+    net = after("3s", document)
     assert net.party("north").redeem("100 tonnes WHEAT").ok
     assert net.party("vault").attest("400 tonnes WHEAT").ok
     assert net.party("north").redeem("100 tonnes WHEAT").ok

@@ -90,7 +90,7 @@ COUPONS = {"kind": "coupons"}
 BIDS = [{"dealer": "north", "amount": "100 USD", "price": 99}]
 TIMES = {"opens": "1s", "first_bid": "2s", "closes": "5s", "allots": "6s", "settles": "7s"}
 ORDERS = {"accounts": ["south/cash"], "start": "1h", "close": "2h"}
-PRICE = {"date": date(2027, 3, 15), "metal": "silver", "price_e4": 300_000}
+PRICE = {"date": date(2027, 3, 15), "metal": "gold", "price_e4": 300_000}
 NEEDS = {
     "coupons": COUPONS,
     "auction": {"kind": "auction", "id": "a", "series": "BOND", "target": "100 USD", "bids": BIDS}

@@ -58,9 +58,9 @@ def test_a_limit_abroad_needs_the_country_of_the_issuer():
         chainsim.load(document)
 
 
-def test_a_file_with_the_verb_gets_rules_10_unless_it_pins_older_ones():
-    assert rules_version(chainsim.load(market())) == 9
-    assert rules_version(chainsim.load(market(steps=[LIMIT]))) == 10
+def test_a_file_of_schema_5_with_the_verb_gets_rules_10_unless_it_pins_older_ones():
+    assert rules_version(chainsim.load(market(schema=5))) == 8
+    assert rules_version(chainsim.load(market(schema=5, steps=[LIMIT]))) == 10
     with pytest.raises(
         chainsim.Refused, match=r"needs rules version 10, but genesis\.rules_version"
     ):
@@ -75,7 +75,7 @@ def test_a_file_with_older_rules_may_upgrade_them_before_the_verb():
 
 @pytest.mark.filterwarnings("error")
 def test_the_kit_upgrades_once_and_its_saved_run_repeats():
-    net = started(market())
+    net = started(pinned(9))
     ministry = net.party("ministry")
     with pytest.raises(WrongUse, match="0% to 100%"):
         ministry.restrict("BOND", max_abroad="120%")

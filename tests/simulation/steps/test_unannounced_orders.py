@@ -133,7 +133,7 @@ def test_an_auction_closes_without_a_falsely_confirmed_bid():
     ]
 
 
-@pytest.mark.parametrize(("schema", "wait"), [(5, {}), (4, {"wait": False})])
+@pytest.mark.parametrize(("schema", "wait"), [(5, {}), (4, {}), (4, {"wait": False})])
 def test_screening_says_that_it_cannot_judge_a_race(schema, wait):
     with closing(
         Screening(load(market([order(30), FLIGHT | wait], [OUTAGE], schema)))
@@ -141,8 +141,8 @@ def test_screening_says_that_it_cannot_judge_a_race(schema, wait):
         assert "can't judge the race" in screening.obstacle.obstacle
 
 
-def test_screening_agrees_on_the_lower_bound_of_an_earlier_schema():
-    trial = run(market([order(30), FLIGHT], [OUTAGE], 4))
+def test_screening_agrees_on_the_lower_bound_of_an_order_that_all_steps_wait_for():
+    trial = run(market([order(30) | {"wait": True}, FLIGHT], [OUTAGE]))
     impacts = screen_tasks({0: (trial.scenario, ())})[0].money.impacts
     assert impacts == trial.summary.money.impacts
     assert impacts[0].escaped_at_least

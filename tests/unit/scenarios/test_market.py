@@ -88,7 +88,7 @@ def test_each_market_feature_executes_the_transaction_types_that_it_declares(nam
 @pytest.mark.slow
 def test_near_misses_setting_raises_the_share_of_refused_transactions():
     def refused_percent(near_misses: str) -> int:
-        scenario = money(f"workload[0].near_misses={near_misses}")
+        scenario = money(f"workload[0].near_misses={near_misses}", "genesis.rules_version=4")
         codes = Counter(r.code for s in range(8) for r in receipts_of(replace(scenario, seed=s)))
         return 100 - 100 * codes["OK"] // codes.total()
 

@@ -1,4 +1,4 @@
-"""The cap, the policies and the cash accounts of schema 3, and the warnings of older schemas."""
+"""The cap, the policies and the cash accounts of schema 3, and those of older schemas."""
 
 from collections import Counter
 
@@ -116,7 +116,11 @@ def test_opening_holdings_use_a_stated_cap_until_they_are_redeemed():
     late = "workload[1].redeem_after=14h"
     assert held(run(*funded, cap(30_000)), "NEW")
     assert not held(run(*funded, late, cap(49_999)), "NEW")
-    assert "doesn't count the opening holdings of OLD" in reported("schema=2", cap(1))
+
+
+def test_opening_holdings_of_schema_2_do_not_use_the_cap():
+    genesis = genesis_of("schema=2", RATE, cap(1))
+    assert {balance.fx_rate_e4 for balance in genesis.balances} == {0}
 
 
 @pytest.mark.parametrize(
@@ -139,13 +143,9 @@ def test_an_empty_genesis_has_no_pakistani_policy_or_country_even_in_rupees():
     assert {it.country for it in genesis.parties} == {"ZZ"}
 
 
-@pytest.mark.slow
-def test_schema_2_warns_only_of_the_pakistani_defaults_that_matter():
-    assert "Pakistan" not in reported("schema=2", "workload[0].per_usd={ EGP = 0.0005 }")
-    assert "Pakistan's cap" in reported("schema=2", "workload[0].per_usd={ EGP = 0.0004 }")
-    assert "resident in PK" in reported("schema=2", 'genesis.series[1].rules.countries=["PK"]')
-    accounts = 'cash_account = "west/cash", securities_account = "west/bonds"'
-    for amount, warns in ((5_000, False), (6_000, True)):
-        bid = f'auction = "weekly", reference = 9, amount = "{amount}.00 EGP", {accounts}'
-        text = script(("10h", "west", "BID", bid))
-        assert ("Pakistan's ceiling" in reported("schema=2", text=text)) == warns
+@pytest.mark.parametrize("rules", [4, 9])
+def test_an_empty_genesis_of_schema_2_has_pakistans_policies_and_country(rules):
+    genesis = genesis_of("schema=2", f"genesis.rules_version={rules}")
+    assert genesis.policies.programme_cap_cents == 2_000_000_000_00
+    assert genesis.policies.ncb_share_e4 == 5_000
+    assert {party.country for party in genesis.parties} == {"PK"}
