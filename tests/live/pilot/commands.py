@@ -49,6 +49,8 @@ def _main(words: list[str], output: Path, pipe: Connection | None, release: Path
         arguments = [sys.executable, "-m", "chainsim", *words]
         os.execve(sys.executable, arguments, os.environ | {"PYTHONPATH": str(release)})
     sys.stdout, sys.stderr = (open(it, "w", closefd=False) for it in (1, 2))  # noqa: SIM115
+    # The command protects only the original streams against a full disk.
+    sys.__stdout__, sys.__stderr__ = sys.stdout, sys.stderr  # type: ignore[misc]
     entry.main(words)
 
 
