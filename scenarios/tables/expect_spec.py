@@ -72,8 +72,8 @@ class ExpectBalance(Table, frozen=True, kw_only=True):
 
     account: str
     """An account's id, like exchange-a/cash. A party's id means the account that a verb would use
-    at the end, plus what its moves left behind; an amount that omits those leftovers gives the
-    verdict ``!``. An unopened account meets no balance while its owner has holdings elsewhere."""
+    at the end, plus what its moves left behind. An unopened account meets no balance while its
+    owner has holdings elsewhere."""
     amount: Money
     """The expected amount, with its currency or series."""
     partition: Literal["free", "reserved", "frozen", "pledged"] = "free"

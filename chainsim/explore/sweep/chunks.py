@@ -84,13 +84,13 @@ class Chunk(msgspec.Struct, frozen=True, kw_only=True):
     aimed_runs: int = 0
     """The number of runs whose faults were injected in reaction to messages."""
     strategies: dict[str, int] = {}
-    """The number of seeds in which each strategy ran; empty in journals up to release 0.5.0."""
+    """The number of seeds in which each strategy ran."""
     schedules: int = 0
     """The number of runs of the protocol alone, without ledger and clients."""
     schedule_events: int = 0
     """The number of events that nodes handled in the runs of the protocol alone."""
     reach: Reach = Reach()
-    """How far the runs exercised a user's protocol; empty in journals up to release 0.9.0."""
+    """How far the runs exercised a user's protocol."""
     determinism_gap: str | None = None
     """The reason why a user's protocol couldn't be checked for determinism in a new process; empty
     if it was checked, and None if that wasn't tried."""

@@ -34,9 +34,6 @@ from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
 
-FORMAT: Final = 2
-"""The format version of a line."""
-
 
 class WrongJournal(Refused):
     """The journal belongs to another sweep, or can't be read or written."""
@@ -142,7 +139,7 @@ class Journal:
             self._clear()  # The result differs, so code has changed that no digest covers.
         elif any(map(self._has_passed, chunk.failing)):  # It contradicts a chunk of another size.
             self._clear()
-        self._file.append(Line(count=count, chunk=chunk, format=FORMAT, version=__version__))
+        self._file.append(Line(count=count, chunk=chunk, version=__version__))
 
     def _note_failures(self, chunk: Chunk, version: str) -> None:
         """Replace the saved failures of a chunk's seeds with those that ``version`` found in it."""
@@ -237,7 +234,6 @@ class Line(msgspec.Struct, frozen=True):
 
     count: int
     chunk: Chunk
-    format: int = 1
     version: str = ""
     """The version of chainsim that wrote the line; empty up to 0.16.0."""
 

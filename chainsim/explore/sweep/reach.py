@@ -39,7 +39,7 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
     """For each ``FILE:FUNCTION``, its lines that no run of these seeds executed, not even a full
     run."""
     watched_seeds: int = 0
-    """The seeds whose lines were watched; 0 in journals up to 0.10.0, which only sampled runs."""
+    """The seeds whose lines were watched."""
     unwatched: tuple[str, ...] = ()
     """Each ``FILE:FUNCTION`` whose lines are unknown."""
     uncopyable: tuple[str, ...] = ()

@@ -45,15 +45,11 @@ NO_PIPE_CLAIMS: Final = _NO_CLAIMS.format(
 """The same advice as ``NO_CLAIMS``, for a protocol that runs in an external process."""
 
 
-def reach_lines(reach: Reach, runs: int, seeds: int, *, is_node: bool) -> Iterator[str]:
-    """Yields the report's lines for a search that made ``runs`` runs from ``seeds`` seeds.
+def reach_lines(reach: Reach, seeds: int, *, is_node: bool) -> Iterator[str]:
+    """Yields the report's lines for a search of ``seeds`` seeds.
 
-    A search that was resumed from an old journal file has no measurements for its earlier runs.
     ``is_node`` is true if the protocol is a Python class; only then is line coverage measured.
     """
-    if reach.runs < runs:
-        older = plural(runs - reach.runs, "run")
-        yield f"sizes, decisions and rounds are unknown for {older} from an older journal"
     if reach.runs:
         sizes = ", ".join(f"{count:,} with {size}" for size, count in reach.runs_by_size.items())
         yield f"runs of the protocol alone: {sizes} validators; {_describe_depth(reach)}"

@@ -129,8 +129,7 @@ class SweepReport(msgspec.Struct, frozen=True, kw_only=True):
     seeds_left: int = 0
     """The number of seeds, begun or not, that have no result because ``--time`` was up."""
     strategies: dict[str, int] = {}
-    """For each strategy, the number of seeds in which it ran, without those from the journal of an
-    older release."""
+    """For each strategy, the number of seeds in which it ran."""
     strategies_not_tried: tuple[str, ...] = ()
     """The suitable strategies of a default sweep that no seed ran."""
     never_claimed: tuple[str, ...] = ()

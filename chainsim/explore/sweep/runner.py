@@ -81,7 +81,7 @@ class Sweep:
         self.reach = Reach()
         self.strategies: Counter[str] = Counter()
         self.unrecorded = 0
-        """The number of seeds from an older journal, which doesn't name their strategies."""
+        """The number of journalled failures that count although their seeds didn't run."""
         self.determinism_gaps: Final[set[str]] = set()
         self.transactions = 0
         self.late = 0
@@ -124,7 +124,6 @@ class Sweep:
         self.schedule_events += chunk.schedule_events
         self.reach += chunk.reach
         self.strategies.update(chunk.strategies)
-        self.unrecorded += 0 if chunk.strategies else chunk.runs
         if chunk.determinism_gap is not None:
             self.determinism_gaps.add(chunk.determinism_gap)
         self.transactions += chunk.transactions

@@ -229,7 +229,7 @@ def _coverage_lines(sweep: SweepReport) -> Iterator[Text]:
         # Nothing failed, so say how far the runs got, and which lines of the user's protocol never
         # ran. That protocol is either a Python class or an external program (``is_piped``).
         reach = sweep.reach or Reach()
-        lines = reach_lines(reach, sweep.schedules, sweep.runs, is_node=not sweep.is_piped)
+        lines = reach_lines(reach, sweep.runs, is_node=not sweep.is_piped)
         yield from (Text(f"  {line}") for line in lines)
     yield from (Text(f"  {caveat}", style="yellow") for caveat in caveats(sweep))
 

@@ -98,8 +98,6 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     """The baseline's harm from any cause; empty if that is unknown."""
     hold_ups: tuple[HoldUp, ...] = ()
     """The hold-up in each asset, the home currency first; empty if that is unknown."""
-    backlogs: dict[str, dict[int, int]] | msgspec.UnsetType = msgspec.UNSET
-    """The hold-ups by minute. Only the journals of release 0.8.0 have them."""
     has_queue: bool = False
     """Whether the plan has payments or trades that wait in the queue if cash is short."""
     overruns: tuple[Overrun, ...] = ()

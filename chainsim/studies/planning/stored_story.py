@@ -19,13 +19,10 @@ from chainsim.report.wording.summary.overview import overview_of
 from chainsim.report.wording.summary.table import Topic
 from chainsim.report.wording.summary.validator_rows import cut_off_cause
 from chainsim.results.judging.outcome import outcome_of
-from chainsim.results.values.changes import Cause
-from chainsim.results.values.highlights import HeldBack, OrderFate, VerbBusiness
-from chainsim.results.values.money.totals import Settlements, Usage
+from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.moments import Clock
-from consensus.types import Quorum
 from scenarios.schema import Scenario
 
 MAX_FAULTS: Final = 7
@@ -39,7 +36,7 @@ class StoredStory(msgspec.Struct, frozen=True, kw_only=True):
 
     outcome: Outcome
     clock: Clock = Clock()
-    """Converts the run's times to dates; it has none in stories of releases up to 0.10.0."""
+    """Converts the run's times to dates."""
     is_cut_short: bool
     money: Settlements
     """The run's totals and what the faults cost, without details by party or settlement."""
@@ -55,39 +52,7 @@ class StoredStory(msgspec.Struct, frozen=True, kw_only=True):
     moves: tuple[str, ...] = ()
     """The timeline's descriptions of the nodes that restarted at their standby sites."""
     rows: tuple[tuple[str, str], ...] = ()
-    """The label and text of the summary's rows on harm and its causes; none up to 0.15.0."""
-
-    # Unused. These fields remain only so that journals of releases up to 0.15.0 can still be read.
-    business: tuple[str, ...] = ()
-    reversals: tuple[str, ...] = ()
-    links: str = ""
-    defences: tuple[str, ...] = ()
-    aftermath: tuple[str, ...] = ()
-    has_planned_faults: bool = True
-    delayed: str = ""
-    holdings: str = ""
-    late_bidders: tuple[str, ...] = ()
-    changed: str = ""
-    cause_of_change: Cause | None = None
-    caveats: tuple[str, ...] = ()
-    held_back: HeldBack | None = None
-    order_fates: tuple[OrderFate, ...] = ()
-    credit: tuple[str, ...] = ()
-    entry_failures: tuple[str, ...] = ()
-    set_quorum: Quorum | None = None
-    stopped_at: str = ""
-    hint: str = ""
-    coming_stop: str = ""
-    unserved: tuple[str, ...] = ()
-    verb_business: tuple[VerbBusiness, ...] = ()
-    absences: dict[str, str] = {}
-    cause_of_steps: str = ""
-    stranded: tuple[str, ...] = ()
-    rulings: tuple[str, ...] = ()
-    has_faulty_leader: bool = False
-    held_up: tuple[str, ...] = ()
-    need: Usage | None = None
-    early_refusals: tuple[tuple[str, str], ...] = ()
+    """The label and text of the summary's rows on harm and its causes."""
 
 
 def stored_story(summary: RunSummary, scenario: Scenario) -> StoredStory:

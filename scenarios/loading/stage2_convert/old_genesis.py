@@ -51,7 +51,7 @@ from scenarios.values.money import parse_amount
 from scenarios.workload import Workload
 
 Settings: TypeAlias = dict[str, Any]
-"""The path of each stated value -> that value. An entry of an array is named by its id."""
+"""The path of each stated value -> that value. An entry of the genesis is named by its id."""
 
 _LOWEST_RULES: Final = {1: RULES_V4, 2: RULES_V4, 3: RULES_V5, 4: RULES_V5, 5: RULES_V8}
 """A schema -> the version of the ledger's rules that it gave a scenario without later features."""
@@ -159,7 +159,7 @@ def _with_placed_nodes(scenario: Scenario, settings: Settings) -> Scenario:
         for index, node in enumerate(nodes):
             if node.city is DEFAULT_NODE_CITY:
                 nodes[index] = replace(node, city=str(node.city))
-                settings[f"{field}[{node.id}].city"] = str(node.city)
+                settings[f"{field}[{index}].city"] = str(node.city)
         scenario = replace(scenario, **{field: tuple(nodes)})
     return scenario
 

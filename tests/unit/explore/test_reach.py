@@ -107,19 +107,11 @@ def test_a_sweep_without_directed_runs_says_why(name, kinds, reason, words):
     assert f"no directed runs in 1 seed, because {words}" in shown(result)
 
 
-@pytest.mark.slow
-def test_runs_from_an_older_journal_are_unknown_and_raise_no_warning_about_rounds():
-    result = swept("Idle", lambda chunk: replace(chunk, reach=Reach()))
-    assert result.reach is None
-    assert f"unknown for {result.schedules} runs from an older journal" in shown(result)
-    assert NO_ROUNDS not in caveats(result)
-
-
 def test_two_seeds_leave_the_lines_that_neither_executed():
     one = Reach(runs_by_size={4: 9}, decided=5, runs_by_round={2: 5, 8: 1}, watched_seeds=1)
     one = replace(one, unexecuted={"a.py:A.f": (3, 4, 5, 9)})
     other = Reach(runs_by_size={5: 1}, watched_seeds=1, unexecuted={"a.py:A.f": (4, 5, 7, 9)})
-    assert list(reach_lines(one + other, 10, 2, is_node=True)) == [
+    assert list(reach_lines(one + other, 2, is_node=True)) == [
         (
             "runs of the protocol alone: 9 with 4, 1 with 5 validators; 5 of 10 decided (50 %); "
             "half reached round 2; a tenth reached round 8"
@@ -131,16 +123,16 @@ def test_two_seeds_leave_the_lines_that_neither_executed():
 def test_seeds_of_an_older_journal_make_the_list_a_sample_or_unknown():
     older = Reach(runs_by_size={4: 1}, traced=1, unexecuted={"typing.py:f": (1,)})
     newer = Reach(runs_by_size={4: 1}, watched_seeds=1, unexecuted={"a.py:f": (3,)})
-    *_, mixed = reach_lines(older + newer, 2, 2, is_node=True)
+    *_, mixed = reach_lines(older + newer, 2, is_node=True)
     assert mixed == "lines never executed in a sample of 1 of 2 seeds: a.py:3 (f)"
-    *_, alone = reach_lines(Reach() + older, 1, 1, is_node=True)
+    *_, alone = reach_lines(Reach() + older, 1, is_node=True)
     assert alone.startswith("lines never executed: unknown")
 
 
 def test_a_function_that_one_seed_could_not_watch_is_named_without_lines():
     one = Reach(runs_by_size={4: 1}, watched_seeds=1, unexecuted={"a.py:f": (), "b.py:g": (3,)})
     other = Reach(watched_seeds=1, unwatched=("b.py:g",))
-    assert list(reach_lines(other + one, 1, 2, is_node=True))[1:] == [
+    assert list(reach_lines(other + one, 2, is_node=True))[1:] == [
         "lines never executed: none in a.py",
         "not watched (imported late, edited or rewritten): b.py:g",
     ]

@@ -26,6 +26,18 @@ from = "dealer-a"
 tx = "PARTY_REGISTER"
 body = { id = "ann", role = "investor" }
 """
+ISSUE = """
+steps = [{ issue = "100.00 EUR B", to = "a" }]
+[genesis]
+include = "none"
+currencies = ["EUR"]
+series = [{ id = "B", instrument = "bond", coupon = "5%", maturity_date = 2030-03-01 }]
+parties = [
+  { id = "m", role = "ministry" },
+  { id = "cb", role = "central-bank" },
+  { id = "a", role = "bank", balance = ["200.00 EUR"] },
+]
+"""
 CITY_FAULT = 'faults = ["crash node=city:islamabad at=1s for=1s"]\n'
 PAIRED = """
 [genesis]
@@ -48,10 +60,11 @@ OLD_DEFAULTS = [
     (4, "", "genesis.rules_version", 5),
     (2, "", "genesis.rules_version", 4),
     (5, 'workload = [{ kind = "days" }]', "workload[0].start", "500ms"),
+    (5, ISSUE, "one more workload", {"kind": "days", "start": "500ms"}),
     (5, REGISTRATION, "workload[0].steps[0].body.country", "PK"),
     (5, MARKET % "5.00 EUR", "genesis.parties[b].balance", "none"),
     (3, REAL_DAYS + TRANSFERS, "workload[0].ordered", False),
-    (3, CITY_FAULT + TRANSFERS, "validators[v0].city", "islamabad"),
+    (3, CITY_FAULT + TRANSFERS, "validators[0].city", "islamabad"),
     (2, REAL_DAYS, "calendar.skip_closed_days", True),
     (2, PAIRED, "genesis.accounts[dealer-a/bonds].cash_account", "dealer-a/bonds"),
     (2, MARKET % "5.00 EUR" + "rules_version = 9", "genesis.country", "PK"),

@@ -13,7 +13,7 @@ from itertools import product
 
 from msgspec.structs import replace
 
-from chainsim.results.judging.expectations.facts import Facts, as_warning, line
+from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.summary import ExpectationLine, Shown
 from chainsim.support.text.amounts import scenario_units
 from scenarios.plan.censoring import ROUTINE
@@ -56,10 +56,7 @@ def balances(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         # keep the market running, they may yet change the balance, so a mismatch is not judged.
         if facts.ahead.difference(ROUTINE):
             verdict = facts.unless_early(verdict)
-        # Up to release 0.14.0, an investor's old accounts didn't count. So that scenarios written
-        # then still pass, a match with the new account alone turns a failure into a warning.
-        new_account_matches = account in facts.accounts and parts[account] == expected.minor
-        yield as_warning(verdict) if new_account_matches else verdict
+        yield verdict
 
 
 def _with_former_accounts(account: str, facts: Facts) -> list[str]:

@@ -22,7 +22,6 @@ from scenarios.errors import did_you_mean
 from scenarios.loading.cross_field_rules.placement import occupied_cities
 from scenarios.market.committee import keyless_committee
 from scenarios.market.node_groups import ALL_VALIDATORS
-from scenarios.places.cities import node_cities, party_cities
 from scenarios.places.sites import addressed_steps, entry_nodes
 from scenarios.plan.attackers import client_targets
 from scenarios.plan.clients import active_parties
@@ -86,10 +85,6 @@ def _selectors_of_kind(market: Scenario, word: str) -> list[str]:
         selectors = TARGETS[kind](market)
     except UnitError as error:
         raise Refused(f"can't test cities, because {error}. Or use --targets party") from None
-    if kind == "city":
-        # Older scenario formats put a party without a city into a default one; skip that city.
-        placed = {*node_cities(market).values(), *party_cities(market).values()}
-        selectors = [name for name in selectors if name.removeprefix(CITY) in placed]
     if not selectors:
         raise Refused(f"--targets {word}: {market.name} has no {kind}")
     return selectors
