@@ -84,7 +84,8 @@ def load(
 
 def _load_source(source: Source, *, stored: bool, **options: Any) -> Scenario:
     """Passes any kind of source to the loader, with the loader's keyword arguments ``options``."""
-    load_file, load_text = partial(loader.load, **options), partial(loader.load_text, **options)
+    load_file: Callable[..., Scenario] = partial(loader.load, **options)
+    load_text: Callable[..., Scenario] = partial(loader.load_text, **options)
     if isinstance(source, Scenario):
         return _generated(load_text, loader.resolved_toml(source), source.name)
     if isinstance(source, Mapping):

@@ -34,6 +34,10 @@ name = "cluster"
 title = "A cluster of the test kit"
 description = "Short time-outs and a narrow window: everything happens within seconds."
 duration = "1h"
+ends_with_work = true  # The hour is only a limit, which must not count as uptime.
+
+[calendar]
+day = "20s"  # Messages then give times in seconds, not dates.
 
 [consensus]
 block_max_txs = 4
