@@ -211,6 +211,9 @@ def _draw_cluster(stream: Stream, overload: bool) -> Scenario:
         name="generated",
         seed=stream.bits(32),
         duration=0,
+        ends_with_work=True,
+        # In days of 24 hours a transfer waits for earlier ones, which would flatten the bursts.
+        calendar=schema.Calendar(day=20 * SECOND_US),
         validators=tuple(schema.Validator(id=f"v{i}", city=stream.pick(cities)) for i in range(n)),
         network=schema.Network(
             latency=_draw_latency(stream),
