@@ -96,6 +96,7 @@ class _Draws(random.Random):
         else:
             genesis, self.clients = self.genesis(market["genesis"]["series"][0]), DEALERS[:3]
         return {
+            "schema": 1,
             "name": "figures",
             "seed": seed,
             "duration": _ms(self.duration),

@@ -15,10 +15,11 @@ from scenarios.faults import Fault
 from scenarios.faults.network import Isolate, Partition
 from scenarios.faults.process import Crash
 from scenarios.loader import load_text
+from scenarios.loading.user_notation.scenario_toml import scenario_to_document
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM, Stream
-from scenarios.syntax.toml_writer import to_document, to_toml
+from scenarios.syntax.toml_writer import to_toml
 from tests.properties.figure_relations import renamed_in, with_renamed_parties
 from tests.properties.generated import Run
 from tests.properties.real_days import PARTIES, stopping
@@ -47,7 +48,7 @@ MINUTE_US = 60_000_000
 
 def equivalent(scenario: Scenario) -> Scenario:
     """Stop the same nodes in another way, add expectations, and name the parties like words."""
-    draw, document = Stream(scenario.seed, "equivalent"), to_document(scenario)
+    draw, document = Stream(scenario.seed, "equivalent"), scenario_to_document(scenario)
     for index, fault in enumerate(scenario.faults):
         if kinds := _equivalent_kinds(scenario, fault):
             times = {key: document["faults"][index][key] for key in ("at", "for")}

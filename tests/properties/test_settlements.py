@@ -21,7 +21,8 @@ from tests.properties import settlement_oracle as oracle
 from tests.properties.settlement_markets import market, nested_outages
 from tests.unit.dashboard.support import finish, in_view, live, screen
 
-pytestmark = pytest.mark.slow
+# The markets have schema 2, which pays income into the securities account.
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:coupons and redemptions go to")]
 
 OUTCOMES = ("on_time", "late", "failed", "open")
 

@@ -184,7 +184,9 @@ def test_14_a_recovered_key_keeps_the_counts_and_the_holding_period():
 
 
 def test_15_rules_9_refuse_even_a_limit_of_zero_until_they_are_upgraded():
-    net = started(market())
+    document = market()
+    document["genesis"]["rules_version"] = 9
+    net = started(document)
     ministry, body = net.party("ministry"), {"series": "BOND", "max_investors": 0}
     assert ministry.submit("SERIES_RESTRICT", body, cosigners=["cb"]).code == "E_SCHEMA"
     assert ministry.restrict("BOND", max_investors=0).ok
