@@ -73,7 +73,7 @@ def styled(draw: st.DrawFn, columns: dict[str, list[str]], faces: list[int], cod
 
 
 def doubts_the_scale(scenario: Scenario) -> bool:
-    """Whether the reader warns of a title such as "Table 2 thousand PKR", which has two senses."""
+    """Whether the reader warns of a title such as "Sheet 2 thousand PKR", which has two senses."""
     return any("may give a scale" in warning for warning in scenario.warnings or ())
 
 
@@ -101,6 +101,17 @@ def test_register_in_any_style_is_read_correctly_or_refused(
         return
     reached("read")
     assert holdings(scenario) == {(a, asset): 100 * n for a, n in zip(accounts, faces, strict=True)}
+
+
+@pytest.mark.parametrize("unit", ["PKR k", "thousand PKR", "mn of Rs"])
+def test_scale_that_follows_a_number_in_a_title_is_not_ignored(tmp_path: Path, unit: str) -> None:
+    text = f"Sheet 2 {unit}\nAccount,Amount\nbank-a/a0,100\n"
+    assert doubts_the_scale(imported(tmp_path, "balances", text)[0])
+
+
+def test_unit_that_follows_the_number_of_a_table_is_the_tables(tmp_path: Path) -> None:
+    scenario, _ = imported(tmp_path, "balances", "Table 2 EUR k\nAccount,Amount\nbank-a/a0,100\n")
+    assert holdings(scenario) == {("bank-a/a0", "EUR"): 100_000_00}
 
 
 @must_reach(read=4)

@@ -60,8 +60,16 @@ def local_scale_meaning(text: str, code: str) -> LocalMeaning | None:
 
 def names_scale(title: str, codes: Codes) -> bool:
     """Whether a title seems to name a scale, in the language of a currency's country or another."""
+    if _SCALE_PHRASE.search(title):
+        return True
     local = compact_scales(codes)
-    return bool(_SCALE_PHRASE.search(title)) or any(
-        _SCALE_WORD.fullmatch(word) or (len(word) > 2 and word in local)
-        for word in words(title).split()
-    )
+    written = [word for word in words(title).split() if word not in ("in", "of")]
+    for index, word in enumerate(written):
+        is_scale = SCALES.get(word, 1) >= 1000
+        if _SCALE_WORD.fullmatch(word) or (len(word) > 2 and (is_scale or word in local)):
+            return True
+        # A short word such as "k" or "mn" is a scale only beside a currency, as in "PKR k".
+        beside = written[max(0, index - 1) : index + 2]
+        if is_scale and any(name in CURRENCY_WORDS or name.upper() in codes for name in beside):
+            return True
+    return False

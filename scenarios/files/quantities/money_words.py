@@ -287,6 +287,8 @@ _DATE: Final = re.compile(
     r"(?i)\b\d{1,4}[./-]\d\d?[./-]\d{2,4}\b|\b(?:19|20)\d\d$"
     r"|\b\d\d?(?:st|nd|rd|th)?[ .-]*(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)"
 )
+_CAPTION: Final = re.compile(r"(?i)^\W*(?:table|annex|appendix|exhibit)\s+\d\d?(?:\.\d+)*\b")
+"""Matches the number of a table, which is no figure: the "EUR" of "Table 2 EUR" is the table's."""
 _THOUSANDS: Final = re.compile(r"(?i)(\b(?:in|x) ?(?:\S{1,3} )?)1((?:[ ,.']?000)+)(?!\d)")
 _OTHER_UNIT: Final = re.compile(r"[Ss]ow|ai[ow]")
 """Matches the letters of a phrase with an unknown unit, such as "in millions of pesos"."""
@@ -405,6 +407,7 @@ def scale_word(scale: int) -> str:
 def _classify_words(text: str) -> tuple[list[str], str]:
     """Split a title into words; return them, and a string with the ``_word_class`` of each."""
     text = _THOUSANDS.sub(lambda match: match[1] + " 000" * match[2].count("000"), text)
+    text = _CAPTION.sub("", text)
     written = (
         token for token in _TOKEN.findall(_DATE.sub(" the ", text)) if token.lower() not in _FILLERS
     )
