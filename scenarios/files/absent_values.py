@@ -7,17 +7,25 @@ option to add.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from typing import Final
 
 from msgspec.structs import replace
 
 from scenarios.errors import quoted
+from scenarios.files.decoding.sheets import SheetRow
+from scenarios.files.header import Header
 from scenarios.files.options import IGNORE, OptionNeeded, Reading
 from scenarios.files.records import NIL, Record, Table
 from scenarios.support.short_lists import join_capped
 
 _PARTIES: Final = ("from", "to", "buyer", "seller", "owner", "account", "dealer")
+_FOOTER: Final = re.compile(
+    r"(?i)[:©]|^[*#]|\d{4}|(\S+ ){7}"
+    r"|\b(end of|page|report|confidential|generated|printed|exported)\b"
+)
+"""Matches a note or a footer, which no institution is named like."""
 
 
 def check_unused_defaults(table: Table, options: Reading) -> None:
@@ -61,6 +69,13 @@ def ask_about_missing_balances(table: Table, options: Reading) -> None:
     text += f"(line {join_capped(cell.line for cell in cells)}); enter the balance or, to keep the "
     text += "participant without an opening balance"
     raise OptionNeeded(text, cells[0].line, cells[0].column, names=dict.fromkeys(texts, "nil"))
+
+
+def name_only_rows(table: Table, header: Header, name_column: int) -> list[SheetRow]:
+    """The rows that were skipped as headings, but may be parties whose other cells are blank."""
+    rows = (row for row in table.remarks if row.line > header.sheet.rows[header.index].line)
+    named = (row for row in rows if len(row.cells) > name_column + 1 and row.cells[name_column])
+    return [row for row in named if not _FOOTER.search(row.text)]
 
 
 def _is_missing(text: str) -> bool:

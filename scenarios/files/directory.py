@@ -12,7 +12,8 @@ equals no declared one, its form decides:
 - It differs from one declared name only in accents, spaces or punctuation: it means that party.
 - It fits several parties: ``AmbiguousName`` asks the user to choose.
 - It differs in vowel signs or in the grouping of digits (``123-45``, ``12-345``): a new party.
-- It is a firm's name that begins with a declared name: a new party, with a warning.
+- It is a firm's name that begins with a declared name: a new party, after a question.
+- It misspells a declared party or a custodian: a new party, after a question.
 
 Ids are ASCII, so a party may get an id that doesn't resemble its name: ``করিম (party-18)``.
 """
@@ -34,6 +35,7 @@ from scenarios.support.short_lists import MAX_LISTED
 from scenarios.syntax.party_names import NameIndex, are_alike, derived_id, letters, name_key
 from scenarios.syntax.raw import Raw, array_at, named_tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
+from scenarios.syntax.similar_names import TypoIndex
 from scenarios.tables.genesis_spec import ACCOUNT_ID, PARTY_ROLES
 
 _MAX_STEM_WORDS: Final = 20
@@ -232,6 +234,26 @@ class Directory:
         ends = [gap.start() for gap in re.finditer(r"[\s,._/-]+", name)][:_MAX_STEM_WORDS]
         ids = (id_ for end in reversed(ends) for id_ in self._parties.alike(name[:end]))
         return None if self.parties[party]["role"] == "investor" else next(ids, None)
+
+    def misspellings(self, new: Sequence[str], custodians: Sequence[str]) -> dict[str, str]:
+        """Map each of the ``new`` parties whose name has a typing mistake to the party meant.
+
+        That may be a declared party, a firm of an earlier file, or one of this file's new
+        ``custodians``. Holders aren't compared with each other, as many people have similar names.
+        """
+        earlier = (id_ for id_ in self.created if ("party", id_) not in self._derived)
+        firms = sorted(id_ for id_ in earlier if self.parties[id_]["role"] != "investor")
+        known = TypoIndex()
+        for name, id_ in _names((self.parties[id_] for id_ in (*self._declared, *firms)), "name"):
+            known.add(name, id_)
+        meant, to_add = {}, set(custodians)
+        for id_ in dict.fromkeys((*custodians, *new)):
+            name = self.key_in_file(id_)
+            if other := known.meant_by(name):
+                meant[id_] = other
+            elif id_ in to_add:
+                known.add(name, id_)
+        return meant
 
     def security(self, name: str) -> str | None:
         """The id of the series with this id, full name or ISIN."""

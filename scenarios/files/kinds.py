@@ -32,6 +32,7 @@ from scenarios.files.quantities.weights import Weights, weight_words
 from scenarios.files.records import NIL, CellEntry, Record, Table
 from scenarios.files.remedies import convert_records
 from scenarios.files.unused import check_unused_columns
+from scenarios.syntax.united_kingdom import rewrite_uk
 from scenarios.workload.bodies import from_cells
 
 
@@ -144,8 +145,7 @@ def _row_to_step(
     plain |= {
         key: names.renamed(cells[key], options) for key in plain if _ID.match(cells[key].text)
     }
-    if plain.get("country") == "UK":
-        plain["country"] = "GB"
+    rewrite_uk(plain)
     if "amount" in cells:
         asset = str(cells["currency"].value) if "currency" in cells else ""
         is_metal = asset in options.metals and cells["amount"].value not in NIL

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final
 
@@ -196,11 +196,15 @@ def resolve_or_add_firm(cell: CellEntry, options: Reading, created: list[str]) -
     return created[-1]
 
 
-def note_created_parties(what: str, ids: list[str], options: Reading) -> None:
+def note_created_parties(
+    what: str, ids: list[str], options: Reading, custodians: Sequence[str] = ()
+) -> None:
     """Add a note to a file's summary that lists the parties created for it, and doubt those
-    that may exist already."""
-    named = ((options.directory.key_in_file(id_), id_) for id_ in ids)
-    others = ((name, options.directory.namesake(id_)) for name, id_ in named)
+    that may exist already. ``custodians`` are the custodians that the file has added."""
+    directory = options.directory
+    meant = directory.misspellings(ids, custodians) if ids else {}
+    named = ((directory.key_in_file(id_), id_) for id_ in ids)
+    others = ((name, directory.namesake(id_) or meant.get(id_)) for name, id_ in named)
     doubts = [(name, other) for name, other in others if other and name not in options.names]
     if doubts:
         pairs = join_capped(f"{quoted(name)} beside {other}" for name, other in doubts)
@@ -208,4 +212,4 @@ def note_created_parties(what: str, ids: list[str], options: Reading) -> None:
         cause = f"a name would become a new party, but resembles another: {pairs}"
         options.doubt(cause, question, names=dict(doubts[:MAX_ENTRIES]))
     if ids:
-        options.summary.note(f"{what}: {join_capped(map(options.directory.shown, ids))}")
+        options.summary.note(f"{what}: {join_capped(map(directory.shown, ids))}")

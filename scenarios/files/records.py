@@ -36,8 +36,10 @@ from scenarios.files.options import OptionNeeded
 SECTION: Final = "section"
 """The pseudo-header by which the options ``where`` and ``ignore`` refer to ``Record.section``."""
 
+NOTES: Final = re.compile(r"notes?|remarks?|comments?|description|memo|narrative")
+"""Matches the headers of columns of free text."""
 HARMLESS: Final = re.compile(
-    r"(notes?|remarks?|comments?|description|memo|narrative"
+    rf"({NOTES.pattern}"
     r"|#|no|nr|(s|sr|sl|serial|row|line)( no| number)?|rank|index"
     r"|(street |postal |e ?mail )?address( line)?|street|post ?code|postal code|zip( code)?"
     r"|e ?mail|(tele)?phone)( ?\d)?"

@@ -51,6 +51,7 @@ from scenarios.files.options import REST, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import ERRORS, SECTION, CellEntry, Record, Table
 from scenarios.files.row_totals.double_counting import check_double_counting
 from scenarios.files.row_totals.totals import Doubts, report_sum_row, without_totals
+from scenarios.files.split_numbers import doubt_split_thousands, split_number_error
 from scenarios.support.short_lists import join_capped
 from scenarios.tables.meanings import Meanings
 
@@ -132,6 +133,10 @@ def read(header: Header, columns: tuple[Column, ...], options: Reading, size: in
     selected_lines = {record.line for record in records}
     _refuse_doubtful(selected_lines, damaged, doubts, hidden, options)
     _refuse_uncalculated(records, places, header)
+    numeric = {column.key for column in columns if column.numeric}
+    for index, (key, _) in places.items():
+        if sheet.separator == "," and key in numeric:
+            doubt_split_thousands(records, header, index, options)
     # ``where`` has left out a possible total. Ask if that may be a total of the selected rows too.
     for record in table.records:
         if record.line in doubts.questions and record.line not in selected_lines:
@@ -286,7 +291,7 @@ def _parse_rows(
         # The row is longer than the header. An unquoted 1,500 may have become two cells.
         if header.sheet.separator == "," and any(row.cells[len(header_cells) :]):
             numeric = (record.cells.get(column.key) for column in columns if column.numeric)
-            if split := _split_number_error(row, filter(None, numeric)):
+            if split := split_number_error(row, filter(None, numeric)):
                 # The extra cell shifts all later cells. If ``where`` tests one of those, it
                 # can't tell whether the row is needed, so the error can't wait.
                 if not options.where or split.column <= last_where_index:
@@ -421,20 +426,6 @@ def _shown_ids(header: Header, index: int, value: str) -> dict[int, str]:
     rows = (row for row in header.sheet.rows if row.formats)
     cells = (cell for row in rows for cell in _record(row, {index: ("id", "")}).cells.values())
     return {cell.line: cell.text for cell in cells if filter_key(cell.text) in wanted}
-
-
-def _split_number_error(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError | None:
-    """Return an error if a comma seems to have split one of the row's ``numbers``, or else None.
-
-    The CSV row ``Bank A,1,500`` has the cells "1" and "500". Joined again, they give "1,500", which
-    ``split_number`` recognises as a number.
-    """
-    for cell in numbers:
-        joined = ",".join(map(str, row.cells[cell.column - 1 : cell.column + 1]))
-        if re.search(r"\d,\d", joined) and split_number(joined):
-            text = f"the row has more cells than the header; if {joined} is one number, quote it"
-            return FileError(text, cell.line, cell.column, Remedy.STATED)
-    return None
 
 
 def _number_formats(

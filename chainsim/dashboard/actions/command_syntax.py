@@ -21,6 +21,7 @@ from scenarios.syntax.conversion import Converter
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import split_line, unquoted
+from scenarios.syntax.united_kingdom import rewrite_uk
 from scenarios.verbs.spec import FIELD_OF_KEY, OWN_FIELDS, Verb, is_text
 from scenarios.verbs.table import BUSINESS, GOVERNANCE
 
@@ -99,6 +100,7 @@ def read_verb(kind: str, words: list[str], debts: Container[str] = ()) -> Verb:
 
 def verb_from_fields(table: dict[str, Any]) -> Verb:
     """Converts the fields of a typed verb. Raises ``Refused``."""
+    rewrite_uk(table)
     converter = Converter(FAMILIES)
     verb = converter.struct(Verb, table, "")
     if converter.errors:

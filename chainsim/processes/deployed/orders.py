@@ -41,6 +41,7 @@ from nodes.ledger.versions import RULES_V1
 from scenarios.support.keys import Keys
 from scenarios.support.unicode_files import read_unicode
 from scenarios.syntax.minor_units import LATER_CODES, from_minor
+from scenarios.syntax.united_kingdom import rewrite_uk
 from scenarios.values.money import (
     NO_DECIMALS,
     Decimals,
@@ -253,6 +254,7 @@ def _encode(
         raise Unusable('--body: this is a whole exported transaction; give only its "body"')
     if fields.get("type") == type_name:
         del fields["type"]
+    rewrite_uk(fields)
     if type_name in BODIES:
         fields = convert_fields(BODIES[type_name], fields, convert)
         try:

@@ -46,6 +46,7 @@ from nodes.ledger.store.kinds import PARTY, PAYMENT, SERIES
 from nodes.ledger.transactions import TRANSFERS, Transaction, decode, operation_type_name
 from nodes.validator import Validator
 from scenarios.loading.user_notation.verb_amounts import require_clear_price
+from scenarios.syntax.united_kingdom import rewrite_uk
 from scenarios.verbs.spec import Verb
 from scenarios.workload import Submission
 
@@ -105,6 +106,7 @@ class PartySession:
         """Send a verb. ``fields`` are those that a scenario file would give it, such as
         ``pay="5 PKR", from_="bank-a", to="dealer-b"``."""
         fields["via"] = self.cluster.entry_node(via) or None
+        rewrite_uk(fields)
         self._check_reference(fields.get("reference"))
         with as_wrong_use():
             require_clear_price(fields, self.cluster.debts())

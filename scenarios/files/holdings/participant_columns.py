@@ -216,6 +216,10 @@ def _country_index(
     distinct = [index for index, cells in unknown.items() if _are_names(cells, options)]
     # In a list of states or central banks, the countries may be the only names.
     if "name" not in places and len(distinct) == 1 and distinct[0] in indexes:
+        title = titles[distinct[0]]
+        cause = f"no column but {quoted(title)} can hold the participants' names"
+        question = "add a column of names or, if they are named after their countries"
+        options.doubt(cause, question, meanings={title: "name"})
         return None
     return min(indexes, key=lambda index: headers.index(words(titles[index])), default=None)
 

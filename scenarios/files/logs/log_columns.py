@@ -91,7 +91,7 @@ COLUMNS: Final = (
                        "option `names` translates other labels."),
     Column("quantity", ("quantity", "qty", "nominal", "nominal amount", "nominal value", "face",
                         "face value", "face amount", "par", "par amount", "par value"),
-           required=False, numeric=True, units=MONEY, meaning="of securities",
+           required=False, numeric=True, units=MONEY, replaces="amount", meaning="of securities",
            description="The face value delivered, in major units."),
     Column("price", ("price", "clean price", "dirty price", "trade price"), required=False,
            numeric=True, units=("clean", "dirty", "%", "per", "100", "1000", "unit"),

@@ -153,3 +153,7 @@ def test_completion_and_forms_know_newcomers_until_they_are_undone() -> None:
     assert "EXCHANGE: exchange-a, exchange-b, htx" in examples(app.run, "revoke")
     press(app, "u", "u")
     assert next_word_completions(app.run, "license ") == ["exchange-a", "exchange-b"]
+
+
+def test_a_typed_country_uk_is_gb() -> None:
+    assert read_verb("onboard", split_line("ann by bank-a country UK")).country == "GB"

@@ -188,3 +188,9 @@ async def test_call_that_an_earlier_release_left_pending_can_be_repeated(
     for other, reference in ((body, "new"), (body | {"amount": "600.000 PKR"}, "old")):
         with pytest.raises(Unusable, match="may mark thousands"):
             order_of(folder, "TRANSFER", other, reference)
+
+
+@pytest.mark.parametrize("read", [in_file, submitted])
+def test_country_uk_is_gb(read):
+    body = f'id = "c", role = "bank", public_key = "{"ab" * 32}", country = "UK"'
+    assert read("PARTY_REGISTER", body).country == "GB"

@@ -273,8 +273,11 @@ def test_a_column_without_cells_changes_no_country(table):
     assert countries(table.format("", "")) == ["PK", "PK"]
 
 
-def test_countries_that_are_the_only_names_of_a_list_stay_its_names():
-    genesis, _ = load("Country,Role,Cash\nKenya,bank,5\nGhana,bank,7\n")
+def test_countries_that_are_the_only_names_of_a_list_need_confirming():
+    text = "Country,Role,Cash\nKenya,bank,5\nGhana,bank,7\n"
+    assert 'no column but "Country"' in refusal(text)
+    assert {"kenya", "ghana"} <= load(text, schema=5)[0].roles.keys()
+    genesis, _ = load(text, meanings={"Country": "name"})
     assert {"kenya", "ghana"} <= genesis.roles.keys()
 
 

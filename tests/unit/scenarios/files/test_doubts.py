@@ -25,7 +25,7 @@ include = "none"
 BANKS = """parties = [
   { id = "cb", role = "central-bank", balance = ["1.00 EUR"] },
   { id = "ash", role = "bank", name = "Ash Bank", balance = ["1.00 EUR"] },
-  { id = "elm", role = "bank", balance = ["1.00 EUR"] },
+  { id = "elm", role = "bank", name = "North Bank", balance = ["1.00 EUR"] },
 ]
 """
 FIELDS = {
@@ -155,6 +155,17 @@ DOUBTS = [
     ("register", workbook(has_cover=True), "", total, {'sheet = "Data"': "12 EUR"}),
     ("register", f"{HELD}Ash Bank Ltd,5", "", parties,
      {'names = { "Ash Bank Ltd" = "ash" }': 3, 'names."Ash Bank Ltd" = "Ash Bank Ltd"': 4}),
+    ("register", f"{HELD}North Bnak,5", "", parties,
+     {'names = { "North Bnak" = "elm" }': 3, 'names."North Bnak" = "North Bnak"': 4}),
+    ("register", f"Custodian,{HELD}Nort Bank,Ann,5", 'defaults.role = "investor", ', parties,
+     {'names = { "Nort Bank" = "elm" }': 4, 'names."Nort Bank" = "Nort Bank"': 5}),
+    ("register", f"Custodian,{HELD}Oak Trust,Ann,5|Oak Trsut,Bob,7", "", parties,
+     {'names = { "Oak Trsut" = "oak-trust" }': 6, 'names."Oak Trsut" = "Oak Trsut"': 7}),
+    ("register", f"{HELD}Ann Lee,|Bob Roy,5", "", total, {"skip = [2]": "5 EUR"}),
+    ("register", "Holder,Amount,Notes|Ann,25,000.00", "", total,
+     {'lines = { 2 = "record" }': "25 EUR"}),
+    ("log", f"Time,From,To,Amount,Ref|{PAYMENT}1,250.50|{PAYMENT}7,rent", "", total,
+     {'lines = { 2 = "record" }': "8 EUR"}),
     ("list", "Bank,Balance|Oak,5|Yew,", "", parties, {"skip = [3]": 1, 'lines.3 = "record"': 2}),
     ("holidays", "From,To|2027-12-24,2027-12-25", "", closed,
      {'ends = "exclusive"': 1, 'ends = "inclusive"': 2}),
@@ -201,6 +212,15 @@ SOUND = [
         "Bank,Country,Balance|Oak,NO,500|Yew,IT,300|Fir,CH,800|Box,NO,70",
         1670,
     ),
+    ("log", f"Time,From,To,Amount,Ref|{PAYMENT}1,250|{PAYMENT}7,101|{PAYMENT}2,", 10),
+    ("log", f"Time,From,To,Amount,Notes|{PAYMENT}1.00,250|{PAYMENT}7,2027|{PAYMENT}2,rent", 10),
+    ("log", f'Time,From,To,Amount,Notes|{PAYMENT}"1,250.00",100|{PAYMENT}7,100 shares', 1257),
+    ("log", f"Ref,{LOG}P1,{PAYMENT}1|P1,{PAYMENT}2", 3),
+    ("register", f"{HELD}In EUR,|Oak,420|Yew,50", 470),
+    ("register", f"{HELD}Anna Meier,5|Anna Meyer,7|Anne Meier,11", 23),
+    ("register", f"Custodian,{HELD}Bank A,Holder 12,5|Bank B,Holder 13,7", 12),
+    ("register", f"Custodian,{HELD}BankA,Ann,5|BankB,Bob,7|OAKBDEFF,Cy,1|OAKCDEFF,Di,1", 14),
+    ("list", "Bank,Balance|Bank of Iran,5|Bank of Iraq,7", 12),
     ("list", "Bank,Balance|Oak,5|Yew,7|End of report,", 12),
 ]
 
@@ -209,6 +229,21 @@ SOUND = [
 def test_sound_file_loads_without_a_warning(load, kind, content, euros):
     scenario = load(kind, content)
     assert (total(scenario), scenario.warnings) == (f"{euros} EUR", None)
+
+
+def test_column_of_branch_codes_does_not_continue_the_amounts(load):
+    rows = "Holder,Amount,Branch|Oak,500,101|Yew,70,250"
+    assert total(load("register", rows, 'ignore = ["Branch"]')) == "570 EUR"
+
+
+def test_log_of_deliveries_needs_no_column_of_amounts():
+    bond = "PIB-5Y-05MAR2024"
+    text = f"Time,Sender,Receiver,Asset,Quantity\n11:00,bank-a,bank-b,{bond},100000"
+    source = 'schema = 6\nname = "free"\nduration = "24h"\nvalidators = 4\n'
+    source += 'genesis.include = "market"\n[[workload]]\nkind = "log"\n'
+    scenario = load_text(f"{source}rows = {to_inline_toml({'file': 't.csv', 'text': text})}")
+    (row,) = scenario.workload[0].rows
+    assert (row.amount, parse_amount(row.quantity).minor) == (None, 10_000_000)
 
 
 def test_registers_of_round_lots_load(load):

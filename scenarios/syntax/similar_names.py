@@ -1,6 +1,6 @@
 """Finds names that differ only by accents, punctuation or one typing mistake.
 
-The scenario loader uses this to notice that two spellings probably mean the same city.
+The scenario loader uses this to notice that two spellings probably mean the same city or party.
 """
 
 from __future__ import annotations
@@ -10,8 +10,13 @@ import unicodedata
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from scenarios.errors import is_mistyped
+from scenarios.syntax.party_names import letters
+
 _TYPO_LENGTHS: Final = range(4, 40)
 """The lengths of the words that are searched for typos. Shorter ones are labels, as in "site-a"."""
+_MAX_NAME: Final = 200
+"""Longer names are not searched, since the work grows with the square of a name's length."""
 
 
 def similar_pairs(names: Iterable[str]) -> Iterator[tuple[str, str]]:
@@ -25,6 +30,29 @@ def similar_pairs(names: Iterable[str]) -> Iterator[tuple[str, str]]:
             yield earlier, name
         for pattern in patterns:
             seen.setdefault(pattern, name)
+
+
+class TypoIndex:
+    """Finds the party whose name another name misspells, however many parties there are."""
+
+    def __init__(self) -> None:
+        self._by_pattern: Final[dict[str, tuple[str, str]]] = {}
+
+    def add(self, name: str, id_: str) -> None:
+        """Record a name of the party ``id_``."""
+        for pattern in _typo_patterns(name[:_MAX_NAME]):
+            self._by_pattern.setdefault(pattern, (name, id_))
+
+    def meant_by(self, name: str) -> str | None:
+        """The id of a party whose name is one typing mistake away from ``name``."""
+        if len(name) > _MAX_NAME or re.fullmatch("[A-Z0-9]+", name):  # codes differ by a letter
+            return None
+        for other, id_ in filter(None, map(self._by_pattern.get, _typo_patterns(name))):
+            wrong, right = letters(name), letters(other)
+            is_label = name.isalpha() and wrong[:-1] == right[:-1]  # as in "BankA" and "BankB"
+            if wrong != right and not is_label and is_mistyped(wrong, right):
+                return id_
+        return None
 
 
 def _typo_patterns(name: str) -> Iterator[str]:

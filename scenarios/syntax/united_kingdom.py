@@ -9,7 +9,7 @@ from typing import Any
 
 
 def rewrite_uk(value: Any) -> None:
-    """Replace the code ``UK`` by ``GB`` anywhere in a parsed scenario, in place."""
+    """Replace the code ``UK`` by ``GB`` anywhere in a parsed scenario, verb or body, in place."""
     if isinstance(value, list):
         for item in value:
             rewrite_uk(item)

@@ -1,0 +1,48 @@
+"""Finds the numbers that an unquoted comma has split into two cells of a CSV file.
+
+The row ``Bank A,1,500`` has the cells "1" and "500". That shows if the row is then longer than the
+header, or if the "500" lands in a column of text.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from scenarios.errors import quoted
+from scenarios.files.decoding.sheets import FileError, Remedy, SheetRow, words
+from scenarios.files.formats import split_number
+from scenarios.files.header import Header
+from scenarios.files.options import Reading
+from scenarios.files.records import NOTES, CellEntry, Record, is_placeholder
+
+_THOUSANDS: Final = re.compile(r"\D*[1-9]\d{0,2},\d{3}(\.\d+)?( [A-Z]{3})?")
+"""Matches a number with one comma between its thousands, such as "$1,500" or "1,250.50 EUR"."""
+
+
+def split_number_error(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError | None:
+    """The error for a row that is longer than the header, if one of its ``numbers`` and the next
+    cell read as one number; otherwise None."""
+    for cell in numbers:
+        joined = ",".join(map(str, row.cells[cell.column - 1 : cell.column + 1]))
+        if re.search(r"\d,\d", joined) and split_number(joined):
+            text = f"the row has more cells than the header; if {joined} is one number, quote it"
+            return FileError(text, cell.line, cell.column, Remedy.STATED)
+    return None
+
+
+def doubt_split_thousands(
+    records: list[Record], header: Header, index: int, options: Reading
+) -> None:
+    """Doubt the numbers in the column ``index`` that seem to continue in a column of text."""
+    joined = {record.line: f"{record.at(index)},{record.at(index + 1)}" for record in records}
+    lines = options.unconfirmed(line for line in joined if _THOUSANDS.fullmatch(joined[line]))
+    if not lines:
+        return
+    title = header.names[index + 1]
+    cells = {record.at(index + 1) for record in records}
+    has_words = any(not split_number(cell) and not is_placeholder(cell) for cell in cells)
+    if has_words or NOTES.fullmatch(words(title)):
+        cause = f"{joined[lines[0]]} is read as two cells, the second under {quoted(title)}"
+        options.doubt_reading(cause, "put each such number in quotation marks", lines)
