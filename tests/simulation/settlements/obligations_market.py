@@ -7,6 +7,7 @@ from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
 MARKET = """
+schema = 1
 name = "market"
 duration = "30s"
 validators = 4

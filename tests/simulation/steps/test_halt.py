@@ -32,7 +32,9 @@ def test_each_authority_finds_a_second_one_to_sign(sender, code):
 
 
 def test_the_kit_upgrades_once_and_its_saved_run_repeats():
-    net = started(market())
+    document = market()
+    document["genesis"]["rules_version"] = 9
+    net = started(document)
     with pytest.raises(WrongUse, match="unknown series"):
         net.party("cb").halt("USD")
     assert net.party("cb").halt("BOND").ok
