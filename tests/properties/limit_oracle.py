@@ -32,6 +32,7 @@ class Oracle:
         [bond] = genesis["series"]
         self.errors: list[str] = []
         self.seen = Counter()
+        self.may_withhold = genesis.get("rules_version", 12) >= 12
         self.parties = {party["id"]: party for party in genesis["parties"]}
         self.owners = {f"{id_}/cash": id_ for id_ in self.parties}
         self.limits = {name: _limit(value) for name, value in bond["rules"].items()}
@@ -146,6 +147,8 @@ class Oracle:
             self._error(f"{row['type']} is refused with {code}, and deserves {sorted(deserved)}")
         if leg["amount"]["amount"] > self._holdings()[self.owners[leg["source"]]]:
             return  # The seller lacks the bonds, so no smaller amount is promised to succeed.
+        if self.may_withhold and "would have fitted" not in row["detail"]:
+            return
         fitting = 0
         for amount in range(self.unit, leg["amount"]["amount"], self.unit):
             if not self._forbidding(leg | {"amount": {"amount": amount}}, is_forced=is_forced):

@@ -99,7 +99,7 @@ class ShownEntry(msgspec.Struct, frozen=True, kw_only=True):
     """The receipt's code. OK means that the ledger accepted it, and not that it was paid."""
     reason: str = ""
     """Why it has this outcome, in words. At a limit on holders, it gives the limit and the amount
-    that would have fitted."""
+    that would have fitted, if the sender may know that."""
     hash: str | None = None
     """The request's hash; an action of the ledger has none."""
     height: int | None = None

@@ -144,6 +144,8 @@ def _holder_limit_text(detail: str, subjects: Subjects) -> str:
         return ""
     fields = refusal.fields
     limit = _HOLDER_LIMITS[refusal.template].format_map(asdict(fields))
+    if refusal.is_private:
+        return f"{fields.asset}: {limit}"
     # ``fields.amount`` is the most that the limit allows. Show it exactly, as rounding might exceed
     # it.
     unit = subjects.units.series.get(fields.asset, "")

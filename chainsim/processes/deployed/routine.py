@@ -88,7 +88,7 @@ def due_on(ledger: Ledger, until: datetime.date, party: str | None = None) -> Du
 
 def with_amounts_owed(ledger: Ledger, due: Due, party: str | None = None) -> Due:
     """Adds to each coupon and redemption the amount owed and the issuer's shortfall of cash. With
-    ``party``, this is done only where that party is the issuer or may send the step."""
+    ``party``, this is done only where that party may read the issuer's account."""
     # ``left`` is the cash of each (account, currency) that remains after the earlier steps.
     steps, left = list(due.steps), dict[tuple[str, str], int]()
     ctx = ledger.reader()
@@ -98,7 +98,7 @@ def with_amounts_owed(ledger: Ledger, due: Due, party: str | None = None) -> Due
         fields: dict[str, Any] = dict(step.fields)
         series = ctx.existing((kinds.SERIES, fields["series"]))
         issuer = ctx.existing((kinds.ACCOUNT, series.issuer_account))
-        if party in (None, issuer.owner, *step.senders):
+        if party in (None, issuer.owner, issuer.custodian):
             cash = issuer.id, series.currency
             owed = amount_owed(ledger, series, fields.get("number"))
             free = left.get(cash, ledger.balance(*cash))

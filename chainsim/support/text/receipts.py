@@ -51,7 +51,7 @@ def readable(
         case Referenced(detail=first) if first:
             # The transaction was sent twice, and this detail ends with that of the first attempt.
             return detail.removesuffix(first) + readable(first, units, subject, type_name, body)
-        case details.Detail(template, fields) if template.has_amount:
+        case details.Detail(template, fields, is_private=False) if template.has_amount:
             asset = fields.asset or subject
             if not units.knows(asset):
                 return f"{detail} (in minor units)"

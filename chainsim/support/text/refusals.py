@@ -76,7 +76,7 @@ AT_LIMIT: Final = {
 """The phrases for the limits that share their code with other refusals."""
 HOLDERS: Final = "holders"
 """The result of ``limit_in`` for any limit on who may hold a security, and how much. The detail of
-such a refusal needs no phrase: it states the limit and the amount that would fit."""
+such a refusal needs no phrase: it states the limit."""
 
 
 def limit_in(detail: str) -> str:

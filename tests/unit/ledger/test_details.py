@@ -58,10 +58,18 @@ def test_receipt_detail_templates_produce_the_same_text_as_earlier_releases() ->
 
 @pytest.mark.parametrize("template", details.TEMPLATES, ids=lambda it: it.wording)
 def test_text_is_parsed_into_its_own_template_and_fields(template: details.Template) -> None:
-    found, fields = details.parse(template.text(**VALUES))
+    found, fields, _ = details.parse(template.text(**VALUES))
     stated = {name: it for name, it in VALUES.items() if f"{{{name}}}" in template.wording}
     assert found is template
     assert stated.items() <= asdict(fields).items()
+
+
+@pytest.mark.parametrize("template", [it for it in details.TEMPLATES if it.private])
+def test_text_without_its_amount_is_parsed_as_the_same_kind_of_refusal(template) -> None:
+    stored = template.private.format(**VALUES)
+    found = details.parse(stored)
+    assert (found.template, found.is_private) == (template, True)
+    assert readable(stored, Units(), "PHP") == stored
 
 
 @pytest.mark.parametrize(

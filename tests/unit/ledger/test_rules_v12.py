@@ -10,7 +10,10 @@ import pytest
 from msgspec.structs import replace
 
 from nodes.ledger.transactions import body_of
-from tests.unit.ledger.support import AUCTION_DAY, GENESIS, PIB, Desk
+from nodes.ledger.values import details
+from tests.unit.ledger.samples import dvp_body
+from tests.unit.ledger.support import AUCTION_DAY, GENESIS, MILLION, PIB, Desk
+from tests.unit.ledger.test_rules_v10 import desk_with, leg, propose, transfer
 from tests.unit.ledger.vault import attested, bar, mint, minted, redeem, report
 
 RULES_11 = replace(GENESIS, rules_version=11)
@@ -73,3 +76,66 @@ CLAIM = {"subject": "exchange-a", "amount": 1}
 def test_transaction_that_nothing_could_use_is_refused(sender, type_name, fields) -> None:
     assert attested().do(sender, type_name, **fields).code == "E_TERMS"
     assert attested(Desk(RULES_11)).do(sender, type_name, **fields).code == "OK"
+
+
+def shortfall(desk: Desk, seller: str) -> details.Detail:
+    """The refusal that ``seller`` gets when Ann lacks the cash for their trade."""
+    legs = {"delivery": leg(seller, "ann", 10), "payment": leg("ann", seller, 901, "PKR")}
+    assert desk.send("ann", dvp_body(id="t", counterparty=seller, **legs)).code == "OK"
+    return details.parse(desk.do(seller, "DVP_ACCEPT", id="t").detail)
+
+
+@pytest.mark.parametrize(
+    ("version", "seller", "is_told"),
+    [(12, "dealer-1", False), (12, "exchange-a", True), (11, "dealer-1", True)],
+    ids=["stranger", "custodian", "earlier rules"],
+)
+def test_refusal_states_a_balance_only_to_one_who_may_read_it(version, seller, is_told) -> None:
+    fields = details.Fields(amount=900 * MILLION if is_told else 0, asset="PKR", name="ann/main")
+    assert shortfall(desk_with(version), seller) == (details.ONLY_FREE, fields, not is_told)
+
+
+def test_validator_is_told_any_balance() -> None:
+    genesis = desk_with(12).ledger.genesis
+    first, *others = genesis.validators
+    desk = Desk(replace(genesis, validators=(replace(first, id="dealer-1"), *others)))
+    desk.open_day()
+    assert shortfall(desk, "dealer-1").fields.amount == 900 * MILLION
+
+
+@pytest.mark.parametrize("version", [11, 12])
+@pytest.mark.parametrize(
+    ("rules", "template"),
+    [
+        ({"max_balance": 10 * MILLION}, details.WOULD_HOLD),
+        ({"max_share_e4": 50_000}, details.SHARE),
+        ({"max_abroad_e4": 50_000}, details.ABROAD),
+    ],
+)
+def test_limit_gives_no_holding_of_the_buyer_away(version, rules, template) -> None:
+    # The exchange keeps only one of Ann's two accounts.
+    found = details.parse(transfer(desk_with(version, **rules), "exchange-a", "ann", 20).detail)
+    assert (found.template, found.is_private) == (template, version == 12)
+
+
+@pytest.mark.parametrize(
+    ("rules", "template"),
+    [
+        ({"hold_days": 5}, details.LOCKED),
+        ({"window_limit": 25 * MILLION, "window_days": 5}, details.OVER_WINDOW),
+    ],
+)
+def test_limit_on_a_seller_states_its_figure_only_to_that_seller(rules, template) -> None:
+    desk = desk_with(12, **rules)
+    for bank in ("dealer-1", "exchange-a"):
+        assert transfer(desk, bank, "bob", 20).code == "OK"
+    propose(desk, "t", "bob", "ann", 30)
+    refused = transfer(desk, "bob", "ann", 30), desk.do("ann", "DVP_ACCEPT", id="t")
+    found = [details.parse(receipt.detail) for receipt in refused]
+    assert [(it.template, it.is_private) for it in found] == [(template, False), (template, True)]
+
+
+def test_order_beyond_a_balance_does_not_state_the_rest() -> None:
+    moved = leg("ann", "bob", 901, "PKR")
+    refused = desk_with(12).do("pvara", "FORCED_TRANSFER", "sbp", order="court", **moved)
+    assert refused.detail == "ann/main has too little PKR"

@@ -140,13 +140,13 @@ def test_missed_exchange_rate_is_not_overdue_on_the_weekend() -> None:
     assert steps_due(desk.ledger, COUPON_DAY + timedelta(1)) == []
 
 
-def test_cost_of_a_partly_paid_coupon_is_the_rest_and_is_hidden_from_holders() -> None:
+def test_cost_of_a_partly_paid_coupon_is_the_rest_and_is_hidden_from_others() -> None:
     desk = Desk(UNFUNDED)
     run_routine(desk, COUPON_DAY)
     desk.ok("sbp", "CASH_MINT", account="mof/proceeds", amount=money(7 * MILLION))
     desk.ok("sbp", "COUPON_PAY", series=PIB.id, number=2, limit=1)
     due, rest = routine.due_on(desk.ledger, COUPON_DAY), desk.ledger.balance("mof/proceeds", "PKR")
-    for party, costs in (("mof", [(rest, 0)]), ("ali", [])):
+    for party, costs in (("mof", [(rest, 0)]), ("ali", []), ("sbp", [])):
         steps = routine.with_amounts_owed(desk.ledger, due, party).steps
         assert [(it.cost.amount, it.cost.shortfall) for it in steps if it.cost] == costs
 

@@ -126,6 +126,8 @@ class Overtakes:
         needs = [Need(leg.source, leg.amount.asset, leg.amount.amount) for leg in legs]
         for need in filter(None, (plan.need, *needs)):
             if (need.account, need.asset) == (refusal.fields.name, refusal.fields.asset):
+                # If the refusal leaves the balance out, all counts as lacking. So a move is blamed
+                # only if it certainly made the difference.
                 return need._replace(amount=need.amount - refusal.fields.amount)
         return None
 
