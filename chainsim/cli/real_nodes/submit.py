@@ -325,7 +325,8 @@ def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) ->
         party = Folder(folder)
         balance = reading.once(party, lambda client: reading.balance(client, account, timeout_us))
     if as_json:
-        output.write_json({**msgspec.to_builtins(balance), "exit_code": 0})
+        answer = msgspec.structs.replace(balance, first_assets=())
+        output.write_json({**msgspec.to_builtins(answer), "exit_code": 0})
         return ExitCode.OK
     output.write(
         f"{balance.account} at height {balance.height}:{'' if balance.holdings else ' empty'}\n"

@@ -45,11 +45,16 @@ class Balance(msgspec.Struct, GivesHints, frozen=True, omit_defaults=True):
     holdings: tuple[Holding, ...]
     assets: tuple[str, ...] = ()
     """All assets of the ledger, or empty if they are unknown, as in a deployment."""
+    first_assets: tuple[str, ...] = ()
+    """In a deployment, the assets of the genesis. Later series are known only to validators."""
 
     def free(self, asset: str) -> int:
-        """The minor units of ``asset`` that are neither reserved nor frozen."""
-        if self.assets and asset not in self.assets:
-            raise ValueError(f'unknown asset "{asset}"{did_you_mean(asset, self.assets)}')
+        """The minor units of ``asset`` that are neither reserved nor frozen. Raises ``ValueError``
+        for an asset that the ledger lacks, or that differs from a known one only in case."""
+        known = [*self.assets, *self.first_assets, *(holding.asset for holding in self.holdings)]
+        alike = [name for name in known if name.casefold() == asset.casefold()]
+        if asset not in known and (self.assets or alike):
+            raise ValueError(f'unknown asset "{asset}"{did_you_mean(asset, alike or known)}')
         return sum(holding.free for holding in self.holdings if holding.asset == asset)
 
 
@@ -90,7 +95,8 @@ async def balance(client: OperatorClient, account: str, timeout_us: int) -> Bala
             f"at height {answer.height} there is no account {account} that {folder.id} may read: "
             f"name one that it owns or keeps for a client, like {folder.id}/cash"
         )
-    return Balance(account, answer.height, answer.holdings)
+    assets = (*genesis.currencies, *(series.id for series in genesis.series))
+    return Balance(account, answer.height, answer.holdings, first_assets=assets)
 
 
 async def receipt(

@@ -29,6 +29,9 @@ async def test_a_party_pays_once_for_each_reference_and_reads_balance_and_receip
         assert party.receipt("second").receipt.ok
         assert party.pay("1 PKR", to="dealer-d", reference="first").repeated
         assert party.balance().free("PKR") == before - 200
+        assert party.balance().free("LATER") == 0
+        with pytest.raises(ValueError, match=r'unknown asset "pkr".*PKR'):
+            party.balance().free("pkr")
         for deployed in (party, chainsim.AsyncParty(network.root / "dealer-a")):
             with pytest.raises(chainsim.Refused, match="works only in simulation"):
                 deployed.statement(after=None)
