@@ -16,6 +16,7 @@ import datetime
 import json
 import re
 import tomllib
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from decimal import Decimal
@@ -201,7 +202,7 @@ def _decode_items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
         if not part.strip():
             continue
         try:
-            value = json.loads(part, parse_float=Decimal)
+            value = _read_json(part, str(path) if is_array else f"{path}, line {number}")
         except (ValueError, RecursionError) as error:
             line = number + getattr(error, "lineno", 1) - 1
             expected = "one JSON object per line, or one array"
@@ -212,12 +213,24 @@ def _decode_items(path: Path, text: str) -> Iterator[tuple[str, Any]]:
             yield f"{path}, line {number}", value
 
 
+def _read_json(text: str, place: str) -> Any:
+    """Parses JSON. Raises ``Unusable`` for a repeated key, where ``json`` keeps the last."""
+
+    def table(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+        for key, count in Counter(key for key, _ in pairs).items():
+            if count > 1:
+                raise Unusable(f'{place}: "{key}" is given more than once; keep one')
+        return dict(pairs)
+
+    return json.loads(text, parse_float=Decimal, object_pairs_hook=table)
+
+
 def _parse_body(body: str) -> Any:
     """Parses a body as JSON, or else as an inline TOML table. The outer braces are optional."""
     body = body.strip()
     table = body if body.startswith("{") else f"{{{body}}}"
     with suppress(ValueError, RecursionError):
-        return json.loads(table, parse_float=Decimal)
+        return _read_json(table, "--body")
     try:
         return tomllib.loads(f"body = {table}", parse_float=Decimal)["body"]
     except (ValueError, RecursionError):

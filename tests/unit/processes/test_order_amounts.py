@@ -194,3 +194,67 @@ async def test_call_that_an_earlier_release_left_pending_can_be_repeated(
 def test_country_uk_is_gb(read):
     body = f'id = "c", role = "bank", public_key = "{"ab" * 32}", country = "UK"'
     assert read("PARTY_REGISTER", body).country == "GB"
+
+
+MINT = 'series = "GOLD", account = "a/cash", %s'
+ATTEST = 'series = "GOLD", bars = [{ serial = "1", %s }]'
+
+
+@pytest.mark.parametrize("read", [in_file, submitted])
+@pytest.mark.parametrize(
+    ("type_name", "body", "remedy"),
+    [
+        ("COMMODITY_MINT", MINT % "amount = 100", '"0.100 GOLD" for that, or "100.000 GOLD"'),
+        ("VAULT_REPORT", 'series = "GOLD", amount = 1000', '"1.000 GOLD" for that'),
+        ("VAULT_ATTEST", ATTEST % "fine_units = 1000", r"bars\[0\].fine_units: a bare number"),
+        ("AUCTION_OPEN", 'id = "x", series = "BOND", target = 100', '"1.00 EUR BOND" for that'),
+        ("BID", BID.replace('"1000 EUR BOND"', "100") % 98, "amount_minor = 100 for that"),
+        ("COMMODITY_MINT", MINT % 'amount = "1 oz", amount_minor = 5', "but not both"),
+        ("COMMODITY_MINT", MINT % 'amount_minor = "1 oz"', "expected a whole number"),
+    ],
+)
+def test_number_without_a_unit_is_refused(read, type_name, body, remedy):
+    with pytest.raises((ScenarioErrors, Unusable), match=remedy):
+        read(type_name, body)
+
+
+@pytest.mark.parametrize("read", [in_file, submitted])
+def test_number_is_read_if_its_field_names_minor_units_or_it_is_zero(read):
+    assert read("VAULT_ATTEST", ATTEST % "fine_units_minor = 7").bars[0].fine_units == 7
+    assert read("VAULT_REPORT", 'series = "GOLD", amount = 0, redeemed = 0').amount == 0
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        scripted("VAULT_ATTEST", ATTEST % "fine_units = 7"),
+        market(
+            'workload = [{ kind = "days" }, '
+            '{ kind = "commodity", series = "GOLD", price = 9, account = "a/cash", mint = 7 }]'
+        ).replace("parties = [", 'parties = [{ id = "vault", role = "vault" },'),
+    ],
+    ids=["transaction", "workload"],
+)
+def test_bare_number_of_an_older_or_stored_file_loads_and_is_saved_so_that_it_loads(text):
+    with pytest.raises(ScenarioErrors, match=r'"0\.007 GOLD" for that'):
+        load_text(text)
+    for scenario in load_text(text, stored=True), load_text(text.replace("= 6", "= 5", 1)):
+        assert load_text(resolved_toml(scenario)) == scenario
+
+
+def test_verb_converts_ounces_to_the_unit_of_its_series():
+    text = market('steps = [{ issue = "1 oz GOLD", to = "a" }]')
+    text = text.replace('metal = "gold"', 'metal = "gold", unit = "g", price = "80 EUR"')
+    text = text.replace("parties = [", 'parties = [{ id = "vault", role = "vault" },')
+    (step,) = (step for step in plan_of(load_text(text)) if step.type == "COMMODITY_MINT")
+    assert decode(step.operation).body.amount == 31_103
+
+
+def test_json_with_a_repeated_key_is_refused(tmp_path):
+    body = '{"source": "a/cash", "target": "b/cash", "amount": "1 EUR", "amount": "9 EUR"}'
+    with pytest.raises(Unusable, match='--body: "amount" is given more than once'):
+        submitted("TRANSFER", body)
+    file = tmp_path / "payments.jsonl"
+    file.write_text(f'{{"reference": "r", "type": "TRANSFER", "body": {body}}}')
+    with pytest.raises(Unusable, match='line 1: "amount"'):
+        read_orders(ChainNow(cheap_genesis(load_text(market())), 0), file)

@@ -45,6 +45,7 @@ consensus.signatures = "fast"
 
 [genesis]
 include = "none"
+rules_version = 11 # the last under which every refusal says how much would have fitted
 currencies = ["USD"]
 parties = [
   { id = "mof", role = "ministry", country = "KZ", balance = ["9000 USD"] },
@@ -105,16 +106,16 @@ def offer(type_: str, **orders: int) -> list[dict]:
 def auction(**bids: int) -> list[dict]:
     """An auction in which all bids win."""
     total = 100 * sum(bids.values())
-    terms = {"id": "a", "series": "NOTE", "target": total, "settlement_days": 0}
+    terms = {"id": "a", "series": "NOTE", "target_minor": total, "settlement_days": 0}
     steps, won = [day(1), sent("cb", "AUCTION_OPEN", **terms)], []
     for party, face in bids.items():
-        bid = {"reference": 1, "amount": 100 * face}
+        bid = {"reference": 1, "amount_minor": 100 * face}
         accounts = dict.fromkeys(("cash_account", "securities_account"), f"{party}/cash")
         steps.append(sent(party, "BID", auction="a", price=100, **bid, **accounts))
         won.append(bid | {"dealer": party})
     return [
         *steps,
-        sent("cb", "AUCTION_CLOSE", auction="a", cutoff=100, amount=total),
+        sent("cb", "AUCTION_CLOSE", auction="a", cutoff=100, amount_minor=total),
         sent("cb", "AUCTION_ALLOT", auction="a", allotments=won),
         sent("cb", "AUCTION_SETTLE", auction="a"),
     ]
@@ -184,6 +185,16 @@ def test_a_refusal_gives_the_limit_and_the_amount_that_would_have_fitted(run):
         "50.00 USD of NOTE for elm was refused at 3 Mar 00:00:02, when max_abroad was 30 %"
     ]
     assert "above_limits" not in json.loads((run.folder / "summary.json").read_text())["highlights"]
+
+
+def test_a_refusal_that_keeps_holdings_private_is_still_told_with_its_limit():
+    scenario = market({"max_abroad": "30%"}, day(1), transfer("ash", "elm", 200, "E_ABROAD"))
+    run = chainsim.run(scenario, {"genesis.rules_version": 12})
+    [refused] = run.chain.find("refused").transactions
+    assert refused.reason == "at most 30 % of NOTE may be held abroad"
+    text = frame(run.scenario)
+    assert "ash, NOTE: max 30 % abroad" in text
+    assert "fits" not in text
 
 
 @pytest.mark.parametrize("sale", [offer("SUBSCRIBE", elm=200), auction(elm=200)])
