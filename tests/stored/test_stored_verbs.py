@@ -10,6 +10,7 @@ import pytest
 import chainsim as api
 from chainsim.trace.recorder import read_trace
 from chainsim.trace.records import AccessChanged, LaneEnded
+from nodes.ledger.versions import LATEST_RULES
 from tests.stored.releases import STORED
 from tests.stored.runs import (
     ADVISED,
@@ -62,7 +63,9 @@ def test_released_governance_and_trades_end_with_their_recorded_balances(
     tmp_path: Path, file: str, name: str
 ) -> None:
     repeated = api.run(LATER_SAMPLES / file, out=tmp_path)
-    assert (repeated.exit_code, repeated.summary.rules_version) == (0, 9)
+    # Only a run folder's copy keeps the rules that it ran with.
+    version = 9 if file.endswith("/scenario.toml") else LATEST_RULES
+    assert (repeated.exit_code, repeated.summary.rules_version) == (0, version)
     assert holdings(repeated) == holdings(api.open_run(RUNS[name]))
 
 

@@ -17,6 +17,9 @@ from tests.unit.forbidden_phrases import GAP, can_write, forbidden_in, texts_in,
 
 EXCEPTIONS = {
     ("test_commands.py", "under 1/h"): "the slash of a rate is a parameter",
+    ("test_compare.py", "final rate"): "a label is its figure's name with spaces",
+    ("test_short_summaries.py", "were on time"): "the last words are a parameter",
+    ("test_summary_claims.py", "were on time"): "the last words are a parameter",
     ("test_first_screen.py", "(a transfer), because"): "two functions write its halves",
     ("test_brief_timeline.py", "receive Ask"): "Ask is the name of a message's class",
     ("test_named_causes.py", "more cause"): "the noun of the folded rows is a parameter",

@@ -19,14 +19,17 @@ from scenarios.schema import Scenario
 from scenarios.workload.base import Context, Definition
 from scenarios.workload.script import Script
 
-_TYPES: Final = ("PRICE_FIX", "FX_FIX", "CLAIM_ADD")
+_SUBJECT_FIELDS: Final = frozenset({"metal", "currency", "topic"})
+"""A script without any of these fields names no subject, and so needn't be planned here."""
 
 
 def subject_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report the steps of an otherwise valid scenario that name no commodity, currency or series
     of it. A step that expects a refusal may do so."""
     for index, script in enumerate(scenario.workload):
-        if not (isinstance(script, Script) and any(step.tx in _TYPES for step in script.steps)):
+        if not isinstance(script, Script):
+            continue
+        if all(_SUBJECT_FIELDS.isdisjoint(step.body) for step in script.steps):
             continue
         keys = cheap_keys(scenario)
         context = context_of(scenario, make_genesis(scenario, keys), keys, index)

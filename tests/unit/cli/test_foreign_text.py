@@ -16,6 +16,7 @@ from tests.unit.cli.conftest import Chainsim
 TITLE = "\x1b[31mred\x1b]0;title\x07 \u202eabc\x9b2J [/x] [bold]:smile: </script><b>&"
 SHOWN = "[31mred]0;title abc2J [/x] [bold]:smile: </script><b>&"
 SCENARIO = """
+schema = 1
 name = "foreign"
 title = "\\u001b[31mred\\u001b]0;title\\u0007 \\u202eabc\\u009b2J [/x] [bold]:smile: </script><b>&"
 duration = "10s"

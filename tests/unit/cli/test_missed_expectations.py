@@ -185,7 +185,7 @@ def test_an_account_that_a_move_never_opened_meets_no_balance(account, amount, c
 
 
 @pytest.mark.parametrize(
-    ("amount", "expected"), [(15, (0, "good")), (0, (0, "warning")), (1, (1, "bad"))]
+    ("amount", "expected"), [(15, (0, "good")), (0, (1, "bad")), (1, (1, "bad"))]
 )
 def test_a_name_covers_what_two_moves_have_left_behind(amount, expected):
     body = '{ account = "ann/cash", amount = "15 USD", order = "writ" }'

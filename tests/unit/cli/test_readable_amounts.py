@@ -27,6 +27,7 @@ RAW = re.compile(r"(?<![\w.,/#-])(?:\d{5,}(?![\w-])|\d{4}\.\d+|\d{4} [A-Z]{3})")
 """Matches a long number without separators, but no part of a name, a date or a digest."""
 
 MARKET = """
+schema = 1
 name = "yen"
 duration = "5s"
 validators = 4
@@ -113,7 +114,7 @@ def test_json_keeps_the_notation_of_scenario_files(chainsim, market) -> None:
     assert lines["metric transactions_offered"]["wanted"] == "<= 20000"
     rows = json.loads(chainsim("compare", *[summary["run_dir"]] * 2, "--json").stdout)["rows"]
     values = {it["name"]: it["values"][0] for it in rows}
-    assert values["expect.balance[1].amount"] == "26000000 B"
+    assert values["expect.balance[1].amount"] == "26000.000 KWD B"
     assert values["balance a/bonds"] == "FAILS: 26000000 B, got 25000000 B"
     assert list(rows[0]) == ["section", "name", "values", "change", "equal"]
 

@@ -23,6 +23,7 @@ from scenarios.support.keys import Keys
 from scenarios.workload.script import Script, step_of
 
 MARKET = """
+schema = 1
 name = "tokens"
 duration = "35s"
 validators = 4
@@ -110,6 +111,7 @@ def errors(text: str, *settings: str, folder: Path | None = None) -> list[str]:
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:coupons and redemptions go to")
 @pytest.mark.parametrize(
     ("places", "coupon", "zeros"), [(2, "1.63", "00"), (6, "1.625000", "000000")]
 )

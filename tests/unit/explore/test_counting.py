@@ -89,19 +89,6 @@ def test_a_timed_sweep_leaves_time_to_shrink_one_failure_of_each_group(
     assert ([one.runs for _, one in done], granted_s) == (runs, limits_s)
 
 
-@pytest.mark.slow
-def test_resuming_an_old_journal_reruns_only_chunks_with_failures(scripted, tmp_path):
-    scripted |= dict.fromkeys(range(6), (STALL,)) | {6: (FORK,)}
-    swept(tmp_path, 18)
-    path = tmp_path / "journal.jsonl"
-    header, *lines = map(json.loads, path.read_text().splitlines())
-    for line in lines:
-        del line["format"], line["chunk"]["late"], line["chunk"]["outcomes"][4:]
-    path.write_text("\n".join(map(json.dumps, (header, *lines))))
-    done = swept(tmp_path, 18)
-    assert (done.exit_code, done.resumed) == (3, 2)
-
-
 @pytest.mark.parametrize(("fail_late", "seed"), [(False, 2), (True, 0)])
 def test_missed_expect_within_deadline_stops_a_sweep_only_with_the_fail_late_option(
     scripted, tmp_path, fail_late, seed

@@ -104,7 +104,7 @@ def test_sweep_lists_the_transactions_and_fields_that_it_never_saw(chainsim):
 @pytest.mark.slow
 def test_bug_that_ignores_payment_references_shrinks_to_a_scenario_that_run_reproduces(chainsim):
     with swapped((references, "check", lambda *_: None)):
-        code, found = explore(chainsim, "explore-money", "--strategy=ledger", "--seeds=20")
+        code, found = explore(chainsim, "explore-money", "--strategy=ledger", "--seeds=1:21")
         [group] = found["groups"]
         assert (code, group["ledger_only"], group["repeat"]) == (3, True, "")
         [script] = load(group["shrunk"]).workload

@@ -34,7 +34,7 @@ BASE = load("explore-money")
 def test_guard_that_a_settlement_has_lost_is_found_and_saved_as_a_script(feature, module, guard):
     base = replace(BASE, workload=(replace(BASE.workload[0], features=(feature,)),))
     with swapped((module, guard, lambda *_: None)):
-        failure = next(it for seed in range(20) if (it := run_obstructed(base, seed)).found)
+        failure = next(it for seed in range(30) if (it := run_obstructed(base, seed)).found)
         saved = load_text(failure.scenario)
         assert run_on_ledger(saved).found == failure.found
     assert failure.found[0].kind == "money"

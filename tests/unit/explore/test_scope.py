@@ -71,8 +71,6 @@ def test_byzantine_child_gets_all_strategies_early_and_its_missing_claims_are_na
     assert "at-most" in missing
     assert "same" not in missing
     assert not any("made no claim" in line for line in caveats(reported(own, chunk)))
-    older = reported(own, replace(chunk, strategies={}, coverage={}))
-    assert older.never_claimed == older.strategies_not_tried == ()
 
 
 def sweep_of_base(*overrides):

@@ -27,7 +27,6 @@ pytestmark = pytest.mark.slow
             "repeater: 58 original requests executed and no duplicate, 0 refused |",
             "babbler: 0 original",
         ),
-        ("explore-money", "(a coupon of SUKUK, due from mof)", "at first refused"),
         (
             "cascading-primary-crashes",
             "1 view change (3 attempted)",
@@ -39,6 +38,13 @@ def test_a_shipped_story_gives_the_context_of_its_facts(shipped_run, name, wante
     story = told(shipped_run(name))
     assert wanted in story
     assert unwanted not in story
+
+
+def test_a_late_coupon_names_its_payer():
+    scenario = load("explore-money", ["genesis.rules_version=4"])
+    story = told(summarise(scenario, build(scenario).run(), 0))
+    assert "(a coupon of SUKUK, due from mof)" in story
+    assert "at first" not in story
 
 
 @pytest.mark.parametrize(

@@ -165,6 +165,7 @@ def test_each_bid_has_its_own_line_and_a_partly_filled_one_shows_what_it_got():
     assert "98: it was allotted 500.00 KZT of B" in " ".join(repr(chain.find("bids")).split())
 
 
+@pytest.mark.filterwarnings("ignore:the opening balances of RULED")
 @pytest.mark.parametrize("seed", sized([3, 13], range(50)))
 def test_deals_of_a_generated_market_with_faults_agree_with_balances_and_settlements(seed):
     halves = [["v0", "v1"], ["v2", "v3"]]

@@ -188,12 +188,11 @@ def test_a_second_after_the_close_decides_no_verdict(tmp_path):
     assert (remedy.setting.judgement.verdict, remedy.setting.outages) == ("no-difference", 10)
 
 
-@pytest.mark.filterwarnings("ignore:a fault selects a city")
 def test_the_page_states_the_assumed_sites_and_one_lateness(tmp_path):
     market = MARKET.replace(', city = "east"', "")
     test = chainsim.stress(market, [RATE], out=tmp_path, targets=["city:north"], for_="175m")
     page = test.page.read_text("utf-8")
-    assert "assumed sites: 2 in North, 1 in South and 1 in Islamabad by default" in page
+    assert "assumed sites: 2 in North, 1 in South and 1 in Islamabad" in page
     assert re.findall("([0-9 h]+) min late", page.replace(">", " "))[:2] == [" 1 h 55", " 2 h 25"]
 
 
