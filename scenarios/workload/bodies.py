@@ -55,8 +55,6 @@ CODES: Final = tuple(
 
 _E4: Final = "_e4"
 _US: Final = "_us"
-MINOR: Final = "_minor"
-"""The suffix with which a user gives an amount as a number of minor units (``bare_amounts``)."""
 KEY_OWNERS: Final = {"PARTY_REGISTER": "id", "KEY_RECOVER": "party"}
 """For transactions that may omit ``public_key``: the field naming the party whose key is used."""
 
@@ -185,39 +183,6 @@ def convert_amounts(
             raise UnitError(f"{key}: {error}, got {quoted(value)}") from None
 
     return convert_fields(BODIES[type_name], fields, converted, "body")
-
-
-def bare_amount_fields(
-    type_name: str, fields: dict[str, Any], path: str
-) -> Iterator[tuple[str, dict[str, Any], str]]:
-    """Yield (path of a table, that table, field's name) for each amount that the ledger holds
-    without its asset, at any depth of a body, whether or not the table has that field."""
-
-    def within(
-        type_: inspect.Type, value: Any, place: str
-    ) -> Iterator[tuple[str, dict[str, Any], str]]:
-        core = _bare_type(type_)
-        if isinstance(core, inspect.VarTupleType) and isinstance(value, list):
-            for index, item in enumerate(value):
-                yield from within(core.item_type, item, f"{place}[{index}]")
-        if (
-            isinstance(core, inspect.StructType)
-            and core.cls is not Money
-            and isinstance(value, dict)
-        ):
-            for name, field in _fields_of(core.cls)[0].items():
-                if _is_bare_amount(field):
-                    yield place, value, name
-                elif name in value:
-                    yield from within(field.type, value[name], join(place, name))
-
-    if type_name in BODIES:
-        yield from within(struct_type(BODIES[type_name]), fields, path)
-
-
-def _is_bare_amount(field: inspect.Field) -> bool:
-    core = _bare_type(field.type)
-    return isinstance(core, inspect.IntType) and _is_amount(core, field.name)
 
 
 def unit_of(type_: inspect.Type, name: str) -> str:
@@ -431,9 +396,6 @@ def _store_cell(type_: inspect.StructType, table: dict[str, Any], key: str, cell
     known, short = _fields_of(type_.cls)
     if name := key if key in known else short.get(key):
         table[key] = _from_cell(_bare_type(known[name].type), cell)
-        return True
-    if (field := known.get(key.removesuffix(MINOR))) and _is_bare_amount(field):
-        table[key] = _from_cell(_bare_type(field.type), cell)
         return True
     # Otherwise the key may be a path: ``delivery_source``, or ``legs_0_source`` for a list's item.
     for name, field in known.items():

@@ -55,7 +55,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     bars: int = 4
     """The initial number of bars or other lots in the vault."""
     bar: Quantity = 400_000
-    """The quantity of a bar or lot, like ``"400 oz"``; by default 400 of the series' unit."""
+    """The quantity of a bar or lot, like ``"400 oz"``. An integer counts thousandths."""
     mint: Quantity = 0
     """The quantity minted each day; above zero if there is an ``account``."""
     redeem: Quantity = 0

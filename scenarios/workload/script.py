@@ -72,7 +72,7 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     behave as with ``true``. Other parties' business doesn't wait for a restrictive
     order, such as a freeze, unless one of the two steps has ``true``."""
     units: Annotated[tuple[str, ...], msgspec.Meta(max_length=8)] | None = None
-    """The currency or series of amounts that ``body`` gives in minor units."""
+    """The currency or series of amounts that ``body`` gives as bare minor units."""
     reference: Reference | None = None
     """An idempotency key: the ledger refuses the sender's later transactions with the same key as
     duplicates (E_DUP)."""

@@ -19,7 +19,6 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files.quantities.typed_amounts import TypedAmounts
-from scenarios.loading.user_notation.bare_amounts import bare_amount_errors, drop_minor_suffixes
 from scenarios.loading.user_notation.verb_amounts import unambiguous
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.syntax.minor_units import LATER_CODES
@@ -32,7 +31,7 @@ from scenarios.values.money import (
 )
 from scenarios.values.price_doubts import high_price_warning, is_price_field, low_price_error
 from scenarios.values.units import UnitError, without_percent_sign
-from scenarios.workload.bodies import MINOR, convert_fields, unit_of
+from scenarios.workload.bodies import convert_fields, unit_of
 
 _UNKNOWN: Final = "?"
 """Stands for the currency of a series that was defined after the genesis."""
@@ -46,10 +45,6 @@ def with_plain_amounts(
     if type_name not in BODIES:
         return fields
     reader = _BodyReader(genesis, type_name, fields, warnings)
-    errors = [*bare_amount_errors(type_name, fields, "body", reader.amounts)]
-    errors += drop_minor_suffixes(type_name, fields, "body")
-    if errors:
-        raise UnitError(f"{errors[0].path}: {errors[0].message}")
     return convert_fields(BODIES[type_name], fields, reader.convert, "body")
 
 
@@ -71,9 +66,9 @@ class _BodyReader:
                 "workload": [{"steps": [{"tx": type_name, "body": fields}]}],
             }
             self._units = RawGenesis(document).series_units() | self._units
-        self.amounts: Final = self._notation(self._units)
+        self._amounts: Final = self._notation(self._units)
         subject = _subject(type_name, fields)
-        self._commodity: Final = subject if self.amounts.is_commodity(subject) else ""
+        self._commodity: Final = subject if self._amounts.is_commodity(subject) else ""
         """The commodity that the transaction is about; empty if it is about none."""
 
     def convert(self, path: str, name: str, type_: inspect.Type, value: Any) -> Any:
@@ -83,7 +78,7 @@ class _BodyReader:
         if not isinstance(value, str) or unit_of(type_, name) != "money":
             return value
         try:
-            return self._amount(value, name + MINOR if isinstance(type_, inspect.IntType) else "")
+            return self._amount(value, is_number=isinstance(type_, inspect.IntType))
         except UnitError as error:
             raise UnitError(f"{path}: {error}, got {quoted(value)}") from None
 
@@ -103,19 +98,19 @@ class _BodyReader:
             self._warnings.append(f"{path}: {warning}")
         return number
 
-    def _amount(self, typed: str, minor_key: str) -> str:
-        """Reads an amount. If its field holds no asset, ``minor_key`` takes it in minor units."""
-        if self._commodity and self.amounts.lacks_commodity(typed):
+    def _amount(self, typed: str, *, is_number: bool) -> str:
+        """Reads an amount. ``is_number`` says that its field holds no asset, only a number."""
+        if self._commodity and self._amounts.lacks_commodity(typed):
             typed = f"{typed} {self._commodity}"
         if self._names_later_series(typed):
-            return self._later_amount(typed, minor_key)
-        text = unambiguous(self.amounts, typed)
+            return self._later_amount(typed, is_number=is_number)
+        text = unambiguous(self._amounts, typed)
         has_decimals = self._genesis.rules.currency_decimals
         if not has_decimals and len(plain_words(typed)) != 2 and LATER_CODES & set(text.split()):
             why = "the chain began under rules version 1"
             raise UnitError(f"expected whole minor units, because {why}")
         if _last_word(text) in self._units:
-            return show_amount(self.amounts.amount(text))
+            return show_amount(self._amounts.amount(text))
         return text
 
     def _names_later_series(self, typed: str) -> bool:
@@ -127,23 +122,23 @@ class _BodyReader:
         if name in self._units or name in currencies or name in CURRENCIES:
             return False
         if len(plain_words(typed)) == 2:  # the ledger would take any such word for an asset
-            return self.amounts.plain(typed) == typed
+            return self._amounts.plain(typed) == typed
         is_name = name != typed.strip() and any(map(str.isalpha, name)) and name[0].isalnum()
         return is_name and not is_unit(name, frozenset(currencies)) and not self._is_cash(typed)
 
     def _is_cash(self, typed: str) -> bool:
         """Whether a text such as "USD 5m" is a whole amount of cash."""
         try:
-            words = plain_words(self.amounts.plain(typed))
+            words = plain_words(self._amounts.plain(typed))
         except UnitError:
             return False
         return len(words) == 2
 
-    def _later_amount(self, typed: str, minor_key: str) -> str:
+    def _later_amount(self, typed: str, *, is_number: bool) -> str:
         """Reads a face value, such as "100.00 USD BOND", of a series that the genesis lacks."""
         series, currencies = _last_word(typed), self._genesis.currencies
         face = None
-        if not self.amounts.lacks_commodity(typed.strip().removesuffix(series).strip()):
+        if not self._amounts.lacks_commodity(typed.strip().removesuffix(series).strip()):
             face = parse_face(unambiguous(self._notation({series: _UNKNOWN}), typed), self._tokens)
         # The stated currency can't be checked. A wrong one changes the amount only if the chain has
         # currencies with different decimal places.
@@ -155,9 +150,7 @@ class _BodyReader:
                 self._warnings.append(f"{unknown}, so its currency can't be checked")
             return show_amount(face[0])
         number = str(face[0].minor) if face else "N"
-        in_minor_units = f'{{ asset = "{series}", amount = {number} }}'
-        if minor_key:
-            in_minor_units = f"{minor_key} = {number}"
+        in_minor_units = number if is_number else f'{{ asset = "{series}", amount = {number} }}'
         if face:
             remedy = f"if it is in {face[1]}, write its minor units as {in_minor_units}"
         else:

@@ -13,7 +13,7 @@ REDEMPTION = {"at": "6s", "redeem": "600 tonnes WHEAT", "from": "north", "wait":
 
 
 def attestation(at: str, tonnes: int, **fields) -> dict:
-    body = {"series": "WHEAT", "bars": [{"serial": "lot", "fine_units_minor": tonnes * TONNE}]}
+    body = {"series": "WHEAT", "bars": [{"serial": "lot", "fine_units": tonnes * TONNE}]}
     return {"at": at, "from": "vault", "tx": "VAULT_ATTEST", "body": body} | fields
 
 

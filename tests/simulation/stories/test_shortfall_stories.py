@@ -51,7 +51,7 @@ def market(*steps: dict, script: tuple[dict, ...] = ()) -> dict:
 
 
 def attestation(at: str, tonnes: int, **more: str) -> dict:
-    body = {"series": "TEA", "bars": [{"serial": "LOT", "fine_units_minor": tonnes * TONNE}]}
+    body = {"series": "TEA", "bars": [{"serial": "LOT", "fine_units": tonnes * TONNE}]}
     return {"at": at, "from": "board", "tx": "VAULT_ATTEST", "body": body} | more
 
 
@@ -127,7 +127,7 @@ def test_a_workloads_refused_attestation_is_no_shortfall():
     document = market()
     document["calendar"]["day"] = "20s"
     # The workload attests its 1,000 tonnes each day, but a script has found and minted more.
-    mint = {"series": "TEA", "account": "treasury/cash", "amount_minor": 500 * TONNE}
+    mint = {"series": "TEA", "account": "treasury/cash", "amount": 500 * TONNE}
     minting = {"at": "6s", "from": "treasury", "cosigners": ["central"], "tx": "COMMODITY_MINT"}
     document["steps"][0]["at"] = "3s"
     document["workload"] = [

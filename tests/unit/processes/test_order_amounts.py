@@ -196,52 +196,6 @@ def test_country_uk_is_gb(read):
     assert read("PARTY_REGISTER", body).country == "GB"
 
 
-MINT = 'series = "GOLD", account = "a/cash", %s'
-ATTEST = 'series = "GOLD", bars = [{ serial = "1", %s }]'
-
-
-@pytest.mark.parametrize("read", [in_file, submitted])
-@pytest.mark.parametrize(
-    ("type_name", "body", "remedy"),
-    [
-        ("COMMODITY_MINT", MINT % "amount = 100", '"0.100 GOLD" for that, or "100.000 GOLD"'),
-        ("VAULT_REPORT", 'series = "GOLD", amount = 1000', '"1.000 GOLD" for that'),
-        ("VAULT_ATTEST", ATTEST % "fine_units = 1000", r"bars\[0\].fine_units: a bare number"),
-        ("AUCTION_OPEN", 'id = "x", series = "BOND", target = 100', '"1.00 EUR BOND" for that'),
-        ("BID", BID.replace('"1000 EUR BOND"', "100") % 98, "amount_minor = 100 for that"),
-        ("COMMODITY_MINT", MINT % 'amount = "1 oz", amount_minor = 5', "but not both"),
-        ("COMMODITY_MINT", MINT % 'amount_minor = "1 oz"', "expected a whole number"),
-    ],
-)
-def test_number_without_a_unit_is_refused(read, type_name, body, remedy):
-    with pytest.raises((ScenarioErrors, Unusable), match=remedy):
-        read(type_name, body)
-
-
-@pytest.mark.parametrize("read", [in_file, submitted])
-def test_number_is_read_if_its_field_names_minor_units_or_it_is_zero(read):
-    assert read("VAULT_ATTEST", ATTEST % "fine_units_minor = 7").bars[0].fine_units == 7
-    assert read("VAULT_REPORT", 'series = "GOLD", amount = 0, redeemed = 0').amount == 0
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        scripted("VAULT_ATTEST", ATTEST % "fine_units = 7"),
-        market(
-            'workload = [{ kind = "days" }, '
-            '{ kind = "commodity", series = "GOLD", price = 9, account = "a/cash", mint = 7 }]'
-        ).replace("parties = [", 'parties = [{ id = "vault", role = "vault" },'),
-    ],
-    ids=["transaction", "workload"],
-)
-def test_bare_number_of_an_older_or_stored_file_loads_and_is_saved_so_that_it_loads(text):
-    with pytest.raises(ScenarioErrors, match=r'"0\.007 GOLD" for that'):
-        load_text(text)
-    for scenario in load_text(text, stored=True), load_text(text.replace("= 6", "= 5", 1)):
-        assert load_text(resolved_toml(scenario)) == scenario
-
-
 def test_verb_converts_ounces_to_the_unit_of_its_series():
     text = market('steps = [{ issue = "1 oz GOLD", to = "a" }]')
     text = text.replace('metal = "gold"', 'metal = "gold", unit = "g", price = "80 EUR"')

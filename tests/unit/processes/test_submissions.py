@@ -146,7 +146,7 @@ async def test_times_in_a_request_may_be_relative_to_now_or_timestamps_with_a_zo
     now_us = wall_clock.calendar_us()
 
     def auction(closes_at):
-        body = {"id": "a", "series": "s", "target_minor": 1, "closes_at": closes_at}
+        body = {"id": "a", "series": "s", "target": 1, "closes_at": closes_at}
         order = order_of(folder, "AUCTION_OPEN", body)
         return decode(order.operation).body.closes_at_us + folder.began_us, order.warnings
 

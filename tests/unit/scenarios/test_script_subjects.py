@@ -12,7 +12,7 @@ from tests.simulation.steps.vault_market import with_vault
 
 DAY = date(2027, 3, 3)
 PRICE = {"date": DAY, "price": 250}
-APPROVAL = {"subject": "north", "topic": "approval", "amount_minor": 100}
+APPROVAL = {"subject": "north", "topic": "approval", "amount": 100}
 
 
 def market(version: int, type_name: str, body: dict, *others: dict, **fields) -> dict:
@@ -48,7 +48,7 @@ def test_operators_price_under_the_id_of_its_series_is_refused_before_it_is_sent
 
 
 def test_price_may_precede_its_series_only_under_rules_that_accept_it():
-    body = {"id": "SILVER", "instrument": "commodity", "metal": "silver", "denomination_minor": 1}
+    body = {"id": "SILVER", "instrument": "commodity", "metal": "silver", "denomination": 1}
     body |= {"issue_date": DAY, "issuer_account": "ministry/cash", "currency": "USD"}
     define = {"from": "ministry", "cosigners": ["cb"], "tx": "SERIES_DEFINE", "body": body}
     price = PRICE | {"metal": "silver"}
