@@ -53,7 +53,7 @@ def warnings(*settings):
 
 
 def migrated_cities(*settings):
-    """The cities that loading states for a file of schema 3, by the id of the node or party."""
+    """The cities that loading states for a file of schema 3, by a party's id or a node's index."""
     stated = {}
     load_text(KENYA, overrides=["schema=3", *settings], on_migration=stated.update)
     places = (re.search(r"\[(.+)\]\.city$", path) for path in stated)
@@ -110,20 +110,20 @@ def test_idle_party_needs_no_city_and_adds_none():
 
 
 @pytest.mark.slow
-def test_older_schema_states_default_cities_only_if_a_fault_selects_a_city():
+def test_older_schema_states_default_cities_only_if_it_names_a_city():
     assert migrated_cities() == dict.fromkeys(("cb", "east", "west"), "karachi")
     assert migrated_cities(REGISTER) == {"cb": "karachi"}
     mixed = migrated_cities(REGISTER, "cities=[]", "validators[0].city=nairobi")
-    assert mixed == {"cb": "karachi"} | dict.fromkeys(("v1", "v2", "v3"), "islamabad")
-    assert migrated_cities("faults[0].node=v0") == {}
+    assert mixed == {"cb": "karachi"} | dict.fromkeys("123", "islamabad")
+    assert migrated_cities("faults[0].node=v0", "cities=[]") == {}
 
 
-@pytest.mark.parametrize("schema", [1, 4])
-def test_default_cities_are_not_stated_even_in_a_copy(schema):
+@pytest.mark.parametrize(("schema", "cities"), [(1, ["islamabad", "dubai"]), (4, ["dubai"])])
+def test_default_cities_stay_unstated_in_a_copy_unless_an_old_file_names_a_city(schema, cities):
     scenario = load(f"schema={schema}", text=CASH)
     assert stated_cities(scenario) == stated_cities(load_text(resolved_toml(scenario))) == []
     mixed = load(f"schema={schema}", "validators[1].city=dubai", text=CASH)
-    assert stated_cities(pickle.loads(pickle.dumps(mixed))) == ["dubai"]
+    assert stated_cities(pickle.loads(pickle.dumps(mixed))) == cities
 
 
 @pytest.mark.parametrize("write", [resolved_toml, brief_toml])

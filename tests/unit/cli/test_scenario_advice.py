@@ -10,7 +10,7 @@ from chainsim import ScenarioWarning, run
 from chainsim.testing import cluster
 
 SCENARIO = """
-schema = 6
+schema = 5
 name = "market"
 duration = "2s"
 validators = 4
@@ -25,18 +25,18 @@ balances = { file = "table.csv", defaults = { custodian = "bank" } }
 
 @pytest.fixture
 def market(tmp_path, monkeypatch):
-    """A scenario file whose register gets advice."""
+    """A scenario file whose register gets a warning, which schema 6 would make an error."""
     monkeypatch.chdir(tmp_path)
     (tmp_path / "table.csv").write_text("Holder,Country,Asset,Amount\nOak,T.C.,TRY,15\n")
     (tmp_path / "market.toml").write_text(SCENARIO)
     return "market.toml"
 
 
-def test_a_run_gives_advice_once_and_does_not_store_it(market):
+def test_a_run_gives_advice_once_and_stores_it(market):
     with warnings.catch_warnings(record=True, action="always") as caught:
         result = run(market)
     assert [(each.category, each.filename) for each in caught] == [(ScenarioWarning, __file__)]
-    assert not result.warnings
+    assert len(result.warnings) == 1
 
 
 def test_a_cluster_gives_advice(market):
@@ -48,5 +48,5 @@ def test_a_cluster_gives_advice(market):
 def test_the_command_line_prints_advice_once_and_passes_even_if_strict(market, chainsim):
     done = chainsim("run", market, "--vary", "seed=1,2", "--strict", "--jobs", "1", "--json")
     assert done.returncode == 0
-    assert done.stderr.count('warning: market.toml: table.csv: "T.C."') == 1
+    assert done.stderr.count('warning: table.csv: "T.C."') == 1
     assert "T.C." not in done.stdout

@@ -11,9 +11,9 @@ from msgspec.structs import replace
 
 from nodes.ledger.transactions import body_of
 from nodes.ledger.values import details
+from tests.unit.ledger.holders import desk_with, leg, propose, transfer
 from tests.unit.ledger.samples import dvp_body
 from tests.unit.ledger.support import AUCTION_DAY, GENESIS, MILLION, PIB, Desk
-from tests.unit.ledger.test_rules_v10 import desk_with, leg, propose, transfer
 from tests.unit.ledger.vault import attested, bar, mint, minted, redeem, report
 
 RULES_11 = replace(GENESIS, rules_version=11)
