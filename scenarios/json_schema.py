@@ -54,9 +54,6 @@ def json_schema() -> dict[str, Any]:
     limits["items"] = {"anyOf": [limits["items"], {"type": "string"}]}
     faults = definitions["Scenario"]["properties"]["faults"]
     faults["items"] = {"anyOf": [faults["items"], {"type": "string"}]}
-    # ``expect.advisory`` takes some keys of ``expect``, written in the same way.
-    advisory = definitions["ExpectAdvisory"]["properties"]
-    advisory.update({key: definitions["Expect"]["properties"][key] for key in advisory})
     _describe_tuning(definitions["Consensus"]["properties"]["tuning"])
     definitions = _with_toml_types(definitions)
     # A commodity's price is an amount of money, which has too many notations for a pattern.

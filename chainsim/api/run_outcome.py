@@ -247,13 +247,11 @@ class Run(Outcome):
         checks and limits hold, as in ``check("safety", "longest outage <= 3s")``."""
         from chainsim.results.judging.named_checks import (
             named_complaints,
-            warn_if_missed,
             warn_if_unjudged,
         )
 
         if not names:
             super().check()
-            warn_if_missed(self.summary.expectations)
         if unmet := named_complaints(self.result or self.summary, self.scenario, names):
             raise AssertionError("\n".join(unmet))
         warn_if_unjudged(names, self.summary.checks)

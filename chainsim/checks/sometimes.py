@@ -95,12 +95,6 @@ class Sometimes(Check):
         self._hidden: Final = unobservable_events(context.sometimes, context.protocol)
         names = tuple(name for name in context.sometimes if name not in self._hidden)
         self._is_applicable: Final = bool(names) or not self._hidden
-        self._advised: Final = set(context.advisory.sometimes)
-        """The events listed in ``expect.advisory``. A missing one is reported, but is no
-        failure."""
-        self._advised.difference_update(unobservable_events(self._advised, context.protocol))
-        self._misses_advised = False
-        names = (*names, *self._advised)
         self._events: Final = Events()
         self._missing = {name for name in names if name in SOMETIMES}
         self._missing_names = {name for name in names if name not in SOMETIMES}
@@ -134,9 +128,8 @@ class Sometimes(Check):
         missing = self._missing | self._missing_names
         self._awaited, self._unseen = [], ()  # The test kit judges a run more than once.
         is_unfinished = end.interrupted or end.has_plan_ahead
-        self._misses_advised = bool(missing & self._advised) and not is_unfinished
         if is_unfinished:
-            self._awaited = sorted(missing.intersection(self.context.sometimes))
+            self._awaited = sorted(missing)
             self._stopped = "was interrupted" if end.interrupted else "is judged"
             return
         self._unseen = tuple(name for name in self.context.sometimes if name in missing)
@@ -146,10 +139,7 @@ class Sometimes(Check):
             self.fail(end.at_us, "", 0, what)
 
     def result(self) -> CheckResult:
-        result = replace(
-            super().result(), missed_advisory=self.name if self._misses_advised else ""
-        )
-        return replace(result, applicable=self._is_applicable, unseen=self._unseen)
+        return replace(super().result(), applicable=self._is_applicable, unseen=self._unseen)
 
     def empty(self) -> str:
         """Return the reason why the check can give no verdict, or "" if it can."""

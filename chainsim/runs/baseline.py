@@ -38,7 +38,7 @@ def is_comparison(figure: str) -> bool:
 def for_expectations(scenario: Scenario) -> BaselineUse:
     """How to get the baseline if only expectations are judged: skip it unless one of them needs
     it."""
-    is_read = any(is_comparison(metric.name) for metric in scenario.expect.with_advisory().metric)
+    is_read = any(is_comparison(metric.name) for metric in scenario.expect.metric)
     return "own" if is_read else "unread"
 
 

@@ -426,10 +426,7 @@ def _report_as_baseline(report: Callable[[Progress], None], progress: Progress) 
 
 def _bounded_downtime(scenario: Scenario) -> Downtime | None:
     """The expected downtime per year of the scenario's validators, if an expectation bounds it."""
-    if (
-        scenario.expect.with_advisory().max_downtime_per_year is None
-        or scenario.reliability is None
-    ):
+    if scenario.expect.max_downtime_per_year is None or scenario.reliability is None:
         return None
     from chainsim.runs.failover import yearly_downtime
 

@@ -18,10 +18,6 @@ class NoVerdict(UserWarning):
     """A check that a test named could judge nothing, so its passing proves nothing."""
 
 
-class MissedExpectation(UserWarning):
-    """``check()`` passes although an expectation is missed, because that one is only advisory."""
-
-
 class Untested(UserWarning):
     """A test checks less than it says: a fault touched nothing, none of its late messages arrived,
     or a cancellation left it in place; a call, argument or filter can't do what it says; no

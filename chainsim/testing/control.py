@@ -26,7 +26,6 @@ from chainsim.results.history.request_log import Ticket
 from chainsim.results.judging.named_checks import (
     named_complaints,
     unmet_limits,
-    warn_if_missed,
     warn_if_unjudged,
 )
 from chainsim.results.judging.outcome import name_selects_check
@@ -344,8 +343,6 @@ class Cluster(MessageRules):
             raise CheckFailed(verdict.failure(result, errors, base), self)
         verdict.warn_of_advice(result, names)
         warn_if_unjudged(names or base.expect.checks or (), result.checks)
-        if not names:
-            warn_if_missed(result.expectations)
         if self._simulation.measurement.is_played:
             # An async test ends with an automatic check, which should not warn of an idle test.
             return result

@@ -25,7 +25,7 @@ from scenarios.plan.openings import planned_timetable
 from scenarios.plan.order import body_of
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import entries, is_fully_converted
-from scenarios.syntax.raw import Raw, expectations, tables
+from scenarios.syntax.raw import Raw, tables
 from scenarios.tables.genesis_spec import PARTY_ROLES
 from scenarios.values.units import CLOCK_DAY_US, show_duration
 from scenarios.verbs.spec import Verb
@@ -93,7 +93,7 @@ def days_to_add(document: Raw, scenario: Scenario) -> Raw | None:
 
 def _expects_no_day(document: Raw) -> bool:
     """Whether a step or an entry of ``expect.receipts`` expects E_DATE."""
-    for receipts in expectations(document, "receipts"):
+    for receipts in tables(document, "expect", "receipts"):
         if receipts.get("code") == E_DATE and 0 not in (receipts.get("count"), receipts.get("max")):
             return True
     steps = (step for table in tables(document, "workload") for step in tables(table, "steps"))

@@ -19,7 +19,7 @@ from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import newcomers
 from scenarios.schema import Scenario
 from scenarios.syntax.party_names import NameIndex, distinct_names
-from scenarios.syntax.raw import Raw, named_tables, steps_with_paths, table_at, tables
+from scenarios.syntax.raw import Raw, named_tables, steps_with_paths, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
 from scenarios.values.client_ids import client_id
 
@@ -129,8 +129,7 @@ def resolve_nodes(document: Raw, cities: Collection[str]) -> None:
         consensus.update(names.resolved(consensus, "leaders"))
     parties = tables(document, "genesis", "parties")
     steps = [step for _, step in steps_with_paths(document)]
-    expected = document.get("expect"), table_at(document, "expect", "advisory")
-    for table in (*expected, document.get("clients"), *parties, *steps):
+    for table in (document.get("expect"), document.get("clients"), *parties, *steps):
         if isinstance(table, dict):
             table.update(names.resolved(table, "culprits", "via", "expel"))
 

@@ -36,8 +36,6 @@ def tables_by_field(root: inspect.StructType) -> Homes:
     homes: dict[str, list[str]] = {}
     tables = [("", root)]
     for path, table in tables:
-        if path == "expect.advisory":  # It repeats the keys of [expect], where users write them.
-            continue
         for field in table.fields:
             homes.setdefault(field.encode_name, []).append(path)
             members = getattr(field.type, "types", [field.type])

@@ -30,11 +30,6 @@ def tables(value: Any, *path: str) -> list[Raw]:
     return [item for item in array_at(value, *path) if isinstance(item, dict)]
 
 
-def expectations(document: Raw, key: str) -> list[Raw]:
-    """The entries of the list ``key`` in ``[expect]`` and in ``[expect.advisory]``."""
-    return tables(document, "expect", key) + tables(document, "expect", "advisory", key)
-
-
 def named_tables(value: Any, *path: str) -> list[Raw]:
     """The tables in the array at ``path`` that have an id."""
     return [table for table in tables(value, *path) if isinstance(table.get("id"), str)]

@@ -1,15 +1,11 @@
 """The ``[expect]`` section of a scenario: assertions about the outcome of a run.
 
-If a user changes a scenario from the command line, as with ``--fault``, its expectations may no
-longer apply. The loader then makes them *advisory*: they are still judged, but never fail the run.
 The manual is generated from the docstrings of the fields.
 """
 
 from __future__ import annotations
 
-from typing import Any, Final, Literal
-
-from msgspec.structs import asdict, replace
+from typing import Final, Literal
 
 from scenarios.tables.table import Count, Name, Role, Table
 from scenarios.values.units import Duration, Money
@@ -91,29 +87,6 @@ class ExpectMetric(Table, frozen=True, kw_only=True):
     """A number, or a quantity with its unit (``"2s"``, ``"99.9%"``, ``"100.00 EUR"``)."""
 
 
-class ExpectAdvisory(Table, frozen=True, kw_only=True):
-    """The keys of ``[expect]`` that can be advisory, with the meanings they have there."""
-
-    within: Duration | None = None
-    min_height: Count | None = None
-    max_view_changes: Count | None = None
-    finality_p99: Duration | None = None
-    culprits: tuple[Name, ...] | None = None
-    sometimes: tuple[str, ...] = ()
-    halt_alone_never: tuple[Group, ...] = ()
-    fork_alone_never: tuple[Group, ...] | None = None
-    max_downtime_per_year: Duration | None = None
-    receipts: tuple[ExpectReceipts, ...] = ()
-    balance: tuple[ExpectBalance, ...] = ()
-    metric: tuple[ExpectMetric, ...] = ()
-    refusals: Literal["report", "named", "ignore"] = "report"
-    obligations: Literal["on-time", "paid"] | None = None
-
-
-LISTS: Final = ("receipts", "balance", "metric")
-"""The keys of which each entry is an expectation of its own."""
-
-
 class Expect(Table, frozen=True, kw_only=True):
     """Assertions about the run. The run fails if any of them is not met."""
 
@@ -176,25 +149,9 @@ class Expect(Table, frozen=True, kw_only=True):
     failed or late. ``paid``: all that became binding on the ledger must settle, though perhaps
     late. Left out: they are reported, and don't fail the run. Transfers are no obligations; the
     metric ``final_by_value_date_ppm`` covers both."""
-    set_aside: tuple[str, ...] | None = None
-    """The expectations that a change by hand, such as ``--fault``, has moved to ``advisory``. If
-    this is given, even empty, the results of steps and verbs don't fail the run either."""
-    advisory: ExpectAdvisory | None = None
-    """Expectations that are judged, but never fail the run. It needs ``set_aside``."""
+    changed_by_hand: bool | None = None
+    """Written after an option such as ``--fault``, or a typed command. The scenario may then have
+    more Byzantine validators than the protocol tolerates, or be saved while a step is open."""
     failed_invariants: tuple[str, ...] | None = None
     """Written by the test kit: each predicate of ``always`` that failed in the test that saved this
     run, with the time. Only that test can evaluate it, so a run names it with the verdict ``!``."""
-
-    def with_advisory(self) -> Expect:
-        """This table with its advisory expectations merged back in. Lists are joined; for any other
-        key, the binding value wins."""
-        values = stated_expectations(self.advisory) if self.advisory else {}
-        for key, value in stated_expectations(self).items():
-            values[key] = values.get(key, ()) + value if key in LISTS else value
-        return replace(self, advisory=None, **values)
-
-
-def stated_expectations(table: Expect | ExpectAdvisory) -> dict[str, Any]:
-    """The values of a table that can be advisory, and are not the defaults."""
-    defaults = asdict(ExpectAdvisory())
-    return {key: getattr(table, key) for key in defaults if getattr(table, key) != defaults[key]}

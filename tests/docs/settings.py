@@ -8,13 +8,12 @@ from scenarios.faults import Fault
 from scenarios.json_schema import json_schema
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import struct_type
-from scenarios.tables.expect_spec import ExpectAdvisory
 from scenarios.tables.qbft_spec import BESU_RULES
 from scenarios.workload import Workload
 from tests.docs.fields import FIELD_COLUMNS, field_row, inner_tables, section, table_with_notes
 
-LISTED_ELSEWHERE = (Fault, Workload, ExpectAdvisory)
-"""Faults and workloads have their own lists, and ``expect.advisory`` repeats ``expect``."""
+LISTED_ELSEWHERE = (Fault, Workload)
+"""Faults and workloads have their own lists."""
 USUAL_FIELDS = (
     *("schema", "name", "title", "description", "tags", "extends", "replace", "duration"),
     *("validators", "cities", "observers", "genesis", "steps", "workload", "faults", "expect"),

@@ -15,6 +15,10 @@ from tests.stored.outputs import fields
 INTENDED_BREAKS = {
     "chainsim.Advice": r"chainsim(\.testing)?(: |\.)Advice\b",
     "as_release": r".*: as_release\b",
+    "MissedExpectation": r"chainsim\.testing(: |\.)MissedExpectation\b",
+    "expect.advisory": r"scenario\.expect(: |\.)advisory\b",
+    "set_aside": r"scenario\.expect: set_aside\b",
+    "missed_keys": r".*\bmissed_keys\b",
     "CHAINSIM_BRIEF": r"environment: CHAINSIM_BRIEF",
 }
 """For each break, its name in ``CHANGELOG.md`` and a pattern for the start of what it removes."""

@@ -94,7 +94,7 @@ def test_the_scenario_that_a_failed_test_saved_runs_to_its_end_and_pays_a_refere
 
 def test_a_released_outsider_is_still_rejected_for_the_recorded_reasons() -> None:
     file = RUNS[OUTSIDER] / "scenario.toml"
-    assert api.load(file).expect.set_aside == ()
+    assert api.load(file).expect.changed_by_hand
     recorded, repeated = api.open_run(RUNS[OUTSIDER]).summary, api.run(file).summary
     assert recorded.rejected
     assert (repeated.exit_code, repeated.rejected.keys()) == (0, recorded.rejected.keys())

@@ -7,11 +7,10 @@ interrupted run fails only if it has already missed a deadline or broken a rule.
 """
 
 # The check follows *waits*: a client waits for the result of a request, and a *laggard* (a
-# validator that is behind) for a decided block. Three limits apply to a wait:
+# validator that is behind) for a decided block. Two limits apply to a wait:
 # - The *progress bound* (``progress_bound.py``) runs only while there is a *live quorum*: enough
 #   honest, running validators that no fault impairs. A wait that exceeds it is *overdue*.
 # - A scenario may set its own limit, ``expect.within``, which counts from the last fault.
-# - ``expect.advisory.within`` is such a limit that only warns.
 # After the scenario's end, the simulator runs on until ``is_decided``, so that open waits get a
 # verdict. ``Diagnosis`` adds the likely cause to each violation.
 
@@ -59,8 +58,8 @@ class Liveness(ClusterCheck):
 
     def __init__(self, context: CheckContext, cluster: ClusterState | None = None) -> None:
         super().__init__(context, cluster)
-        if context.within_us is None and context.advisory.within is None:
-            self.subscribes = ()  # block records are needed only to time laggards for these limits
+        if context.within_us is None:
+            self.subscribes = ()  # block records are needed only to time laggards for that limit
         cluster, profile = self.cluster, liveness_profile_of(context.protocol)
         self._bound = profile.bound(cluster)
         self._diagnosis = profile.diagnosis(cluster, profile.causes)
@@ -74,9 +73,6 @@ class Liveness(ClusterCheck):
         self._slow: dict[tuple[NodeId, int], tuple[int, int, Observation]] = {}
         """The waits that exceeded ``expect.within``: (node, request number) -> (start, end,
         diagnosis). A validator's wait has the number 0."""
-        self._late_since_us = -1
-        """The latest wait that exceeded the advisory limit, as its end minus that limit. The wait
-        counts only if the last fault came before this time."""
         self._next_look_us = 0
         self._remark = ""
         """Explains the requests that are still open at the end, but not overdue."""
@@ -110,10 +106,7 @@ class Liveness(ClusterCheck):
         self._wait_ended(record.node, record.number, since_us, record.at_us)
 
     def _wait_ended(self, node: NodeId, number: int, since_us: int, now_us: int) -> None:
-        """Compare a finished wait with the scenario's own limits, and remember it if it is late."""
-        advised_us = self.context.advisory.within
-        if advised_us is not None and now_us - since_us > advised_us:
-            self._late_since_us = now_us - advised_us
+        """Compare a finished wait with the scenario's own limit, and remember it if it is late."""
         if self._exceeds_within(now_us - since_us):
             start_us = max(since_us, self.cluster.last_fault_us)
             observation = self._diagnosis.observe(Wait(node, number, start_us, now_us), start_us)
@@ -458,9 +451,6 @@ class Liveness(ClusterCheck):
         if advice and result.ok:  # a violation's text stands alone
             detail += f"; {advice[0]}"
         result = replace(result, detail=detail, advice=advice)
-        is_late = self.cluster.last_fault_us < self._late_since_us
-        if self.context.advisory.within is not None and (is_late or not result.ok):
-            result = replace(result, missed_advisory="within")
         notes = []
         if any(
             finding.category == Failure.NO_QUORUM and not finding.node for finding in self.findings

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from chainsim.runs.build import Simulation
     from chainsim.runs.folder_writing.recorded import Player
     from scenarios.schema import Scenario
+    from scenarios.tables.expect_spec import Expect
 
 
 def speed_of(text: str | None, *, live: bool) -> int | None:
@@ -67,11 +68,14 @@ def can_show_dashboard(*, as_json: bool) -> bool:
     return False
 
 
-def dashboard_player(speed: int | None, *, is_lengthened: bool = False) -> Player:
+def dashboard_player(
+    speed: int | None, *, is_lengthened: bool = False, own_expect: Expect | None = None
+) -> Player:
     """Returns a ``Player`` that runs a scenario in the dashboard. Quitting saves the run; if it was
     unfinished, it counts as interrupted, which gives exit code 130.
 
     ``is_lengthened`` says that the scenario's duration was extended for watching.
+    ``own_expect`` has the expectations that remain after a typed command.
     """
     from chainsim.dashboard.app import App
     from chainsim.dashboard.model.live_run import LiveRun
@@ -82,7 +86,9 @@ def dashboard_player(speed: int | None, *, is_lengthened: bool = False) -> Playe
 
     def play(scenario: Scenario, new_recorder: Callable[[], Recorder]) -> Played:
         with gc_disabled():
-            run = LiveRun(scenario, new_recorder, is_lengthened=is_lengthened)
+            run = LiveRun(
+                scenario, new_recorder, is_lengthened=is_lengthened, own_expect=own_expect
+            )
             app = App(run, speed)
             if scenario.name == SANDBOX:
                 app.say("for bills, a sukuk, investors and a cap: chainsim run programme --live")
@@ -92,13 +98,13 @@ def dashboard_player(speed: int | None, *, is_lengthened: bool = False) -> Playe
     return play
 
 
-def watch_real_network(network: RealNetwork) -> Scenario:
+def watch_real_network(network: RealNetwork, own_expect: Expect | None = None) -> Scenario:
     """Shows a real network until the user quits; returns its scenario, including live faults."""
     from chainsim.dashboard.app import App
     from chainsim.dashboard.playback.pacing import NORMAL
     from chainsim.dashboard.playback.real_run import RealLiveRun
 
-    run = RealLiveRun(network)
+    run = RealLiveRun(network, own_expect)
     _watch(App(run, NORMAL))
     return run.scenario
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from msgspec.structs import replace
-
 from chainsim.cli.common import options, output
 from chainsim.support.exit_codes import ExitCode
 from chainsim.users_protocols.external.commands import exec_flag
@@ -31,12 +29,6 @@ def show(summary: RunSummary, scenario: Scenario | None = None, *, as_json: bool
     from chainsim.trace.unsafe_quorum import FORKING_RUN
 
     brief = not options.is_verbose()
-    if brief:
-        # After the user changes a scenario, as with ``--set``, some expectations no longer count.
-        # Their line lists in ``missed_keys`` those that the run missed; hide it if there are none.
-        # In other lines that field is unset, so they stay.
-        lines = tuple(line for line in summary.expectations if line.missed_keys != ())
-        summary = replace(summary, expectations=lines)
     steps = _suggested_commands(summary, MAX_COMMANDS if brief else 0)
     if has_only_short_certificates(summary):
         # The quorum was set too low for safety, but no fork happened: suggest a run that has one.

@@ -30,6 +30,7 @@ from chainsim.support.text.moments import clock_of
 from chainsim.support.text.quantities import long_duration, plural, seconds
 from chainsim.trace.recorder import Level, Recorder
 from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import Expect
 
 LONG_US: Final = 600_000_000
 """A run that may take longer than this gets advice on shortening it."""
@@ -105,7 +106,13 @@ def first_transaction_note(simulation: Simulation) -> str:
 
 
 def recorded(
-    scenario: Scenario, out: Path, level: Level, *, live: bool, as_json: bool
+    scenario: Scenario,
+    out: Path,
+    level: Level,
+    *,
+    live: bool,
+    as_json: bool,
+    own_expect: Expect | None = None,
 ) -> RunSummary:
     """Runs the scenario with real processes and writes its run folder."""
 
@@ -113,7 +120,7 @@ def recorded(
         with started(scenario, new_recorder()) as run:
             output.note(first_transaction_note(run.simulation))
             if live and dashboard.can_show_dashboard(as_json=as_json):
-                scenario = dashboard.watch_real_network(run)
+                scenario = dashboard.watch_real_network(run, own_expect)
                 result = run.leave()
             else:
                 if live:

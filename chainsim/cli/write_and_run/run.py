@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from chainsim.runs.build import Simulation
     from chainsim.simulation.status import Progress
     from scenarios.schema import Scenario
+    from scenarios.tables.expect_spec import Expect
 
 LEVELS = ("off", "milestones", "messages")
 
@@ -330,6 +331,17 @@ def _spec_checks(request: Request, loaded: Scenario) -> tuple[str, ...]:
     return specified(loaded)
 
 
+def _own_expectations(request: Request, source: str) -> Expect | None:
+    """The expectations that remain once the user types a command into the dashboard."""
+    from scenarios import loader
+    from scenarios.loading.stage1_read.by_hand import TYPED
+
+    try:
+        return loader.load(source, (*request.overrides, f"{TYPED}="), request.seed).expect
+    except loader.ScenarioErrors:  # A pipe can't be read twice, so its expectations all stay.
+        return None
+
+
 def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSummary:
     """Makes the run as real processes, in the dashboard, or with a progress bar."""
     from chainsim.cli.common.progress import estimating, run_progress_callback
@@ -342,13 +354,18 @@ def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSumma
     # For a load test that will take long, ``announce_large_load`` tells the user so, and returns
     # True.
     is_long = request.tests_load and load_options.announce_large_load([loaded])
+    own_expect = _own_expectations(request, source) if live else None
     if request.real:
         from chainsim.cli.write_and_run import real_run
 
         output.note(real_run.length_note(loaded, source, request.overrides))
-        return real_run.recorded(loaded, out, level, live=live, as_json=request.as_json)
+        return real_run.recorded(
+            loaded, out, level, live=live, as_json=request.as_json, own_expect=own_expect
+        )
     if live and dashboard.can_show_dashboard(as_json=request.as_json):
-        player = dashboard.dashboard_player(pace, is_lengthened=request.is_lengthened)
+        player = dashboard.dashboard_player(
+            pace, is_lengthened=request.is_lengthened, own_expect=own_expect
+        )
         return run_recorded(loaded, out, level, player=player)
     if loaded.schedule is not None:  # a fixed list of events for the protocol alone
         return run_recorded(loaded, out, level)

@@ -33,7 +33,7 @@ from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF, verb_table
 from scenarios.loading.cross_field_rules.rules import problems
-from scenarios.loading.stage1_read.by_hand import with_advisory_expectations
+from scenarios.loading.stage1_read.by_hand import changed_by_hand
 from scenarios.loading.stage1_read.fault_line import read_fault_line, stated_fault_table
 from scenarios.loading.stage3_check.implied import with_workloads
 from scenarios.plan.node_names import NodeNames
@@ -56,7 +56,9 @@ def execute(run: LiveRun, line: str, leader: str | None) -> str:
         raise Refused(str(error.errors[0])) from None
     except VerbError as error:
         raise Refused(str(error)) from None
-    run.set_expectations_aside()
+    if dropped := run.drop_shipped_expectations():
+        note = f"dropped the shipped expectations: {', '.join(dropped)}"
+        return f"{message}; {note}" if message else note
     return message
 
 
@@ -130,7 +132,7 @@ def _inject_fault(run: LiveRun, line: str, leader: str | None) -> str:
 
 def _validate(scenario: Scenario) -> None:
     """Raises ``Refused`` if the saved scenario would not load."""
-    if errors := problems(with_advisory_expectations(scenario)):
+    if errors := problems(changed_by_hand(scenario)):
         raise Refused(errors[0].message)
 
 

@@ -15,7 +15,6 @@ from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_new
 from scenarios.loader import resolved_toml
-from scenarios.loading.stage1_read.by_hand import with_advisory_expectations
 
 
 def save(run: LiveRun, folder: Path) -> Path:
@@ -53,9 +52,9 @@ def promise(run: LiveRun) -> str:
 
 def _file_text(run: LiveRun) -> str:
     scenario = run.scenario
-    # If only a part of the run is saved, the expectations for the whole run must not fail it.
+    # If only a part of the run is saved, the shipped expectations no longer fit.
     if run.saved_end_us is not None:
-        scenario = with_advisory_expectations(run.recording.up_to(run.saved_end_us))
+        scenario = run.with_own_expectations(run.recording.up_to(run.saved_end_us))
     return _header(run) + resolved_toml(scenario)
 
 

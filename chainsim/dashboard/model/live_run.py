@@ -41,8 +41,10 @@ from scenarios.faults import Fault
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import LASTING
 from scenarios.loading.cross_field_rules.fault_budget import relax_safety_if_over_f
-from scenarios.loading.stage1_read.by_hand import with_advisory_expectations
+from scenarios.loading.stage1_read.by_hand import changed_by_hand
+from scenarios.loading.stage1_read.shipped_expectations import DROPPED_KEYS
 from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import Expect
 from scenarios.verbs.outcome import VerbOutcome
 from scenarios.verbs.spec import Verb
 
@@ -74,7 +76,8 @@ class LiveRun:
     ``make_recorder`` supplies a recorder for each execution, which restarts the trace file.
     ``legacy`` selects the behaviour of an earlier release, for a replay. ``is_lengthened`` says
     that the duration was raised so that the user can keep watching. ``cut_us`` interrupts the run
-    at that time, for the replay of an interrupted one.
+    at that time, for the replay of an interrupted one. ``own_expect`` has the expectations that
+    remain after a typed command; by default, all do.
 
     A caller that uses ``gc_disabled`` must create the run inside that block. Otherwise
     ``gc.freeze`` covers the objects of the first execution, and no rewind frees them.
@@ -91,8 +94,10 @@ class LiveRun:
         *,
         is_lengthened: bool = False,
         cut_us: int | None = None,
+        own_expect: Expect | None = None,
     ) -> None:
         self.scenario = scenario
+        self._own_expect: Final = own_expect or scenario.expect
         self.recording: Final = Recording(scenario)
         self._undo: Final[list[tuple[str, Scenario, list[Fault], list[Verb]]]] = []
         """The name of each change, with the recording's base, faults and verbs before it."""
@@ -328,16 +333,23 @@ class LiveRun:
         self._execute_again()
         return name
 
-    def set_expectations_aside(self) -> None:
-        """Drops the scenario's expectations, which may not hold after a change by hand. Undoing
-        that change restores them."""
-        self.recording.base = with_advisory_expectations(self.recording.base)
+    def with_own_expectations(self, scenario: Scenario) -> Scenario:
+        """The scenario as changed by hand: without the expectations of a shipped scenario."""
+        own = {key: getattr(self._own_expect, key) for key in DROPPED_KEYS}
+        expect = msgspec.structs.replace(scenario.expect, **own)
+        return changed_by_hand(msgspec.structs.replace(scenario, expect=expect))
+
+    def drop_shipped_expectations(self) -> list[str]:
+        """Drops them after a change by hand, and returns their keys. An undo restores them."""
+        before, own = self.recording.base.expect, self._own_expect
+        dropped = [key for key in DROPPED_KEYS if getattr(before, key) != getattr(own, key)]
+        self.recording.base = self.with_own_expectations(self.recording.base)
         self._adopt_recording()
         self.simulation.measurement.adopt(self.scenario)
-        context = self.simulation.context
         # The checks read these two expectations before the run, so it must be executed again.
-        if (context.sometimes or context.within_us is not None) and not self.REAL:
+        if ("sometimes" in dropped or "within" in dropped) and not self.REAL:
             self._execute_again()
+        return dropped
 
     def continued(self) -> Scenario:
         """The scenario, with time for a further command if the run is over."""

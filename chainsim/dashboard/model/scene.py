@@ -37,7 +37,6 @@ from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.report.wording.network.fork import ForkAccount, describe_fork
 from chainsim.report.wording.outcome import harms, verdict
 from chainsim.report.wording.outcome.concerns import concerns as concern_phrases
-from chainsim.report.wording.outcome.remarks import advisory_miss_notes
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.service.censors import KeptOut
 from chainsim.results.judging.outcome import outcome_of
@@ -396,7 +395,6 @@ def verdict_statements(result: RunResult) -> list[Statement]:
     if result.ended != "settled":
         closing += "; time is up"
     phrases = [phrase.text for phrase in concern_phrases(result)]
-    phrases += advisory_miss_notes(result)
     reasons = (*verdict.failures(result), *harms.money(result), *phrases)
     concerns = "; ".join((*reasons, *verdict.proven_culprit_phrases(result)))
     if outcome.tone == "good":

@@ -17,6 +17,7 @@ from chainsim.trace.records import Executed
 from consensus.types import NodeId
 from nodes.ledger.execution import Ledger
 from scenarios.faults import Fault
+from scenarios.tables.expect_spec import Expect
 
 
 class RealNetwork(Protocol):
@@ -39,10 +40,10 @@ class RealLiveRun(LiveRun):
 
     REAL = True
 
-    def __init__(self, network: RealNetwork) -> None:
+    def __init__(self, network: RealNetwork, own_expect: Expect | None = None) -> None:
         self._network: Final = network
         simulation = network.simulation
-        super().__init__(simulation.scenario, lambda: simulation.recorder)
+        super().__init__(simulation.scenario, lambda: simulation.recorder, own_expect=own_expect)
         context = simulation.context
         self._ledger: Final = Ledger(simulation.genesis, None, context.verifier, context.protocol)
         self._time_us = 0

@@ -30,7 +30,6 @@ from scenarios.schema import Scenario, Validator
 from scenarios.support import shell
 from scenarios.support.short_lists import join_capped
 from scenarios.syntax.party_names import obscured_names
-from scenarios.tables.expect_spec import stated_expectations
 from scenarios.tables.metrics import METRICS
 from scenarios.tables.table import ROLES
 from scenarios.values.money import parse_amount
@@ -160,8 +159,6 @@ def _expectation_phrases(scenario: Scenario) -> Iterable[str]:
     within = f", within {show_duration(expect.within)} of the last heal" if expect.within else ""
     liveness = expect.liveness if expect.liveness != IGNORED else "not required"
     yield f"liveness {liveness}{within}"
-    if expect.advisory:
-        yield f"advisory: {', '.join(stated_expectations(expect.advisory))}"
     if expect.checks:
         yield f"own checks {', '.join(expect.checks)}"
     if expect.sometimes:

@@ -33,7 +33,6 @@ Subject = Literal[
     "step",
     "refusals",
     "verb",
-    "set_aside",
     "failed_invariants",
 ]
 """The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``, and
@@ -169,10 +168,7 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     step: StepResult | msgspec.UnsetType = msgspec.UNSET
     """The parts of ``clause``. Up to release 0.13.0, it is unset."""
     missed: bool | msgspec.UnsetType = msgspec.UNSET
-    """True if the expectation is not met, but doesn't fail the run, so that ``ok`` is true."""
-    missed_keys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """For the subject ``set_aside``: the expectations that the run missed. Unset if they were not
-    judged."""
+    """Only in runs of release 0.18.0 or earlier: the expectation is not met, but ``ok`` is true."""
     note: str | msgspec.UnsetType = msgspec.UNSET
     """For a limit on money that is met: the failures in other assets, which it doesn't cover."""
     remarks: tuple[Remark, ...] | msgspec.UnsetType = msgspec.UNSET
@@ -206,9 +202,6 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def shown(self) -> Shown:
         """The expected and the actual value, worded for display."""
-        if self.missed_keys is not msgspec.UNSET:
-            got = self.got if self.missed_keys else "all met anyway"
-            return Shown(f"your changes made {self.wanted} optional", got)
         shown = self.readable or Shown(self.wanted, self.got)
         if self.is_upper_bound:
             return Shown(shown.wanted, f"an upper bound of {shown.got}")

@@ -144,7 +144,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
             # A verdict needs the results of the last requests.
             duration=max(scenario.duration + stop_us - self.stop_us, last_us + DRAIN_US),
             workload=tuple(longer.get(i, w) for i, w in enumerate(scenario.workload)),
-            expect=replace(scenario.expect, receipts=(), balance=(), metric=(), advisory=None),
+            expect=replace(scenario.expect, receipts=(), balance=(), metric=()),
         )
         return replace(self, scenario=scenario, workloads=longer, stop_us=stop_us)
 

@@ -23,7 +23,6 @@ import msgspec
 
 from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.report.wording.outcome.concerns import concerns
-from chainsim.report.wording.outcome.remarks import advisory_miss_notes
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.measured import Measured
@@ -318,8 +317,6 @@ class MeteredRun:
             check for check in result.checks if check.name in (scenario.expect.checks or ())
         ]
         warnings = [check.doubt for check in users_checks if check.doubt]
-        warnings += (f"missed {line.title}" for line in result.expectations if line.missed)
-        warnings += advisory_miss_notes(result)
         warnings += (
             concern.text for concern in concerns(result) if concern.topic == "untested-faults"
         )
@@ -385,7 +382,7 @@ def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> Run
 def _verdict(outcome: Outcome) -> Verdict:
     if outcome.violated:
         return "UNSAFE" if "safety" in outcome.violated else "STALLS"
-    if outcome.tone == "bad" or "unmet" in outcome.concerns:
+    if outcome.tone == "bad":
         return "unmet"
     # "stuck": some honest validator never decided again, so a fork could have gone unnoticed.
     return "holds" if outcome.judged and "stuck" not in outcome.concerns else "not judged"

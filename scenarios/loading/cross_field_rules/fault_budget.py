@@ -36,9 +36,8 @@ _CONTROL_RUN = 'if this is intended, set expect.safety = "violated" or "ignore"'
 
 def budget_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Report the first planned committee that may have more than f Byzantine validators."""
-    # `set_aside` marks a scenario that the user changed by an option or in the dashboard. Such a
-    # change may exceed the budget; the run then fails if safety really is violated.
-    if scenario.expect.safety != "holds" or scenario.expect.set_aside is not None:
+    # An option or a typed command may exceed the budget; the run then fails if safety is violated.
+    if scenario.expect.safety != "holds" or scenario.expect.changed_by_hand:
         return
     if protocol_declaration(scenario).fault_model == "crash":
         for path, fault in entries("faults", scenario.faults, Fault):

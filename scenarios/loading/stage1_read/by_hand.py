@@ -1,8 +1,7 @@
 """Applies *changes by hand* to a scenario: options such as ``--validators`` and ``--fault``, and
 commands typed into the dashboard.
 
-A scenario's expectations were written for the unchanged run. Such a change therefore *sets them
-aside*: it moves them to ``expect.advisory``, where they are still judged, but decide no exit code.
+Such a change drops the expectations of a shipped scenario; see ``shipped_expectations``.
 
 The options reach the loader among the *overrides* (the ``--set`` values), as ``--validators=10``
 and ``--fault=LINE``, so that all code that passes overrides on supports them. A fault's *line* is
@@ -11,23 +10,24 @@ its short form, such as "crash v1". The *document* is the parsed TOML file.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import count, cycle, islice
 from typing import Any, Final
 
-from msgspec.structs import asdict, replace
+from msgspec.structs import replace
 
 from scenarios.errors import ScenarioError, quoted
 from scenarios.loading.cross_field_rules.fault_budget import budget_problems
+from scenarios.loading.stage1_read.shipped_expectations import drop_shipped_expectations
+from scenarios.loading.stage1_read.sources import Source
 from scenarios.plan.clients import fault_selectors
 from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.support.short_lists import join_capped
 from scenarios.syntax.overrides import Setting, parse_setting, quote_override
-from scenarios.syntax.raw import array_at, table_at, tables
+from scenarios.syntax.raw import array_at, tables
 from scenarios.syntax.shorthands import node_ids
-from scenarios.tables.expect_spec import LISTS, ExpectAdvisory, stated_expectations
 
 SANDBOX: Final = "sandbox"
 """The shipped market for runs that name no scenario."""
@@ -40,7 +40,9 @@ RATE: Final = "--rate"
 DURATION: Final = "--duration"
 """``RATE`` and ``DURATION`` change the first workload that has a rate; see ``load_options``."""
 LIMIT: Final = "--limit"
-"""``--limit=TEXT`` adds an expectation. It comes last, so that the other options leave it alone."""
+"""``--limit=TEXT`` adds an expectation."""
+TYPED: Final = "--typed"
+"""``--typed=`` loads a scenario with the expectations that remain after a typed command."""
 LIVE: Final = "--live"
 """``--live=45m`` sets the duration of a watched run. A fault that comes later may extend it."""
 DEFAULT_AT: Final = "5s"
@@ -51,28 +53,9 @@ class Note(str):
     """A message that tells the user what an option did. Unlike other messages, it is no warning."""
 
 
-def with_advisory_expectations(scenario: Scenario) -> Scenario:
-    """The scenario with its expectations set aside: only the checks of safety, money and liveness,
-    and the user's own checks, can fail its run.
-
-    A missed step, or a missed ``balance``, ``receipts``, ``obligations``, ``refusals`` or
-    ``metric``, gives the verdict ``!``, which is ``unmet`` under ``--vary``; JUnit skips its case.
-    A missed limit on views, heights or messages, or another key such as ``within``, is only named
-    in the summary's row ``set aside``. ``--verbose`` also lists those that were met.
-    """
-    expect = scenario.expect
-    moved = stated_expectations(expect.with_advisory())
-    names = tuple(dict.fromkeys((*(expect.set_aside or ()), *moved)))
-    advisory = ExpectAdvisory(**moved) if moved else None
-    expect = replace(expect, set_aside=names, advisory=advisory, **asdict(ExpectAdvisory()))
-    return replace(scenario, expect=expect)
-
-
-def _make_advisory(expect: dict[str, Any], key: str) -> None:
-    value = expect.pop(key)
-    if key in LISTS and isinstance(value, list):  # a saved scenario can have entries in both
-        value = [*array_at(expect, "advisory", key), *value]
-    expect["advisory"] = table_at(expect, "advisory") | {key: value}
+def changed_by_hand(scenario: Scenario) -> Scenario:
+    """The scenario, marked as changed by a typed command."""
+    return replace(scenario, expect=replace(scenario.expect, changed_by_hand=True))
 
 
 def as_option(override: str) -> str:
@@ -110,6 +93,13 @@ class HandChanges:
         """The values of ``RATE`` and ``DURATION``, which apply once the workloads are converted."""
         self.notes: Final[list[str]] = []
 
+    def drop_expectations(self, source: Source, settings: Sequence[Setting]) -> None:
+        """If one of the overrides changes the run by hand, drop the shipped expectations."""
+        fields = [setting.field for setting in settings]
+        options = [field for field in fields if field in (FAULT, VALIDATORS, RATE, DURATION, TYPED)]
+        if options and (keys := drop_shipped_expectations(source, fields)):
+            self.notes.append(f"{options[0]} drops the shipped expectations: {', '.join(keys)}.")
+
     def apply(self, setting: Setting) -> bool:
         """Apply an override and return True if it is one of the options above; else return False.
         Raises ``ScenarioErrors``."""
@@ -128,26 +118,13 @@ class HandChanges:
             self._resize_validators(int(value))
         elif option in (RATE, DURATION):
             self.load[option] = value
-        else:
-            # If --set replaces an expectation, drop the old one that was set aside.
-            table, _, key = option.partition(".")
-            if table == "expect":
-                table_at(self._document, "expect", "advisory").pop(key, None)
+        elif option != TYPED:
             return False
-        # The run has changed, so set the file's expectations aside.
         expect = self._document.setdefault("expect", {})
         if isinstance(expect, dict):  # the loader reports anything else
-            moved = [key for key in ExpectAdvisory.__struct_fields__ if key in expect]
-            for key in moved:
-                _make_advisory(expect, key)
-            earlier = (key for key in array_at(expect, "set_aside") if isinstance(key, str))
-            expect["set_aside"] = [*earlier, *moved]
+            expect["changed_by_hand"] = True
         self._is_changed = True
         return True
-
-    def written_path(self, path: str) -> str:
-        """The path that a value had before the options moved it."""
-        return path.replace("expect.advisory.", "expect.") if self._is_changed else path
 
     def _add_limit(self, text: str) -> None:
         expect = self._document.setdefault("expect", {})
@@ -246,7 +223,7 @@ class HandChanges:
 
     def note_fault_budget(self, scenario: Scenario) -> None:
         """Say if the options have made more validators Byzantine than the protocol tolerates."""
-        as_file = replace(scenario, expect=replace(scenario.expect, set_aside=None))
+        as_file = replace(scenario, expect=replace(scenario.expect, changed_by_hand=None))
         if self._is_changed and any(budget_problems(as_file)):
             self.notes.append(
                 "More validators are Byzantine than the protocol tolerates, so the ledger may fork."

@@ -65,7 +65,6 @@ class Read(msgspec.Struct, frozen=True):
 
     def origin(self, path: str) -> Source | None:
         """The file that states the value at ``path``; None if an override does."""
-        path = self.by_hand.written_path(path)
         return None if is_within(path, self.overridden) else self.source.defining(path)
 
     def meanings_of(self, source: Source | None) -> Meanings:
@@ -91,6 +90,7 @@ def read_file(request: LoadRequest) -> Read:
     )
     document = source.document
     by_hand = HandChanges(document)
+    by_hand.drop_expectations(source, request.settings)
     errors: list[ScenarioError] = []
     lost_cities: list[str] = []
     for setting in request.settings:

@@ -45,18 +45,14 @@ def _with_figure_name(limit: dict[str, Any]) -> dict[str, Any]:
 
 def expand_limits(document: dict[str, Any]) -> list[ScenarioError]:
     """Turn each entry of a raw scenario's ``expect.metric`` into a table that names its figure."""
-    return _expand(document, "expect.metric") + _expand(document, "expect.advisory.metric")
-
-
-def _expand(document: dict[str, Any], path: str) -> list[ScenarioError]:
     errors = []
-    limits = array_at(document, *path.split("."))
+    limits = array_at(document, "expect", "metric")
     for index, limit in enumerate(limits):
         if isinstance(limit, str):
             try:
                 limits[index] = read_limit(limit)
             except ValueError as error:
-                errors.append(ScenarioError(f"{path}[{index}]", str(error)))
+                errors.append(ScenarioError(f"expect.metric[{index}]", str(error)))
         elif isinstance(limit, dict) and isinstance(limit.get("name"), str):
             with suppress(ValueError):  # validation reports an unknown name
                 limits[index] = _with_figure_name(limit)

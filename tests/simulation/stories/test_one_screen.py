@@ -135,19 +135,6 @@ def test_money_that_still_waits_opens_the_summary_before_its_unfinished_steps():
     assert "Bank A was absent (no result)" in words
 
 
-@pytest.mark.slow
-def test_a_row_names_the_missed_expectations_that_an_added_fault_set_aside(tmp_path):
-    path = tmp_path / "network.toml"
-    path.write_text(NETWORK + "expect = { min_height = 9999, max_view_changes = 0 }")
-    scenario = loader.load(str(path), ["--fault=crash node=v3 at=1s for=1s"])
-    words = " ".join(brief(chainsim.run(scenario).summary).split())
-    assert (
-        "set aside missed, but not required after your changes: min_height ✓ everything holds"
-        in words
-    )
-    assert "2 expectations digest" in words
-
-
 def test_lane_tells_an_even_split_from_an_isolation(calm):
     sides = (("v0", "v1"), ("v2", "v3"))
     split = FaultLine(kind="partition", nodes=sides[0], groups=sides, from_us=0)

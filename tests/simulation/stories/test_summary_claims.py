@@ -175,19 +175,3 @@ def test_varied_runs_warn_of_an_untested_fault(tmp_path, monkeypatch):
     code, output = invoke("run", "claims.toml", "--vary", "validators=4")
     assert code == 0
     assert "untested: 1 fault (crash) met no request" in " ".join(output.split())
-
-
-def test_what_was_set_aside_is_printed_only_if_missed_or_with_verbose(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    path = tmp_path / "claims.toml"
-    path.write_text(market(settings="expect.min_height = 1\nexpect.max_view_changes = 0"))
-
-    def printed(*options):
-        return " ".join(invoke("run", str(path), *options)[1].split())
-
-    harmless = ("--fault", "crash node=v3 at=09:59 for=10m")
-    assert "set aside" not in printed(*harmless)
-    verbose = printed(*harmless, "--verbose")
-    assert "your changes made min_height, max_view_changes optional: all met anyway" in verbose
-    missed = printed("--fault", "crash node=primary at=09:59 for=10m")
-    assert "missed, but not required after your changes: max_view_changes" in missed

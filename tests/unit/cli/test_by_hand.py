@@ -11,7 +11,7 @@ import pytest
 from chainsim.cli.write_and_run.by_hand import lengthen_for_dashboard, with_options
 from scenarios.faults import FAULTS
 from scenarios.loader import brief_toml, load, load_text
-from scenarios.loading.stage1_read.by_hand import example, with_advisory_expectations
+from scenarios.loading.stage1_read.by_hand import example
 from scenarios.loading.stage1_read.fault_line import read_fault_line
 from scenarios.workload.trades import Trades
 from tests.unit.cli.conftest import Chainsim
@@ -55,15 +55,17 @@ def test_added_validators_share_the_cities_and_set_warns_of_losing_them() -> Non
     grown = load("quick", ["--validators=6"], report=notes.append)
     assert grown.validators[:4] == load("quick").validators
     assert [node.city for node in grown.validators[4:]] == ["islamabad", "karachi"]
-    assert notes == ["--validators 6 adds v4, v5."]
-    assert load("sandbox", ["validators=6"], report=notes.append).expect.set_aside is None
-    assert "discards" in notes[1]
+    assert notes == [
+        "--validators drops the shipped expectations: within, min_height, max_view_changes.",
+        "--validators 6 adds v4, v5.",
+    ]
+    assert load("sandbox", ["validators=6"], report=notes.append).expect.changed_by_hand is None
+    assert "discards" in notes[2]
 
 
-def test_options_and_dashboard_keep_an_expected_violation() -> None:
-    expect = with_advisory_expectations(load("colluders-fork")).expect
+def test_options_keep_an_expected_violation() -> None:
+    expect = load("colluders-fork", ["--fault=crash"]).expect
     assert (expect.safety, expect.min_height) == ("violated", None)
-    assert load("colluders-fork", ["--fault=crash"]).expect == expect
 
 
 @pytest.mark.slow
@@ -97,7 +99,7 @@ def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
         "run", "quick", "--fault", "crash at=2s", "--set", "workload[0].rate=2/s", "--verbose"
     )
     assert run.returncode == 0
-    assert "set aside: your changes made within, min_height, max_view_changes" in run.stdout
+    assert run.stderr.count("drops the shipped expectations") == 1
     assert chainsim("replay", "@last", "--verify").returncode == 0
 
 
@@ -107,7 +109,7 @@ def test_judgement_survives_in_the_run_folder(chainsim: Chainsim) -> None:
     [
         ("--fault 'crash 2'", 4),
         ("--validators 3 --set expect.min_height=999", 1),
-        ("--validators 3 --set 'steps[1].sell=500 oz GOLD'", 0),
+        ("--validators 3 --set 'steps[1].sell=500 oz GOLD'", 1),
         ("sandbox --set 'steps[1].sell=500 oz GOLD'", 1),
     ],
 )

@@ -1,16 +1,13 @@
-"""Expectations that are missed without failing the run, and those that must not pass idly."""
+"""Which expectations an option drops, and those that must not pass idly."""
 
-import json
 import warnings
-from pathlib import Path
 
 import pytest
 
 import chainsim as api
-from chainsim.testing import MissedExpectation, cluster
+from chainsim.testing import cluster
 from scenarios.errors import ScenarioErrors
-from scenarios.loader import brief_toml, load_text, resolved_toml
-from scenarios.loading.stage1_read.by_hand import with_advisory_expectations
+from scenarios.loader import brief_toml, load, load_text, resolved_toml
 
 pytestmark = pytest.mark.slow
 
@@ -57,97 +54,80 @@ def ending(run):
     return run.exit_code, run.summary.outcome.tone
 
 
-def test_a_step_that_an_added_fault_lets_through_is_named():
+def test_a_step_that_an_added_fault_lets_through_fails_the_run():
     steps = """steps = [
       { at = "5s", suspend = "east" },
       { at = "7s", pay = "40 USD", from = "bank", to = "bob", expect_code = "E_LICENCE" },
     ]"""
     run = ran(steps, "--fault=crash node=regulator at=4s for=4s")
-    assert ending(run) == (0, "warning")
-    assert "misses 1 expectation: pay 40 USD from bank to bob" in run.verdict
+    assert ending(run) == (1, "bad")
+    assert line_of(run, "verb").step.code == "OK"
 
 
 @pytest.mark.parametrize("save", [brief_toml, resolved_toml])
-def test_a_missed_limit_only_warns_in_the_saved_scenario_and_in_check(save):
+def test_a_missed_limit_also_fails_the_saved_scenario_and_check(save):
     saved = load_text(save(ran(LIMITED, CRASH).scenario))
     run, net = api.run(saved), cluster(scenario=saved)
-    assert ending(run) == (0, "warning")
+    assert ending(run) == (1, "bad")
     net.run_for("30s")
     for check in (run.check, net.check):
-        with pytest.warns(MissedExpectation, match="longest outage"):
+        with pytest.raises(AssertionError, match="longest outage"):
             check()
 
 
-def test_commands_show_a_missed_limit_and_exit_with_zero(chainsim):
-    Path("market.toml").write_text(MARKET + LIMITED)
-    command = "run", "market.toml", CRASH
-    assert "! missed  longest outage" in chainsim(*command, "--junit", "run.xml").stdout
-    assert "missed, which" in Path("run.xml").read_text()
-    line = json.loads(chainsim(*command, "--json").stdout)["expectations"][-1]
-    assert (line["ok"], line["missed"]) == (True, True)
-    chainsim("report", "@last", "-o", "page.html")
-    assert "! missed" in Path("page.html").read_text(encoding="utf-8")
-    varied = chainsim(*command, "--validators", "4,5", "--strict", "--jobs", "1")
-    assert varied.returncode == 0
-    assert "2 of 2 runs: missed longest outage" in varied.stdout
-
-
-def test_a_typed_command_moves_the_same_expectations_as_an_option():
-    typed = with_advisory_expectations(with_advisory_expectations(load_text(MARKET + LIMITED)))
-    assert typed.expect == load_text(MARKET + LIMITED, overrides=[CRASH, CRASH]).expect
+@pytest.mark.parametrize(
+    ("setting", "code"), [("--limit=longest outage <= 9s", 1), ("expect.metric=[]", 0)]
+)
+def test_limit_adds_to_the_limits_of_the_file_and_set_replaces_them(setting, code):
+    assert ran(LIMITED, CRASH, setting).exit_code == code
 
 
 @pytest.mark.parametrize(
-    ("setting", "expected"),
+    ("expectation", "is_met"),
     [
-        ("--limit=longest outage <= 2s", (1, "bad")),
-        ("--limit=longest outage <= 9s", (0, "warning")),
-        ("expect.metric=[]", (0, "good")),
+        ('within = "1s"', False),
+        ('within = "9s"', True),
+        ('sometimes = ["misbehaviour"]', False),
+        ('sometimes = ["view-change"]', True),
+        ('finality_p99 = "1s"', False),
+        ('culprits = ["v1"]', False),
+        ('metric = ["view changes == 0", "height >= 1"]', False),
     ],
 )
-def test_limit_adds_to_the_limits_of_the_file_and_set_replaces_them(setting, expected):
-    assert ending(ran(LIMITED, CRASH, setting)) == expected
+def test_the_users_expectations_are_judged_beside_an_added_fault(expectation, is_met):
+    assert ran(f"{PAYMENT}expect.{expectation}\n", "--fault=crash node=primary at=5s").ok == is_met
 
 
 @pytest.mark.parametrize(
-    ("expectation", "missed"),
-    [
-        ('within = "1s"', ("within",)),
-        ('within = "9s"', ()),
-        ('sometimes = ["misbehaviour"]', ("sometimes",)),
-        ('sometimes = ["view-change"]', ()),
-        ('finality_p99 = "1s"', ("finality_p99",)),
-        ('culprits = ["v1"]', ("culprits",)),
-        ('metric = ["view changes == 0", "height >= 1"]', ("view changes",)),
-    ],
+    "option", ["--fault=crash", "--validators=5", "--rate=3/s", "--duration=9s"]
 )
-def test_keys_about_the_network_are_named_if_missed_and_leave_the_verdict(expectation, missed):
-    text = f"{PAYMENT}expect.{expectation}\n"
-    run = ran(text, "--fault=crash node=primary at=5s")
-    assert ending(run) == (0, "good")
-    assert line_of(run, "set_aside").missed_keys == missed
-    assert ran(text + 'faults = [{ kind = "crash", node = "primary", at = "5s" }]').ok != bool(
-        missed
-    )
+def test_an_option_drops_only_what_a_variant_inherits_from_a_shipped_scenario(option, tmp_path):
+    (tmp_path / "base.toml").write_text('extends = "quick"\nexpect.min_height = 2\n')
+    (tmp_path / "top.toml").write_text('extends = "base.toml"\nexpect.finality_p99 = "9s"\n')
+    for options in (["expect.within=7s", option], [option, "expect.within=7s"]):
+        expect = load(str(tmp_path / "top.toml"), options).expect
+        assert (expect.min_height, expect.finality_p99, expect.within) == (2, 9_000_000, 7_000_000)
+        assert expect.max_view_changes is None
+    assert load(str(tmp_path / "top.toml"), ["seed=2"]).expect.max_view_changes == 0
 
 
-def test_a_missed_key_that_is_set_aside_is_named_in_every_closing_text(chainsim, tmp_path):
-    path, words = tmp_path / "slow.toml", "but not required after your changes: finality_p99"
-    path.write_text('extends = "sandbox"\nexpect.finality_p99 = "1s"\n', "utf-8")
-    options = ("run", str(path), "--fault", "crash node=primary at=2s")
-    for further in (("--out", str(tmp_path)), ("--vary", "consensus.signatures=fast")):
-        assert words in " ".join(chainsim(*options, *further).stdout.split())
-    (folder,) = tmp_path.glob("*-1-*")
-    chainsim("report", str(folder))
-    assert words in (folder / "report.html").read_text("utf-8").partition("</header>")[0]
+def test_a_refusal_that_a_shipped_scenario_names_stays_allowed():
+    named = {(it.tx, it.code) for it in load("double-spender").expect.receipts if it.code != "OK"}
+    kept = load("double-spender", ["--validators=5"]).expect.receipts
+    assert named
+    assert {(it.tx, it.code, it.count, it.min) for it in kept} == {(*it, None, 0) for it in named}
 
 
-def test_a_balance_whose_party_a_change_has_removed_is_missed():
+def test_a_file_saved_with_advisory_expectations_keeps_its_verdict():
+    old = 'expect.set_aside = ["min_height"]\nexpect.advisory.min_height = 999\n'
+    assert ending(ran(PAYMENT + old)) == (0, "good")
+
+
+def test_a_balance_whose_party_a_change_has_removed_is_refused():
     text = 'steps = [{ onboard = "cy", by = "east" }]\n'
     text += 'expect.balance = [{ account = "cy", amount = "0 USD" }]'
-    run = ran(text, "--validators=5", PAYMENT.strip())
-    assert ending(run) == (0, "warning")
-    assert 'unknown account "cy"' in line_of(run, "balance").got
+    with pytest.raises(ScenarioErrors, match='unknown account "cy"'):
+        ran(text, "--validators=5", PAYMENT.strip())
 
 
 def test_a_malformed_limit_is_reported_at_its_place_in_the_file():
@@ -170,7 +150,7 @@ def test_a_malformed_limit_is_reported_at_its_place_in_the_file():
 )
 def test_the_expected_refusal_of_a_move_excuses_no_other_ending(step, faults, code):
     run = ran(f"steps = [{FREEZE}, {step} {MOVE}]\nfaults = [{faults}]")
-    assert ending(run) == (0, "warning" if code else "good")
+    assert ending(run) == ((1, "bad") if code else (0, "good"))
     if code:
         assert line_of(run, "verb").got.endswith(f"it also failed for bob ({code})")
 

@@ -11,9 +11,9 @@ import pytest
 
 from chainsim.cli.common import dashboard
 from chainsim.dashboard.actions import scenario_file
+from chainsim.dashboard.actions.commands import execute
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.live_run import LiveRun
-from chainsim.dashboard.model.scene import verdict_statements
 from chainsim.dashboard.playback.replay_check import ReplayCheck
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
@@ -91,17 +91,26 @@ def test_saved_run_ends_at_the_time_reached_and_judges_no_later_step(
     assert list(result.chain) == list(run.leave().chain)
     assert (result.value_date.unsettled, result.value_date.refused) == (0, 0)
     assert [row.got for row in result.expectations if "no result" in row.got] == []
-    assert [row.name for row in result.expectations if row.missed or row.missed_keys] == []
 
 
-def test_typed_verb_that_spoils_a_balance_warns_there_and_in_the_saved_file(tmp_path: Path) -> None:
+def test_typed_verb_that_spoils_a_balance_fails_there_and_in_the_saved_file(tmp_path: Path) -> None:
     balance = 'expect.balance=[{account="mallory", amount="0 USD BOND"}]'
     app = App(live(market(balance, "workload=[]")), 1_000)
     until(app.run, SECOND_US)
     press(app, ":", *"pay 1m USD BOND from bank-a to mallory", "enter")
     for result in (finish(app.run), saved(app.run, tmp_path)):
-        assert result.exit_code == 0
-        assert "misses 1 expectation: balance mallory" in verdict_statements(result)[0].text
+        assert result.exit_code == 1
+        assert [row.subject for row in result.expectations if not row.ok] == ["balance"]
+
+
+def test_typed_command_drops_only_the_shipped_expectations_until_it_is_undone() -> None:
+    limit = "--limit=longest outage <= 1s"
+    scenario, own = load("quick", [limit]), load("quick", [limit, "--typed="]).expect
+    run = LiveRun(scenario, Recorder, own_expect=own)
+    assert "shipped expectations: within, min_height" in execute(run, "crash v1", None)
+    assert (run.scenario.expect.min_height, len(run.scenario.expect.metric)) == (None, 1)
+    run.undo()
+    assert run.scenario.expect == scenario.expect
 
 
 @pytest.mark.parametrize("name", ["sandbox", "programme"])

@@ -9,11 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.service.periods import LONG_OUTAGE_US, Service
 from chainsim.results.values.summary import IGNORED, FaultLine, NodeLine, RunSummary
 from chainsim.simulation.meter import ResourceUse
-from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import spoken
 from nodes.ledger import transactions as tx
@@ -22,17 +20,6 @@ RESOURCES: Final = {"cpu": "CPU", "link": "link", "downlink": "downlink", "disk"
 
 MIN_LAG: Final = 3
 """A validator that ends at least this many blocks behind the others gets a note."""
-
-
-def advisory_miss_notes(run: RunResult | RunSummary) -> Iterator[str]:
-    """Names the expectations that the run missed, but that don't count because the user has changed
-    the scenario for this run."""
-    for line in run.expectations:
-        if line.missed_keys:
-            yield (
-                "missed, but not required after your changes: "
-                f"{join_with_and(list(line.missed_keys))}"
-            )
 
 
 def remarks(summary: RunSummary) -> Iterator[str]:

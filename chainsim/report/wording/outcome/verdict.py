@@ -11,8 +11,6 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from msgspec import UNSET
-
 from chainsim.report.wording.network.quorum import quorum_verdict
 from chainsim.report.wording.outcome.concerns import (
     Phrase,
@@ -20,7 +18,6 @@ from chainsim.report.wording.outcome.concerns import (
 )
 from chainsim.report.wording.outcome.harms import money_phrases, with_branch_prefix
 from chainsim.report.wording.outcome.remarks import (
-    advisory_miss_notes,
     ignored_refusal_notes,
     losses,
     remarks,
@@ -157,7 +154,6 @@ def _line_and_notes(summary: RunSummary) -> tuple[list[str], list[str]]:
         "" if "late" in topics else with_branch_prefix(summary, wording.late(summary.money)),
         with_branch_prefix(summary, still_due_phrase(summary.obligations)),
         with_branch_prefix(summary, wording.delayed(summary.money)),
-        *advisory_miss_notes(summary),
         *(line.note for line in summary.expectations if line.note),
         *uncounted_wait_notes(summary),
         *losses(summary),
@@ -191,14 +187,8 @@ def _counts(summary: RunSummary) -> str:
         return f"{counts}; expectations are not judged"
     if asked:
         counts += f", {sum(line.is_met for line in asked)} of {len(asked)} expectations are met"
-    lines = (line for line in summary.expectations if line.missed_keys is UNSET)
-    skipped = [line.subject for line in lines if not line.applicable]
+    skipped = [line for line in summary.expectations if not line.applicable]
     reasons = []
-    if "set_aside" in skipped:
-        # A user's changes to a scenario can switch off ("set aside") its expectations. Summaries
-        # saved by 0.14.0 or earlier have one entry for all of these, so their number is unknown.
-        skipped.remove("set_aside")
-        reasons.append("your changes set some aside")
     if untested := sum(bool(line.untested) for line in asked):
         reasons.append(f"{untested} untested")
     if asked and skipped:

@@ -34,7 +34,6 @@ This module and ``validator_rows`` make rows with these labels:
 - ``diverged``: Which validator miscalculated, and whether it noticed.
 - ``untested``: Which faults had no effect, or met no request.
 - ``not planned``: Which payments fell due in the time that ``--fault`` added.
-- ``set aside``: Which missed expectations don't count after a change such as ``--fault``.
 - ``warning``, ``note``: Any other concern or remark.
 """
 
@@ -54,7 +53,6 @@ from chainsim.report.wording.network.steady_load import brief_load_text, load_te
 from chainsim.report.wording.outcome.concerns import UNTESTED, UNTESTED_LIMIT, business_wait
 from chainsim.report.wording.outcome.harms import with_branch_prefix
 from chainsim.report.wording.outcome.remarks import (
-    advisory_miss_notes,
     losses,
     remarks,
     uncounted_wait_notes,
@@ -211,7 +209,6 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
 
 def _early_warnings(summary: RunSummary, reported: Container[str]) -> Iterator[Row]:
     # Warnings about what the run did not test come early, because nothing else shows these gaps.
-    yield from (Row("set aside", text, Topic.WARNING) for text in advisory_miss_notes(summary))
     yield Row("not planned", _unplanned_payments_text(summary), Topic.WARNING, "warning")
     yield from _untested_fault_rows(summary)
     for phrase in warnings(summary):

@@ -170,13 +170,6 @@ def line(
     return plain if is_plain else msgspec.structs.replace(plain, readable=readable)
 
 
-def as_warning(expectation: ExpectationLine) -> ExpectationLine:
-    """Returns a copy in which an unmet expectation is only a warning, and doesn't fail the run."""
-    if expectation.ok:
-        return expectation
-    return msgspec.structs.replace(expectation, ok=True, missed=True)
-
-
 def unjudged(expectation: ExpectationLine, reason: str) -> ExpectationLine:
     """Returns a copy without a verdict, which shows ``reason`` instead of the measured value."""
     return msgspec.structs.replace(
@@ -186,7 +179,6 @@ def unjudged(expectation: ExpectationLine, reason: str) -> ExpectationLine:
         got=reason,
         covered="",
         readable=msgspec.UNSET,
-        missed=msgspec.UNSET,
         note=msgspec.UNSET,
         remarks=msgspec.UNSET,
     )

@@ -17,7 +17,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.history.request_log import RequestRow
-from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, as_warning, line, unjudged
+from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, line, unjudged
 from chainsim.results.tables.requests.overtakes import LateCredit
 from chainsim.results.tables.requests.verbs import Verbs, plans_of
 from chainsim.results.values.checks import RootCause, StepResult
@@ -128,8 +128,8 @@ def _unjudged_if_too_early(
     is_unfinished = is_open or (not outcome.code and verb.is_governance)
     # A scenario that was saved from a run in progress ends before its plan does
     # (`ends_before_plan`). A missing result is then excused if the step lies after the end, or if a
-    # user has changed the run by hand (`set_aside`).
-    may_be_open = step.at_us > scenario.duration or scenario.expect.set_aside is not None
+    # user has changed the run by hand (`changed_by_hand`).
+    may_be_open = step.at_us > scenario.duration or scenario.expect.changed_by_hand
     # A user may also quit, or rewind the run, before a verb typed into it has a result.
     is_abandoned = facts.interrupted and _expected_code(verb, outcome) == IGNORED
     if is_open and (is_abandoned or (ends_before_plan(scenario) and may_be_open)):
@@ -168,7 +168,7 @@ def _remaining_leftovers(leftovers: Iterable[Leftover], facts: Facts) -> Iterato
 def _with_other_ending(
     result: ExpectationLine, row: RequestRow, code: str, text: str, place: str, facts: Facts
 ) -> ExpectationLine:
-    """Returns the line, as a warning, for a move that was refused as expected, but whose request
+    """Returns the line, as unmet, for a move that was refused as expected, but whose request
     ``row`` also failed with another ``code``."""
     assert row.plan
     assert row.plan.lane
@@ -178,7 +178,7 @@ def _with_other_ending(
     predicate = f"also failed for {row.plan.lane.customer}"
     ending = StepResult(text, place, code or "no result", predicate, why)
     got = f"{result.got}; it {predicate} ({ending.code})"
-    return as_warning(replace(result, ok=False, got=got, clause=_clause(ending), step=ending))
+    return replace(result, ok=False, got=got, clause=_clause(ending), step=ending)
 
 
 def _clause(ending: StepResult) -> str:
