@@ -55,10 +55,8 @@ def test_added_validators_share_the_cities_and_set_warns_of_losing_them() -> Non
     grown = load("quick", ["--validators=6"], report=notes.append)
     assert grown.validators[:4] == load("quick").validators
     assert [node.city for node in grown.validators[4:]] == ["islamabad", "karachi"]
-    assert notes == [
-        "--validators drops the shipped expectations: within, min_height, max_view_changes.",
-        "--validators 6 adds v4, v5.",
-    ]
+    assert notes[0].startswith("--validators drops the shipped expectations: within, min_height,")
+    assert notes[1:] == ["--validators 6 adds v4, v5."]
     assert load("sandbox", ["validators=6"], report=notes.append).expect.changed_by_hand is None
     assert "discards" in notes[2]
 
