@@ -2,7 +2,7 @@
 
 import pytest
 
-from scenarios.loader import load_text
+from scenarios.loader import ScenarioErrors, load_text
 from scenarios.loading.stage1_read.by_hand import Note
 
 pytestmark = pytest.mark.slow
@@ -85,6 +85,8 @@ def test_receipts_with_an_empty_range_get_a_warning():
     assert_warns('expect.receipts=[{tx="TRANSFER", min=2, max=1}]', "above its max")
 
 
-def test_invalid_limits_that_an_option_sets_aside_still_load():
+def test_invalid_limits_are_refused_beside_an_option_too():
     limits = '[{name="nonsense", value=1}, "unsettled value < much", "uptime > much"]'
-    assert_warns(f"expect.metric={limits}", "", "--validators=5")
+    with pytest.raises(ScenarioErrors) as refusal:
+        load_text(MARKET, overrides=[f"expect.metric={limits}", "--validators=5"])
+    assert len(refusal.value.errors) == 3
