@@ -16,6 +16,7 @@ from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.dashboard.model.prompt import PASTE
 from chainsim.dashboard.model.scene import Statement
 from chainsim.runs.folder_writing.recorded import summarise
+from chainsim.trace.recorder import Recorder
 from scenarios.loader import load, load_text
 from tests.simulation.steps.offer_market import market as offers_market
 from tests.simulation.steps.offer_market import order
@@ -56,10 +57,10 @@ def command(app: App, line: str, then_us: int = 0) -> str:
     return " ".join(screen(app, 80, 24).split())
 
 
-def assert_repeats(app: App) -> None:
+def assert_repeats(app: App, exit_code: int = 0) -> None:
     watched, saved = finish(app.run), unwatched(app.run.scenario)
     assert (watched.digest, watched.exit_code) == (saved.digest, saved.exit_code)
-    assert watched.exit_code == 0
+    assert watched.exit_code == exit_code
 
 
 @pytest.mark.parametrize(
@@ -165,8 +166,9 @@ def test_a_verb_interrupts_skipped_hours_and_waits_for_its_crashed_sender() -> N
     assert_repeats(app)
 
 
-def test_a_typed_command_sets_the_scenarios_expectations_aside() -> None:
-    app = App(live(load("quick")), 1_000)
+def test_a_typed_command_drops_the_shipped_expectations() -> None:
+    own_expect = load("quick", ["--typed="]).expect
+    app = App(LiveRun(load("quick"), Recorder, own_expect=own_expect), 1_000)
     command(app, "crash primary for 5s")
     assert_repeats(app)
 
@@ -284,7 +286,7 @@ def test_a_typed_deal_states_its_cash_accounts() -> None:
     sale = "sell 100 USD BOND from ida/safe to south for 90 USD"
     assert "✓ final in block" in command(app, f"{sale} proceeds_to ida/till", 2_000_000)
     assert app.run.recording.verbs[0].proceeds_to == "ida/till"
-    assert_repeats(app)
+    assert_repeats(app, exit_code=1)  # The typed sale has taken the bonds of the scenario's own.
     assert '"ida/till" belongs to ida' in command(app, f"{sale} pay_from=ida/till", 0)
 
 
