@@ -39,6 +39,7 @@ parties = [
 DAYS = 'workload = [{ kind = "days" }]'
 HOURS = 'calendar.hours = "09:00-17:00"'
 LIMIT = 'expect.metric = ["longest outage <= 1s"]'
+COMPRESSED = 'calendar.day = "12h"'
 OVERNIGHT = "crash nodes=v2,v3 at=23:45 for=40m"
 IDLE_CRASH = "crash node=primary at=11:00 for=10m"
 
@@ -59,13 +60,14 @@ def run(*faults, **parts):
 
 
 def test_payment_without_a_deadline_has_its_delay_and_is_never_on_time():
-    summary, words = run(OVERNIGHT, steps=[pay("23:50")])
+    outage = "crash nodes=v2,v3 at=1425m for=40m"
+    summary, words = run(outage, steps=[pay("1430m")], settings=COMPRESSED)
     assert "1 of 1 settled, for 10.00 USD; no deadline, longest delay 35 min" in words
     assert "on time" not in words + full_verdict(summary)
     assert summary.money.count("on_time") == 1  # the figures stay
 
 
-@pytest.mark.parametrize("settings", [DAYS, HOURS])
+@pytest.mark.parametrize("settings", ["", DAYS, HOURS])
 def test_payment_that_meets_a_deadline_is_called_not_late(settings):
     _, words = run(settings=settings)
     assert "All settlements were on time" in words
@@ -75,7 +77,7 @@ def test_payment_that_meets_a_deadline_is_called_not_late(settings):
 def test_payments_with_and_without_a_deadline_both_count_as_settled():
     # No day is opened for the second payment.
     day = 'workload = [{ kind = "days", count = 1 }]'
-    _, words = run(steps=[pay("10:00"), pay("25h")], settings=day)
+    _, words = run(steps=[pay("10h"), pay("25h")], settings=f"{COMPRESSED}\n{day}")
     assert "2 of 2 settled, none late" in words
     assert "1 had no deadline, their longest delay" in words
     assert "were on time" not in words

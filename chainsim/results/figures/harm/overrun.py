@@ -65,7 +65,7 @@ def _missed_close_us(row: Movement, table: SettlementTable) -> int | None:
         return row.due.overtime.close_us
     if table.clock.hours or row.plan.at_us is None:
         return None
-    # A market without opening hours closes at midnight. That counts here even in a scenario
-    # without business days, whose settlements are never marked as late.
+    # A market without opening hours closes at midnight. That counts here even for compressed days
+    # that nothing opens, whose settlements are never marked as late.
     midnight_us = table.clock.cut_off(row.plan.at_us)
     return midnight_us if (row.settled_us or 0) > midnight_us else None

@@ -351,12 +351,6 @@ def _judge_completion(result: RunResult) -> tuple[Completion, bool]:
     verdicts: set[Completion] = {"complete"}
     omits_blocked = False
     for row in table.rows:
-        if row.due.at_us is None and row.plan.at_us is not None and row.settled_us:
-            # This payment has no deadline, so it is never "late". It still counts as missed if an
-            # outage pushed it past the end of its day.
-            midnight_us = table.clock.cut_off(row.plan.at_us)
-            if row.settled_us > midnight_us and midnight_us - 1 in stopped:
-                verdicts.add("missed")
         if row.outcome not in (*BREACHES, "open") or _due_or_failed_us(row) not in days:
             continue
         if row.outcome == "open":

@@ -28,6 +28,9 @@ def value_date(
     ``tokens`` gives the decimal places of tokens, for showing amounts."""
     counts, payments = Counter[str](), []
     for row in rows:
+        # A refund only frees the buyer's own cash, so a timely one is no success of settlement.
+        if row.kind == "refund" and row.outcome == "on-time":
+            continue
         if row.outcome != "open" or _is_awaited(row, clock, end_us):
             counts[row.outcome] += len(row.amounts)
         if clock.hours and row.due.requested_us is not None and row.outcome in COLUMN_OF:

@@ -126,9 +126,15 @@ class BusinessClock:
         """Whether ``at_us`` falls within an opened business day, which gives it a value date."""
         return bool(self._starts) and at_us < self._starts[-1] + self.day_us
 
+    @property
+    def closes_at_midnight(self) -> bool:
+        """Whether the planned days have 24 hours, and no opening hours."""
+        return self.timed and self.hours is None and self.day_us == CLOCK_DAY_US
+
     def has_cut_off(self, at_us: int) -> bool:
-        """Whether a payment requested at ``at_us`` has a deadline: a close or a day's end."""
-        return self.hours is not None or self.has_day_at(at_us)
+        """Whether a payment requested at ``at_us`` has a deadline: a close or a day's end. Only a
+        compressed day must have been opened for that."""
+        return self.hours is not None or self.closes_at_midnight or self.has_day_at(at_us)
 
     def cut_off(self, at_us: int) -> int:
         """When a payment that is requested at a time is due: at the next close or, without opening

@@ -52,8 +52,8 @@ Kind: TypeAlias = Literal[
   the end of the payment day.
 - ``refund``: Reserved cash that an order didn't need. It is due at the end of the offer's
   settlement date. It only frees the buyer's own cash, so it is never settled value, and counts as
-  due or held up only if it is late or fails. ``mean_delay``, ``final by value date`` and the
-  obligations count every refund.
+  due or held up only if it is late or fails, also in ``final by value date``. ``mean_delay`` and
+  the obligations count every refund.
 - ``claim``: A coupon that a seller passes on in cash. It is due when the trade settles.
 """
 

@@ -255,7 +255,7 @@ def _close(scenario: Scenario) -> str:
     if not clock_of(scenario).is_real:
         return "after the end of its day, which this scenario compresses"
     if not calendar.hours:
-        return "after midnight, if the scenario opens business days"
+        return "after midnight"
     extension = calendar.extension and long_duration(calendar.extension)
     longer = f"extended by up to {extension}" if extension else "never extended"
     return f"after the opening hours ({calendar.hours}, {longer})"
