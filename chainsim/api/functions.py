@@ -66,7 +66,7 @@ def vary(
 ) -> Variation:
     """Runs each combination of ``values``, such as ``{"network.loss": [0, 0.05]}``, like
     ``run --vary``: with ``seeds`` consecutive seeds, in ``jobs`` processes, and saving nothing.
-    As with ``--strict``, the result fails if any run does.
+    The result fails if any run does.
 
     Ranges such as ``{"faults[0].node": "every:party", "faults[0].at": "every:2h"}`` make a stress
     test. Its runs are ranked, by the figure ``rank`` if that is given. After Ctrl-C, the attribute

@@ -29,7 +29,7 @@ __all__ = ["Outcome", "Run", "Sweep", "Variation", "VariationInterrupted"]
 
 
 class Variation(Outcome):
-    """The runs of ``vary``; its exit code is that of ``run --vary --strict``."""
+    """The runs of ``vary``; its exit code is that of ``run --vary``."""
 
     def __init__(
         self,

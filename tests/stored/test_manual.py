@@ -19,6 +19,7 @@ INTENDED_BREAKS = {
     "expect.advisory": r"scenario\.expect(: |\.)advisory\b",
     "set_aside": r"scenario\.expect: set_aside\b",
     "missed_keys": r".*\bmissed_keys\b",
+    "run --strict": r"command run: --strict",
     "CHAINSIM_BRIEF": r"environment: CHAINSIM_BRIEF",
 }
 """For each break, its name in ``CHANGELOG.md`` and a pattern for the start of what it removes."""

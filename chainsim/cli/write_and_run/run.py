@@ -47,7 +47,7 @@ OPTION_GROUPS = {
     ],
     "Choose the output": ["--verbose", "--json", "--junit", "--out", "--trace", "--help"],
     "Choose how it runs": ["--live", "--speed", "--spec", "--real", "--skip-faults"],
-    "Compare settings": ["--vary", "--rank", "--screen", "--csv", "--chart", "--strict", "--jobs"],
+    "Compare settings": ["--vary", "--rank", "--screen", "--csv", "--chart", "--jobs"],
     "Find capacity": ["--limit", "--burst", "--time"],
 }
 """The options of each purpose, in the order of ``--help``."""
@@ -160,7 +160,6 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
 )
 @click.option("--csv", "as_csv", is_flag=True, help="With --vary: print one CSV row per run.")
 @options.file("--chart", "With --vary: also draw a .svg, .png or .pdf, or a stress test's .html.")
-@click.option("--strict", is_flag=True, help="With --vary: fail if any run fails.")
 @options.jobs_per_core_option("With --vary: worker processes.")
 @options.junit
 @options.external

@@ -50,7 +50,6 @@ class Request:
     time: str | None
     as_csv: bool
     chart: Path | None
-    strict: bool
     jobs: int | None
     resizes: bool = False
     """Whether ``--validators`` lists several sizes, which are then the first varied setting."""

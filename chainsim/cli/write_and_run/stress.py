@@ -80,7 +80,9 @@ if TYPE_CHECKING:
 @click.option("--csv", "as_csv", is_flag=True, help="Print one CSV row per outage.")
 @options.junit
 @click.option(
-    "--strict", is_flag=True, help="Fail if any outage misses an expectation; implies --full."
+    "--strict",
+    is_flag=True,
+    help="Fail if any outage misses an expectation; implies --full. --junit implies it.",
 )
 def command(
     scenario: str,
@@ -122,6 +124,7 @@ def command(
     from chainsim.cli.write_and_run.stress_view import show_findings, show_provisional
     from chainsim.explore.sweep.executors import LOCAL
 
+    strict = strict or junit is not None  # CI must not read a report with unchecked rows
     with collect_junit_suites(junit, scenario) as suites:
         if as_json and as_csv:
             raise Refused("--json and --csv exclude each other")
@@ -142,7 +145,7 @@ def command(
             full=full or strict,
         )
         if strict and not full:
-            output.note(varying.STRICT_IN_FULL)
+            output.note("Every outage runs in full, because screening checks nothing.")
         with count_progress_callback("scenarios prepared") as show:
             job = StressJob(
                 chosen,

@@ -59,7 +59,6 @@ PAGE: Final = ".html"
 """The suffix for which ``--chart`` writes a stress test's page instead of a picture."""
 MANY_RUNS: Final = 100
 """A test of at least this many runs announces their number."""
-STRICT_IN_FULL: Final = "--strict runs every row in full, because screening checks nothing."
 
 
 def command(request: Request, suites: list[junit.Suite]) -> int:
@@ -92,8 +91,8 @@ def command(request: Request, suites: list[junit.Suite]) -> int:
                 else "; to compare values, list them with commas"
             )
         )
-    if request.strict or request.junit:
-        raise Refused("--limit searches for runs that fail: leave out --strict and --junit")
+    if request.junit:
+        raise Refused("--limit searches for runs that fail: leave out --junit")
     others = setting_combinations(
         [(path, values) for path, values in listed if path != searched[0][0]]
     )
@@ -113,15 +112,12 @@ def _is_search_range(path: str, values: str) -> bool:
 def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Suite]) -> int:
     """Runs each combination of values with every seed, after validating them all. If it is
     stopped, it prints the runs that are finished."""
-    screens = request.screen and not request.strict
-    if request.screen and request.strict:
-        output.note(STRICT_IN_FULL)
 
     def announce(variants: Variants) -> None:
         if (count := len(variants.points) * request.seeds) >= MANY_RUNS:
             output.note(f"This test has {count:,} runs.")
-        warning = variants.long_run_warning(request.seeds, jobs, may_screen=not request.strict)
-        if warning and not screens:
+        warning = variants.long_run_warning(request.seeds, jobs)
+        if warning and not request.screen:
             output.note(f"warning: {warning}")
 
     limits = [f"{LIMIT}={text}" for text in request.limits]
@@ -130,14 +126,14 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
             lambda point: _load(request, None, (*point, *limits)),
             varied,
             request.rank,
-            reloads=not screens,
+            reloads=not request.screen,
             on_size=announce,
             progress=show,
         )
-    if request.tests_load and not screens:
+    if request.tests_load and not request.screen:
         load_options.announce_large_load(variants.scenarios.values(), request.seeds)
     runs = Runs(variants, request.seeds)
-    if screens:
+    if request.screen:
         # Full runs confirm the worst rows and, for a page, the rows that it quotes.
         confirms = [leading_rows, quoted_rows] if _is_html_target(request.chart) else [leading_rows]
         runs = ScreenedRuns(
@@ -154,21 +150,20 @@ def _compare(request: Request, jobs: int, varied: Varied, suites: list[junit.Sui
         _print_in_order(request, runs.rows, is_interrupted=not runs.is_complete)
     elif runs.rows:
         _print_ranked(request, variants, runs.ranking(asks_screening=request.screen))
-    strict = request.strict or bool(limits)  # a missed limit fails, as it does in a single run
-    return conclude_runs(runs, request.sources[0], suites, stop_code, strict=strict)
+    return conclude_runs(runs, request.sources[0], suites, stop_code)
 
 
 def conclude_runs(
-    runs: Runs, name: str, suites: list[junit.Suite], stop_code: int, *, strict: bool
+    runs: Runs, name: str, suites: list[junit.Suite], stop_code: int, *, strict: bool = True
 ) -> int:
-    """Adds the runs to ``suites``, says what is missing or fails, and returns the exit code."""
+    """Adds the runs to ``suites``, says what is missing or fails, and returns the exit code of the
+    worst run. Unless ``strict``, as in a plain ``stress``, only a violation of safety counts."""
     rows = runs.rows
     is_interrupted = not runs.is_complete
     suites.append(junit.suite_of_rows(name, rows, runs.total, is_interrupted=is_interrupted))
     if strict and (failing := [row for row in rows if row.exit_code]):
         reason = "; ".join(failing[0].failures) or failing[0].verdict
         output.note(f"{len(failing):,} of {len(rows):,} runs fail, as {failing[0].title}: {reason}")
-    # Without --strict, only a violation of safety fails the command.
     codes = [ExitCode(row.exit_code) for row in rows if row.exit_code]
     codes = [code for code in codes if strict or code == ExitCode.SAFETY]
     if len(rows) < runs.total:

@@ -236,12 +236,11 @@ def test_the_longest_halt_runs_in_full_once_although_it_costs_nothing():
 
 
 @pytest.mark.slow
-def test_a_strict_gate_fails_for_a_row_that_screening_would_not_confirm(tmp_path, capsys):
+def test_a_screened_table_fails_if_a_confirmed_row_does(tmp_path, capsys):
     bound = 'expect.metric=[{name="longest_wait",op="<=",value="1m"}]'
-    code, rows, notes = run_screened(tmp_path, capsys, "--strict", "--set", bound)
+    code, rows, _ = run_screened(tmp_path, capsys, "--set", bound)
     assert code == 1
-    assert {row["screening"] for row in rows} == {"confirmed"}
-    assert "--strict runs every row in full" in notes
+    assert {row["screening"] for row in rows if row["verdict"] == "unmet"} == {"confirmed"}
 
 
 @pytest.mark.slow

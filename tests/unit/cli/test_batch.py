@@ -1,4 +1,4 @@
-"""``run`` with several scenarios or seeds, ``--strict``, and the JUnit XML of all commands."""
+"""``run`` with several scenarios or seeds, and the JUnit XML of all commands."""
 
 from __future__ import annotations
 
@@ -111,10 +111,12 @@ def test_junit_report_contains_a_failure_only_if_the_run_fails(chainsim, small, 
     assert ("failure" in cases.values()) == bool(code)
 
 
-def test_strict_option_makes_vary_exit_1_if_any_variation_fails(chainsim, small):
-    vary = ("run", small, "--vary", "expect.min_height=1,99")
-    assert chainsim(*vary).returncode == 0
-    assert chainsim(*vary, "--strict", *JUNIT).returncode == 1
+def test_a_table_exits_with_the_code_of_its_worst_row(chainsim, small):
+    vary = ("run", small, "--jobs", "1", "--vary")
+    assert chainsim(*vary, "expect.min_height=1,2").returncode == 0
+    assert chainsim(*vary, "expect.min_height=99,1").returncode == 1
+    assert chainsim(*vary, "expect.within=10s,1ms").returncode == 4
+    assert chainsim(*vary, "expect.min_height=1,99", *JUNIT).returncode == 1
     assert list(reported()[small].values()) == ["passed", "failure"]
 
 

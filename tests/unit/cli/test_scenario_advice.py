@@ -45,8 +45,8 @@ def test_a_cluster_gives_advice(market):
     assert [each.category for each in caught] == [ScenarioWarning]
 
 
-def test_the_command_line_prints_advice_once_and_passes_even_if_strict(market, chainsim):
-    done = chainsim("run", market, "--vary", "seed=1,2", "--strict", "--jobs", "1", "--json")
+def test_the_command_line_prints_advice_once_and_passes(market, chainsim):
+    done = chainsim("run", market, "--vary", "seed=1,2", "--jobs", "1", "--json")
     assert done.returncode == 0
     assert done.stderr.count('warning: table.csv: "T.C."') == 1
     assert "T.C." not in done.stdout

@@ -118,9 +118,10 @@ def test_validate_and_run_warn_once_if_the_load_is_synchronised_with_the_block_i
     chainsim,
 ) -> None:
     settings = ("--set", "consensus.block_interval=1s", "--set", "workload[0].rate=2/s")
-    for command in (("validate",), ("run", "--vary", "seed=1,2", "--jobs", "1")):
+    # The runs fail, because quick expects more transfers than this load has.
+    for command, code in ((("validate",), 0), (("run", "--vary", "seed=1,2", "--jobs", "1"), 1)):
         done = chainsim(*command, "quick", "--set", "consensus.signatures=fast", *settings)
-        assert done.returncode == 0, done.stderr
+        assert done.returncode == code, done.stderr
         assert done.stderr.count("workload[0] is evenly spaced at 2/s") == 1
 
 

@@ -134,9 +134,10 @@ def test_the_logs_of_two_dates_get_no_winner_but_a_critical_target_each(chainsim
 def test_an_expectation_fails_only_a_strict_test(chainsim):
     bound = ("--set", 'expect.metric=[{name="value_held_up",op="<=",value="9000.00 EUR"}]')
     assert chainsim(*SMALL, *bound).returncode == 0
-    done = chainsim(*SMALL, *bound, "--strict", "--junit", "out.xml")
+    assert chainsim(*SMALL, *bound, "--strict").returncode == 1
+    done = chainsim(*SMALL, *bound, "--junit", "out.xml")
     assert (done.returncode, "2 of 6 runs fail" in done.stderr) == (1, True)
-    assert 'tests="6" failures="2"' in Path("out.xml").read_text()
+    assert 'tests="6" failures="2" errors="0" skipped="0"' in Path("out.xml").read_text()
 
 
 @pytest.mark.slow

@@ -61,12 +61,9 @@ def notes(ranking: Ranking) -> Iterator[Note]:
     if unmet := [row for row in rows if row.verdict == "unmet"]:
         runs = plural(len(unmet), "run")
         example = f" ({unmet[0].failures[0]})" if unmet[0].failures else ""
-        can_fail = any(row.exit_code for row in unmet)
-        effect = "They fail the test only with --strict." if can_fail else "They fail no run."
         yield Note(
             "good",
-            f"The order ignores the scenario's expectations, which {runs} missed{example}. "
-            + effect,
+            f"The order ignores the scenario's expectations, which {runs} missed{example}.",
         )
     if (seeds := len({row.seed for row in rows if row.point == ranking.rows[0].point})) > 1:
         yield Note("good", f"Each row is the worst of {seeds} seeds.")
