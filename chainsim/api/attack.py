@@ -17,6 +17,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim import __version__
+from chainsim.api.run_outcome import Outcome
 from chainsim.explore.sweep.executors import OnFallback, workers
 from chainsim.report.drawing.templates import environment
 from chainsim.results.figures.validators.coalitions import Prospect
@@ -38,7 +39,6 @@ from chainsim.studies.stress.runs import Progress
 from chainsim.support import stopping
 from chainsim.support.exit_codes import ExitCode, Refused, writing
 from chainsim.support.output_files import write_or_refuse
-from chainsim.support.text.hints import GivesHints
 from consensus.declaring.lookup import PROTOCOLS
 from scenarios.loader import brief_toml
 from scenarios.market.genesis import has_assets
@@ -190,7 +190,7 @@ def _conditions(market: AttackedMarket) -> Conditions:
     return Conditions(market.base, market.members, market.watch_us, market.reaction_us)
 
 
-class AttackTest(GivesHints):
+class AttackTest(Outcome):
     """The result of ``attack``: what a coalition of validators can do, and the remedy."""
 
     def __init__(self, wording: AttackWording, folder: Path) -> None:
@@ -201,7 +201,7 @@ class AttackTest(GivesHints):
         self.page: Final = folder / PAGE
         """The path of the HTML sheet; the demonstrations are beside it."""
         sentences = (wording.title(), wording.verdict(), *wording.alarms(), *wording.remedy())
-        self.verdict: Final = " ".join((*sentences, wording.leader_option())).rstrip()
+        self.verdict = " ".join((*sentences, wording.leader_option())).rstrip()
         """The result and the remedy, in a few sentences."""
         self.notes: Final = (
             *wording.remarks(),
@@ -210,9 +210,10 @@ class AttackTest(GivesHints):
             wording.limits(),
         )
         """The sentences on proof, on the members' roles, and on what the runs assume."""
+        self.exit_code = self._strict_exit_code()
+        self.failures = () if self.ok else (wording.verdict(),)
 
-    @property
-    def exit_code(self) -> ExitCode:
+    def _strict_exit_code(self) -> ExitCode:
         """The exit code under ``--strict``. It is 1 if the coalition has more seats than the
         protocol tolerates, or holds all listed leaders. It is 70, a bug in chainsim, if an attack
         succeeded that should be impossible."""

@@ -48,6 +48,9 @@ class Outcome(GivesHints):
         """Whether nothing fails, apart from what the scenario expects or ignores."""
         return self.exit_code == ExitCode.OK
 
+    def __bool__(self) -> bool:
+        return self.ok
+
     def check(self) -> None:
         """Raises ``AssertionError`` with the failures unless ``ok``; for tests."""
         if not self.ok:
@@ -252,7 +255,8 @@ class Run(Outcome):
 
         if not names:
             super().check()
-        if unmet := named_complaints(self.result or self.summary, self.scenario, names):
+        judged = self.summary if self.result is None else self.result
+        if unmet := named_complaints(judged, self.scenario, names):
             raise AssertionError("\n".join(unmet))
         warn_if_unjudged(names, self.summary.checks)
 

@@ -42,7 +42,6 @@ from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.failure_reports import black_box, verdict
 from chainsim.testing.false_passes import used_clusters
 from chainsim.testing.false_passes.oversights import Oversight, Oversights
-from chainsim.testing.false_passes.truth import run_with_bool_warning
 from chainsim.testing.false_passes.unfinished import warn_if_unfinished
 from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.testing.operations.fault_operations import Injected
@@ -312,7 +311,7 @@ class Cluster(MessageRules):
         """The run so far, with the verdicts of all checks. A failed check raises nothing."""
         result = self._judge()
         self._oversights.note_seen(result.checks)
-        return run_with_bool_warning(result)
+        return result
 
     def _judge(self) -> RunResult:
         used_clusters.note(self)

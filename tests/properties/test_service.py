@@ -22,7 +22,7 @@ def test_time_down_in_real_days_matches_that_computed_from_the_faults_and_the_pl
 
 
 def test_fault_free_runs_below_capacity_are_fully_available():
-    results = [result for seed in range(10) if (result := fault_free(seed))]
+    results = [result for seed in range(10) if (result := fault_free(seed)) is not None]
     assert len(results) >= 3
     assert {result.metrics["availability_ppm"] for result in results} == {1_000_000}
 

@@ -38,7 +38,7 @@ def _recount(first: int) -> dict[str, Any]:
 def _measure(first: int) -> dict[str, Any]:
     seeds = range(first, first + PART)
     losses = {seed: quorum_loss(seed) for seed in seeds}
-    healthy = {seed: result.metrics for seed in seeds if (result := fault_free(seed))}
+    healthy = {seed: result.metrics for seed in seeds if (result := fault_free(seed)) is not None}
     below = {seed: it for seed, it in healthy.items() if it["availability_ppm"] < 1_000_000}
     sampled, reported = littles_law(first)
     return {

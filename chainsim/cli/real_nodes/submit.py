@@ -292,7 +292,7 @@ def _report_results(
     else:
         text = f"{result_text(client, results[0])}\n{describe_transaction(sender, results[0])}"
         output.write(text.rstrip() + earlier_use_text(sender, results[0], "\n") + "\n")
-        paid = results[0].first or results[0]
+        paid = results[0] if results[0].first is None else results[0].first
         output.write(queued_payment_text(paid, client.payments.get(paid.number)))
     # If a result is missing, say why the client couldn't connect (its `obstacle`), unless the text
     # above has said so. `is_retired` means that a successor network has replaced this one.
@@ -314,7 +314,8 @@ def _report_results(
 
 
 def _as_dict(result: Result) -> dict[str, Any]:
-    return msgspec.structs.asdict(result) | {"first": result.first and _as_dict(result.first)}
+    first = None if result.first is None else _as_dict(result.first)
+    return msgspec.structs.asdict(result) | {"first": first}
 
 
 def _show_balance(folder: Path, account: str, timeout_us: int, as_json: bool) -> int:
@@ -351,10 +352,10 @@ def _show_receipt(folder: Path, key: str, timeout_us: int, as_json: bool) -> int
     if lookup.unanswered:
         output.note(lookup.unanswered)
     result = lookup.receipt
-    code = ExitCode.OK if result and result.ok else ExitCode.EXPECTATION
+    code = ExitCode.OK if result else ExitCode.EXPECTATION
     code = ExitCode.LIVENESS if result is None else code
     if as_json:
-        fields = result and _as_dict(result)
+        fields = None if result is None else _as_dict(result)
         answer = {"height": lookup.height, "receipt": fields, "unanswered": lookup.unanswered}
         output.write_json({**answer, "exit_code": int(code), "found_by": lookup.found_by})
     elif result is None:

@@ -94,7 +94,8 @@ def results_text(client: OperatorClient, results: list[Result], shown: set[int])
         f"{len(results):,} transactions: {ok:,} OK, {final - ok:,} refused, "
         f"{len(results) - final:,} without a result; {earlier:,} were sent by an earlier call."
     )
-    if any((result.first or result).is_queued for result in results):
+    originals = (result if result.first is None else result.first for result in results)
+    if any(result.is_queued for result in originals):
         lines.append("For PAYMENT_QUEUE, OK means queued: --receipt REFERENCE says if it was paid.")
     if final < len(results):
         lines.append("Submit the same file again to resume; nothing takes effect twice.")
@@ -131,7 +132,7 @@ def final_text(folder: Folder, result: Result) -> str:
     """Describes a result that has a code."""
     if result.number is None:
         return f"{result.code}: nothing was sent: {result.detail}"
-    if result.height is None and result.first:
+    if result.height is None and result.first is not None:
         return f"{result.code}: request {result.number} had no effect: {result.detail}"
     what = "is final" if result.ok else "was refused"
     text = f"{result.code}: request {result.number} of {folder.id} {what} in block {result.height}"

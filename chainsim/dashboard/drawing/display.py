@@ -305,7 +305,7 @@ class Display:
         # Measuring the figures is slow, so it is done only if the screen shows them.
         has_figures = run.over or self.tab == "consensus" or bool(self._chosen or self._filter)
         reading = self._collector.reading(run, is_idle=is_idle, is_shown=has_figures)
-        verdict = verdict_statements(run.result) if run.result else []
+        verdict = verdict_statements(run.result) if run.result is not None else []
         verdict += [self._replay(run)] if self._replay else []
         message = self._message if wall_clock.now_ns() < self._message_until_ns else ""
         fork = self._collector.fork(run, is_idle=is_idle)

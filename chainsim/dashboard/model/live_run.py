@@ -170,7 +170,7 @@ class LiveRun:
     def service(self) -> Service:
         """The periods so far in which clients were served, and those of overload or outage."""
         tracker = self.simulation.measurement.service
-        return self.result.service if self.result else tracker.read(self.now_us)
+        return self.result.service if self.result is not None else tracker.read(self.now_us)
 
     def ledger(self, without: Collection[NodeId] = ()) -> Ledger | None:
         """The ledger of the most advanced honest validator, except those in ``without``; None if
@@ -253,7 +253,7 @@ class LiveRun:
 
     def leave(self) -> RunResult:
         """Returns the run's result, first ending the run as interrupted if it is not over."""
-        return self.result or self.simulation.finish("interrupted")
+        return self.simulation.finish("interrupted") if self.result is None else self.result
 
     # Seeking
 

@@ -40,14 +40,16 @@ class Reading:
         result, is_gradual = run.result, tables is not None
         if tables is None:
             measurement = run.simulation.measurement
-            tables = result.measures.tables if result else measurement.tables(run.now_us)
+            tables = (
+                result.measures.tables if result is not None else measurement.tables(run.now_us)
+            )
         self.requests: Final = tables.requests
-        self.changes: Final = result.changes if result else None
+        self.changes: Final = result.changes if result is not None else None
         self._figures: Final[dict[str, Measured | None]] = {}
         self._place: Final = run.place
         """The run's position at the time of this measurement; see ``for_frame``."""
         self._size: Final = max(len(self.requests.rows), len(self.requests.planned))
-        self._is_large: Final = self._size > LARGE and run.model.info.has_market and not result
+        self._is_large: Final = self._size > LARGE and run.model.info.has_market and result is None
         self._successor: Reading | None = None
         """The next measurement, while it is being computed in stages."""
         self._stages: Final = self._measure(run, tables)
@@ -57,7 +59,9 @@ class Reading:
     def _measure(self, run: LiveRun, tables: Tables) -> Iterator[None]:
         """Derives the totals and figures from the tables, and yields after each."""
         result, table = run.result, tables.settlements
-        self.money = result.money if result else summarise_settlements(table, with_parties=False)
+        self.money = (
+            result.money if result is not None else summarise_settlements(table, with_parties=False)
+        )
         self._frames_left = (self._size + self.money.count("due")) // ROWS_PER_FRAME
         for name in (name for name, metric in METRICS.items() if metric.row):
             yield

@@ -47,8 +47,8 @@ class ReplayCheck:
         """The replay's exit code; if it is unfinished but matches so far, the recorded one."""
         if not self.equal(run):
             return ExitCode.DIVERGED
-        ended = run.result or self._recorded
-        return ended.exit_code if ended else ExitCode.INTERRUPTED
+        ended = self._recorded if run.result is None else run.result
+        return ExitCode.INTERRUPTED if ended is None else ended.exit_code
 
     def statement(self, run: LiveRun) -> Statement:
         return Statement("REPLAY", "good" if self.equal(run) else "bad", self.status(run))

@@ -100,6 +100,9 @@ class Result(msgspec.Struct, GivesHints, kw_only=True, omit_defaults=True):
         """Whether the transaction is final and took effect; see also ``is_queued``."""
         return self.code == "OK"
 
+    def __bool__(self) -> bool:
+        return self.ok
+
     @property
     def is_queued(self) -> bool:
         """Whether a payment was accepted into the queue; it may still be unpaid."""
@@ -261,7 +264,7 @@ class Intents:
             self._is_dirty = False
 
     def result(self, intent: Intent) -> Result:
-        return self.results.get(intent.ticket) or Result()
+        return self.results.get(intent.ticket, Result())
 
     def holder(self, reference: str) -> Intent | None:
         """Returns the latest intent that may have used up ``reference``, if any. An intent doesn't

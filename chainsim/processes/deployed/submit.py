@@ -316,7 +316,7 @@ class OperatorClient(DeployedDriver):
     async def _look_up_payment(self, intent: Intent) -> None:
         """Asks the validators whether a queued payment has been paid; its receipt doesn't say."""
         result = self.result_of(intent)
-        result = result.first or result
+        result = result if result.first is None else result.first
         if result.is_queued and result.number not in self.payments:
             subject = intent.reference if intent.on_ledger else ""
             with trio.move_on_after(2 * CONTACT_S):

@@ -140,7 +140,7 @@ class RealRun:
         world.processes.close()
         baseline = None if self._interrupted else (yield from self._run_baseline())
         ended = "interrupted" if self._interrupted else ended
-        reference = baseline_reference(baseline) if baseline else None
+        reference = baseline_reference(baseline) if baseline is not None else None
         self.result = simulation.measurement.judge(ended, at_end or last, last, reference)
 
     def _await_connections(self) -> Steps[None]:

@@ -124,6 +124,9 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Whether all checks and expectations pass, or fail as the scenario expects."""
         return self.exit_code == ExitCode.OK
 
+    def __bool__(self) -> bool:
+        return self.ok
+
     @lazy
     def clock(self) -> Clock:
         return Clock() if self.scenario is None else clock_of(self.scenario)

@@ -35,7 +35,6 @@ from chainsim.testing.errors import WrongUse
 from chainsim.testing.failure_reports import black_box
 from chainsim.testing.false_passes import used_clusters
 from chainsim.testing.false_passes.oversights import Oversight, Oversights
-from chainsim.testing.false_passes.truth import run_with_bool_warning
 from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.testing.operations.queries import Readings
 from chainsim.trace.records import MessageMoved, Record
@@ -243,7 +242,7 @@ class TimeOperations(Readings, ABC):
         self.has_ended = True
         result = self._oversights.result = self._simulation.conclude()
         self._predicates.raise_error()
-        return run_with_bool_warning(result)
+        return result
 
     def _begin_operation(self, name: str) -> None:
         """Raise if the operation ``name`` is called from within a test's condition or invariant,

@@ -32,7 +32,6 @@ from chainsim.support.text.hints import GivesHints, raise_unknown_attribute
 from chainsim.support.user_warnings import warn_at_user_line
 from chainsim.testing.arguments.faults import read_table
 from chainsim.testing.errors import WrongUse, as_wrong_use
-from chainsim.testing.false_passes.truth import guarded
 from chainsim.testing.parties.pending import (
     Pending,
     PendingTransaction,
@@ -249,9 +248,7 @@ class PartySession:
         if verb and not verb.verb.is_payment:
             if verb.outcome is None:  # the verb is still in progress
                 return Lookup(answer.height, None)
-            return Lookup(
-                answer.height, guarded(verb_result(self._stepper, verb)), found_by="reference"
-            )
+            return Lookup(answer.height, verb_result(self._stepper, verb), found_by="reference")
         # Otherwise the ledger's receipt is the result. Its ``content`` (the transaction's digest)
         # is filled only if it was found by reference. A string such as "3" may have matched a
         # request number instead, which doesn't count as found.
@@ -271,7 +268,7 @@ class PartySession:
         payment = self._validator().ledger.get(PAYMENT, payment_id)
         state = queries.PaymentState(payment.id, payment.status) if payment else None
         found_by: FoundBy = "reference" if receipt.content else "number"
-        return Lookup(answer.height, guarded(result), payment=state, found_by=found_by)
+        return Lookup(answer.height, result, payment=state, found_by=found_by)
 
     def statement(self, after: str | None, account: str | None) -> StatementPage:
         """Return the lines of the party's account statement that follow the cursor ``after``."""

@@ -20,8 +20,6 @@ from chainsim.support.text.amounts import scenario_units
 from chainsim.support.text.hints import GivesHints
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.verbs import remark, shortfall, stop_reason
-from chainsim.testing.false_passes.truth import guarded
-from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.testing.stepping.stepper import Stepper
 from chainsim.trace import records
 from nodes.ledger.store.kinds import REFERENCE
@@ -56,9 +54,7 @@ class Pending(GivesHints):
         return self._text
 
     def __bool__(self) -> bool:
-        if not self._result_so_far().ok:
-            warn_untested(f"{self} has not succeeded, but is true: write `.result.ok` or `.done`")
-        return True
+        return self.result.ok
 
     @property
     def done(self) -> bool:
@@ -68,9 +64,6 @@ class Pending(GivesHints):
     @property
     def result(self) -> Result:
         """The result so far; its ``code`` is None until it is final."""
-        return guarded(self._result_so_far())
-
-    def _result_so_far(self) -> Result:
         raise NotImplementedError
 
 
@@ -124,7 +117,8 @@ class PendingTransaction(Pending):
     def done(self) -> bool:
         return self._answer() is not None or bool(self._stepper.request(self._ticket).reason)
 
-    def _result_so_far(self) -> Result:
+    @property
+    def result(self) -> Result:
         row = self._stepper.request(self._ticket)
         unanswered = Result(number=row.number or None, detail=row.reason)
         result = _result(self._stepper, self._sent, self._answer() or unanswered)
@@ -147,7 +141,8 @@ class Unsent(Pending):
     def done(self) -> bool:
         return True
 
-    def _result_so_far(self) -> Result:
+    @property
+    def result(self) -> Result:
         return _result(self._stepper, _intent(self._stepper, self._operation), Result())
 
 
@@ -173,7 +168,8 @@ class PendingVerb(Pending):
     def done(self) -> bool:
         return self._stepper.recording.sent[self._index].outcome is not None
 
-    def _result_so_far(self) -> Result:
+    @property
+    def result(self) -> Result:
         sent = self._stepper.recording.sent[self._index]
         if sent.outcome is not None:
             return verb_result(self._stepper, sent)

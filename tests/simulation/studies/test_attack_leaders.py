@@ -83,6 +83,7 @@ def test_a_sole_leader_halts_and_censors_alone_and_fails_strict(protocol, tmp_pa
     assert [row.goal for row in reached] == ["halt", "veto-freeze", "delay-freeze", "survive-vote"]
     assert all(row.needs == 1 and reached_in_full_run(row, ("v3",)) for row in reached)
     assert (test.exit_code, test.findings.remedy.prevents) == (1, ())
+    assert not test
     assert list(test.findings.leader_remedy.prevents) == [row.goal for row in reached]
 
 

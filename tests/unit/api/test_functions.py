@@ -99,6 +99,12 @@ def test_vary_function_returns_the_same_figures_as_the_csv_output_of_the_command
     assert found.table["finality_p99_us"] == [int(line["finality_p99"]) for line in lines]
     assert found.table["expect.min_height"] == [1, 1, 99, 99]
     assert (found.exit_code, found.verdict) == (1, "2 of 4 runs fail")
+    assert (done.returncode, bool(found)) == (1, False)
+
+
+def test_a_run_is_true_only_if_it_is_ok(small):
+    assert chainsim.run(small)
+    assert not chainsim.run(small, {"expect.min_height": 99})
 
 
 def test_sweep_has_the_digest_of_explore_and_saves_its_failure(cli, small):

@@ -1,4 +1,4 @@
-"""A failure that a test takes for a success, and a variant that changes nothing, both warn."""
+"""A failure is false, and a variant that changes nothing warns."""
 
 import pytest
 
@@ -25,22 +25,23 @@ def test_a_misspelt_hook_warns():
         cluster(protocol=Misspelt)
 
 
-def test_the_truth_of_a_request_warns_until_it_has_succeeded():
+def test_a_request_is_false_until_it_has_succeeded():
     c = cluster()
     sent = c.party("dealer-a").send.pay("1 PKR", to="dealer-b")
-    with pytest.warns(Untested, match="has not succeeded"):
-        assert sent
+    refused = c.party("dealer-b").send.pay("9000000000000 PKR", to="dealer-a")
+    assert not sent
     c.settle()
     assert sent
+    assert refused.done
+    assert not refused
 
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*quorum")
-def test_the_truth_of_a_forked_run_warns():
+def test_a_forked_run_is_false():
     c = cluster(quorum=2)
     c.partition(["r0", "r1", "dealer-a"], ["r2", "r3", "dealer-b"])
     c.submit("a", client="dealer-a")
     c.submit("b", client="dealer-b")
     c.run_for("5s")
-    with pytest.warns(Untested, match="failed run is true"):
-        assert c.result()
+    assert not c.result()

@@ -119,7 +119,7 @@ async def test_polling_takes_time_and_threads_take_none(network):
         assert (trio.current_time(), net.now_us) == (3700, 3600_000_000)
         dealer = net.party("dealer-a")
         dealer.send.pay("1 PKR", to="dealer-b", reference="x")
-        while not (await dealer.receipt("x")).receipt:
+        while (await dealer.receipt("x")).receipt is None:
             pass
 
 

@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 import trio
-from msgspec.structs import asdict
 
 from chainsim.processes.deployed.intents import Result
 from chainsim.testing import CheckFailed, Cluster, Order, Untested, WrongUse, cluster
@@ -67,7 +66,6 @@ CALLS: dict[str, Callable[[Any], object]] = {
     "dealer-a is a client": lambda c: (c.submit(ORDER), c.history("dealer-a")),
     "has no chain": lambda c: (c.submit(ORDER), c.chain("dealer-a")),
     "no block was decided": lambda c: (c.run_for("1s"), c.check()),
-    "is true": lambda c: bool(c.party("dealer-a").pay(TOO_MUCH, to="dealer-b")),
 }
 
 
@@ -90,17 +88,15 @@ def test_counters_are_still_counters() -> None:
 
 
 @pytest.mark.slow
-async def test_a_refusal_stays_true_and_equal_in_an_async_test(network: Any) -> None:
+async def test_a_refusal_is_false_in_an_async_test(network: Any) -> None:
     async with network() as net:
         await trio.sleep(0.00003)  # the kit's own short steps don't warn
         with net.crash("r3"):
             assert await net.party("dealer-a").pay("1 PKR", to="dealer-b")
         refused = await net.party("dealer-a").pay(TOO_MUCH, to="dealer-b")
-    with pytest.warns(Untested, match="`.ok`"):
-        assert refused
-    plain = Result(**asdict(refused))
-    assert plain == refused == pickle.loads(pickle.dumps(refused)) != Result()
-    assert repr(plain) == repr(refused)
+    assert not refused
+    assert type(refused) is Result  # as on a deployed network
+    assert not Result(number=1)  # sent, but unanswered
 
 
 @pytest.mark.slow
