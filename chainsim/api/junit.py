@@ -12,7 +12,6 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
-from chainsim.report.wording.outcome.concerns import UNTESTED_LIMIT
 from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.judging.expectations import tolerated
@@ -96,8 +95,6 @@ def _case_of_expectation(line: ExpectationLine, summary: RunSummary) -> Case:
         return Case(name, "skipped", f"not applicable: {message}")
     if not line.ok:
         return Case(name, "failure", message)
-    if line.untested:
-        return Case(name, "skipped", f"untested, because {UNTESTED_LIMIT}: {message}")
     if line.missed:
         return Case(name, "skipped", f"missed, which doesn't fail the run: {message}")
     # ``expect.sometimes`` requires coverage checks to pass, so it proves nothing if none was

@@ -72,8 +72,6 @@ class Variation(Outcome):
         self.verdict = f"{sum(map(bool, codes))} of {len(codes)} runs fail"
         if screened := len(rows) - len(codes):
             self.verdict += f"; {screened} more are only screened"
-        if missing := sum(row.verdict == "unmet" and not row.exit_code for row in rows):
-            self.verdict += f"; an expectation is missed in {missing} more"
         # Count the runs with each harm to payments, as in "money settled late in 3".
         harms = Counter(harm for row in rows for harm in row.money.harms)
         self.verdict += "".join(f"; {PHRASES[harm]} in {count}" for harm, count in harms.items())

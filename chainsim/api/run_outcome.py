@@ -250,15 +250,15 @@ class Run(Outcome):
         checks and limits hold, as in ``check("safety", "longest outage <= 3s")``."""
         from chainsim.results.judging.named_checks import (
             named_complaints,
-            warn_if_unjudged,
+            unjudged_complaints,
         )
 
         if not names:
             super().check()
         judged = self.summary if self.result is None else self.result
-        if unmet := named_complaints(judged, self.scenario, names):
+        unmet = named_complaints(judged, self.scenario, names)
+        if unmet := [*unmet, *unjudged_complaints(names, self.summary.checks)]:
             raise AssertionError("\n".join(unmet))
-        warn_if_unjudged(names, self.summary.checks)
 
     def _mark(self) -> str:
         from chainsim.report.terminal.layout import UNICODE

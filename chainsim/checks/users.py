@@ -13,9 +13,7 @@ from collections import Counter, deque
 from functools import partial
 from typing import Final
 
-from msgspec.structs import replace
-
-from chainsim.checks.base import AtHeight, CheckResult, Text
+from chainsim.checks.base import AtHeight, Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money.audit import Audit
 from chainsim.checks.results import ChainProperty, all_receipts
@@ -172,11 +170,17 @@ class UsersCheck(ChainProperty):
     def empty(self) -> str:
         """Return the reason why the check can give no verdict, or "" if it can."""
         if not self._calls:
-            return f"the run had no {' or '.join(NOUNS[hook] for hook in self._hooks)}"
+            nouns = " or ".join(NOUNS[hook] for hook in self._hooks)
+            remedy = (
+                "a workload"
+                if {"on_block", "on_vote"}.intersection(self._hooks)
+                else "a fault that stops the leader"
+            )
+            return f"the run had no {nouns}; add {remedy}"
         if self._early_blocks:
             return f"no honest validator has reported block {self._height + 1}"
         if unknown := self._unknown_name():
-            return f"it asked about {unknown}, which the ledger never had"
+            return f"it asked about {unknown}, which the ledger never had; correct the name"
         return ""
 
     def _unknown_name(self) -> str:
@@ -192,9 +196,3 @@ class UsersCheck(ChainProperty):
     def held(self) -> str:
         """Describe what a passed check has examined, such as "12 blocks, 96 votes"."""
         return ", ".join(plural(self._calls[hook], NOUNS[hook]) for hook in self._hooks)
-
-    def result(self) -> CheckResult:
-        result = super().result()
-        if result.judged:
-            return result
-        return replace(result, doubt=f"the check {self.name} has no verdict: {result.detail}")

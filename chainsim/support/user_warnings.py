@@ -14,10 +14,6 @@ class ScenarioWarning(UserWarning):
     """A scenario is valid, but a part of it or of its data may not do what its author meant."""
 
 
-class NoVerdict(UserWarning):
-    """A check that a test named could judge nothing, so its passing proves nothing."""
-
-
 class Untested(UserWarning):
     """A test checks less than it says: a fault touched nothing, none of its late messages arrived,
     or a cancellation left it in place; a call, argument or filter can't do what it says; no

@@ -25,8 +25,8 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.request_log import Ticket
 from chainsim.results.judging.named_checks import (
     named_complaints,
+    unjudged_complaints,
     unmet_limits,
-    warn_if_unjudged,
 )
 from chainsim.results.judging.outcome import name_selects_check
 from chainsim.results.values.summary import ExpectationLine
@@ -85,7 +85,7 @@ class CheckFailed(ClusterFailure):
 
 
 class NotReached(ClusterFailure):
-    """A wait for the network timed out; the message gives the facts of the stall."""
+    """A wait timed out, or a named check had nothing to judge; the message says why."""
 
 
 class Cluster(MessageRules):
@@ -324,8 +324,8 @@ class Cluster(MessageRules):
         as in ``check("safety", "longest outage <= 3s")``.
 
         Without names, all checks and the scenario's expectations apply. The run can continue
-        afterwards. A named or user's check that could judge nothing warns with ``NoVerdict``. A
-        claim of progress in an unfinished run warns with ``Inconclusive``, as does a message that
+        afterwards. A named check without a verdict raises ``NotReached``, unless a request is open.
+        A claim of progress in an unfinished run warns with ``Inconclusive``, as does a message that
         a variant holds back without harm.
         """
         result, base = self._judge(), self._recording.base
@@ -340,8 +340,11 @@ class Cluster(MessageRules):
         self.unmet_limits = unmet_limits(result, base, names)
         if errors:
             raise CheckFailed(verdict.failure(result, errors, base), self)
+        # Half-way, an open request may still bring a verdict. The error is no ``CheckFailed``,
+        # because a test may expect that as the proof of a violation.
+        if not result.transactions.open and (unjudged := unjudged_complaints(names, result.checks)):
+            raise NotReached("\n".join(unjudged), self)
         verdict.warn_of_advice(result, names)
-        warn_if_unjudged(names or base.expect.checks or (), result.checks)
         if self._simulation.measurement.is_played:
             # An async test ends with an automatic check, which should not warn of an idle test.
             return result

@@ -84,7 +84,7 @@ def operations() -> str:
 
 
 def warnings() -> str:
-    names = ("Untested", "Inconclusive", "NoVerdict")
+    names = ("Untested", "Inconclusive")
     rows = [(f"`{name}`", as_text(_docstring(testing, name))) for name in names]
     return table(("warning", "cause"), rows)
 

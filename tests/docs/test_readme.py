@@ -87,8 +87,7 @@ def test_the_readmes_tests_pass_and_fail_once_their_subjects_are_broken(pytester
     broken = broken.replace(', reference="invoice-1"', "")  # the retry pays again
     Session(pytester.path).save_scenarios(README)
     pytester.makepyfile(test_ledger=example, test_broken=broken)
-    # Without a quorum on either side, no block is decided, which check("agreement") warns of.
-    options = "-p", "chainsim.pytest_plugin", "-W", "default::chainsim.testing.NoVerdict"
+    options = "-p", "chainsim.pytest_plugin"
     result = pytester.runpytest(*options, "-rf")
     result.assert_outcomes(passed=3, failed=3)
     result.stdout.fnmatch_lines(["E *DID NOT RAISE*", "E *assert 39999998000 == 39999999000"])

@@ -16,6 +16,7 @@ INTENDED_BREAKS = {
     "chainsim.Advice": r"chainsim(\.testing)?(: |\.)Advice\b",
     "as_release": r".*: as_release\b",
     "MissedExpectation": r"chainsim\.testing(: |\.)MissedExpectation\b",
+    "NoVerdict": r"chainsim\.testing(: |\.)NoVerdict\b",
     "expect.advisory": r"scenario\.expect(: |\.)advisory\b",
     "set_aside": r"scenario\.expect: set_aside\b",
     "missed_keys": r".*\bmissed_keys\b",

@@ -30,6 +30,7 @@ Subject = Literal[
     "receipts",
     "balance",
     "metric",
+    "checks",
     "step",
     "refusals",
     "verb",
@@ -176,7 +177,8 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     has a ``text`` and a ``kind``: ``success``, or the warnings ``old-account``, ``left-behind``,
     ``unfinished`` and ``caveat``. Up to release 0.14.0, it is unset."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set for a limit on outages that is met, if the run has faults and tested none of them."""
+    """Set for a limit or check that fails because the run didn't test it. Up to release 0.18.0,
+    such a limit passed."""
     is_upper_bound: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for a limit on the uptime, if a fault that no request met may hide a stop."""
 

@@ -313,13 +313,9 @@ class MeteredRun:
         )
         ledger_links = list(product(meter.work, meter.work))
         halt = result.measures.tables.service.of_network.longest_outage()
-        users_checks = [
-            check for check in result.checks if check.name in (scenario.expect.checks or ())
-        ]
-        warnings = [check.doubt for check in users_checks if check.doubt]
-        warnings += (
+        warnings = [
             concern.text for concern in concerns(result) if concern.topic == "untested-faults"
-        )
+        ]
         bottleneck = bottleneck_without_trial(self._utilisation)
         loads = result.measures.tables.loads
         # Pass on the bottleneck of the measured period, so that it isn't identified again.

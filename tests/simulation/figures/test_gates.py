@@ -450,9 +450,9 @@ def test_bound_on_the_number_of_refusals_does_not_lift_the_demand_to_name_them()
     assert (line.subject, line.ok) == ("refusals", False)
 
 
-def test_deadline_without_any_request_has_a_line_without_a_verdict() -> None:
+def test_deadline_without_any_request_fails_as_untested() -> None:
     line = last_line("workload=[]", "expect.within=1s")
-    assert (line.wanted, line.got, line.asked) == ("recovers within 1s", "not judged", False)
+    assert (line.wanted, line.ok, line.untested) == ("recovers within 1s", False, True)
 
 
 def test_downtime_of_a_network_in_which_nothing_can_fail_meets_no_bound() -> None:

@@ -9,7 +9,7 @@ import chainsim as api
 from chainsim.dashboard.app import App
 from chainsim.report.wording.summary.rows import GAP, figure_rows
 from chainsim.support.exit_codes import Refused
-from chainsim.testing import CheckFailed, NoVerdict, WrongUse, cluster
+from chainsim.testing import CheckFailed, NotReached, WrongUse, cluster
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.loading.stage2_convert.limits import read_limit
 from scenarios.tables.metric_text import figure_named
@@ -87,7 +87,7 @@ def test_figures_and_checks_on_the_screens_work_as_input(screens, chainsim):
     assert {"agreement", "liveness"} <= set(checks)
     assert "agreement" in on_dashboard
     for judge in (run, network):
-        with pytest.warns(NoVerdict):
+        with pytest.raises(AssertionError, match="has no verdict"):
             judge.check(*checks, *on_dashboard)
 
 
@@ -120,8 +120,8 @@ def test_limit_on_money_takes_an_amount_as_people_write_it():
 
 
 @pytest.mark.slow
-def test_group_without_a_verdict_warns():
-    with pytest.warns(NoVerdict, match="money"):
+def test_group_without_a_verdict_fails():
+    with pytest.raises(NotReached, match="money"):
         cluster(4).check("money")
 
 

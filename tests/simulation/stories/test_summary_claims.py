@@ -95,21 +95,26 @@ def test_run_that_recorded_no_deadlines_is_not_called_on_time():
     "fault",
     [
         IDLE_CRASH,
-        "restart node=primary at=11:00",
         "pause node=primary at=11:00 for=10m",
-        "change-view node=all at=11:00",
         "crash node=west at=11:00 for=10m",
     ],
 )
 def test_fault_between_two_requests_is_untested_and_so_is_the_limit(fault):
     summary, words = run(fault, steps=[pay("10:00"), pay("12:00")], settings=LIMIT)
-    assert (summary.exit_code, summary.faults[0].nothing) == (0, "")
+    assert (summary.exit_code, summary.faults[0].nothing) == (1, "")
     assert summary.outcome.concerns == ("untested-faults",)
     assert f"untested {fault.split()[0]} of" in words
-    assert "untested the limit on longest outage" in words
+    assert [line.title for line in summary.expectations if line.untested] == ["longest outage"]
     assert "kept serving" not in words
-    assert "! no violation found, but 1 fault met no request (untested)" in words
+    assert "so send requests while it lasts" in words
     assert "untested" in full_verdict(summary)
+
+
+@pytest.mark.parametrize("fault", ["restart node=primary", "change-view node=all"])
+def test_untested_fault_that_is_too_short_to_miss_the_limit_only_warns(fault):
+    summary, words = run(f"{fault} at=11:00", steps=[pay("10:00"), pay("12:00")], settings=LIMIT)
+    assert (summary.exit_code, summary.outcome.concerns) == (0, ("untested-faults",))
+    assert "! no violation found, but 1 fault met no request (untested)" in words
 
 
 @pytest.mark.parametrize(
@@ -127,11 +132,10 @@ def test_fault_that_meets_a_request_or_causes_an_outage_is_tested(fault):
     assert "untested" not in words
 
 
-def test_limit_is_tested_if_one_of_several_faults_is():
+def test_limit_is_untested_if_one_of_several_faults_is():
     summary, words = run("crash node=v3 at=09:59 for=10m", IDLE_CRASH, settings=LIMIT)
     assert [bool(fault.untested) for fault in summary.faults] == [False, True]
-    assert not any(line.untested for line in summary.expectations)
-    assert "The network kept serving" in words
+    assert any(line.untested for line in summary.expectations)
     assert "untested crash of v0 at 11:00" in words
 
 

@@ -17,7 +17,7 @@ from chainsim.explore.sweep.terminal import caveats
 from chainsim.runs.build import build
 from chainsim.runs.users_code.users_errors import error_origin
 from chainsim.studies.planning.variation import measure
-from chainsim.testing import CheckFailed, NoVerdict, Untested, WrongUse, cluster
+from chainsim.testing import CheckFailed, WrongUse, cluster
 from chainsim.trace.records import Executed
 from tests.cases import sized
 from tests.own_checks import Bookkeeper, Never, NoViewChange, Raises, Voted, setting
@@ -147,13 +147,11 @@ def test_a_check_that_would_never_be_called_is_refused(check: object, words: str
 @pytest.mark.parametrize(
     ("check", "words"), [(NoViewChange, "had no view-change"), (UnknownParty, 'party "dealer-z"')]
 )
-def test_a_check_without_a_verdict_is_reported(
-    chainsim: Chainsim, small: str, check, words
-) -> None:
+def test_a_check_without_a_verdict_fails(chainsim: Chainsim, small: str, check, words) -> None:
     for more in ((), ("--vary", "seed=1", "--jobs", "1")):
         done = chainsim("run", small, "--set", setting(check), *more)
         assert (done.returncode, words in " ".join((done.stdout + done.stderr).split())) == (
-            0,
+            1,
             True,
         )
 
@@ -247,7 +245,7 @@ def test_a_returned_verdict_is_an_error_and_no_pass(chainsim: Chainsim, small: s
 def test_the_test_kit_takes_classes_that_a_replay_can_import() -> None:
     network = cluster(checks=[Never])
     network.run_for("1ms")  # so that the validators have started
-    with pytest.warns(Untested), pytest.warns(NoVerdict, match="had no block"):
+    with pytest.raises(CheckFailed, match="had no block"):
         network.check()
     network.submit("a")
     network.run_for("1s")

@@ -21,7 +21,6 @@ def after_one_request(cluster, **options):
 # -- check() ------------------------------------------------------------------------------
 
 
-@pytest.mark.filterwarnings("ignore::chainsim.testing.NoVerdict")
 @pytest.mark.parametrize("names", [(), ("liveness",), ("safety", "view changes <= 5")])
 def test_a_claim_of_progress_warns_while_a_request_is_open(cluster, names):
     c = after_one_request(cluster)
@@ -48,20 +47,21 @@ def test_a_claim_of_progress_warns_until_the_last_fault_has_begun_and_ended(clus
     c.check()
 
 
-def test_a_limit_warns_if_a_fault_met_no_request(cluster):
+def test_a_limit_fails_if_a_fault_met_no_request(cluster):
     c = after_one_request(cluster)
     c.crash("r3", for_="1s")
     c.settle()
     c.check()
-    with pytest.warns(Inconclusive, match="no request met the fault crash"):
-        c.check("longest outage <= 3s")
+    c.check("longest outage <= 3s")  # The fault is too short to hide a miss.
+    with pytest.raises(AssertionError, match="no request met the fault crash"):
+        c.check("longest outage <= 500ms")
 
 
-def test_a_limit_of_the_scenario_warns_if_no_fault_met_a_request(cluster):
-    c = after_one_request(cluster, settings={"expect.metric": ["longest outage <= 3s"]})
+def test_a_limit_of_the_scenario_fails_if_no_fault_met_a_request(cluster):
+    c = after_one_request(cluster, settings={"expect.metric": ["longest outage <= 500ms"]})
     c.crash("r3", for_="1s")
     c.settle()
-    with pytest.warns(Inconclusive, match="its limit is untested"):
+    with pytest.raises(AssertionError, match="which is untested"):
         c.check()
 
 

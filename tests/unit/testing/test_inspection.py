@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from pathlib import Path
 
 import pytest
@@ -12,9 +11,7 @@ from chainsim.examples.one_leader import OneLeader
 from chainsim.testing import (
     CheckFailed,
     Cluster,
-    Inconclusive,
     NotReached,
-    NoVerdict,
     WrongUse,
     cluster,
 )
@@ -198,18 +195,14 @@ def test_failing_settle_does_not_blame_the_protocol_for_an_isolated_validator() 
 
 
 @pytest.mark.parametrize("name", ["liveness", "agreement", "claims"])
-def test_named_check_without_a_verdict_warns_and_fails_only_on_request(name: str) -> None:
+def test_named_check_without_a_verdict_fails(name: str) -> None:
     c = cluster()
-    c.submit("a")
-    with warnings.catch_warnings(record=True, action="always") as caught:
-        warnings.simplefilter("ignore", Inconclusive)
+    with pytest.raises(NotReached, match=f'"{name}" has no verdict'):
         c.check(name)
-    assert [(each.category, each.filename) for each in caught] == [(NoVerdict, __file__)]
-    with warnings.catch_warnings(action="error", category=NoVerdict):
-        with pytest.raises(NoVerdict, match=name):
-            c.check(name)
-        c.settle()
-        c.check("liveness", "agreement")
+    c.check("safety")
+    c.submit("a")
+    c.settle()
+    c.check("liveness", "agreement")
 
 
 @pytest.mark.parametrize("settings", [{"consensus.window": 12}, "consensus.window=12"])

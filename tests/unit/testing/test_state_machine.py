@@ -32,7 +32,7 @@ class SplitNetwork(RuleBasedStateMachine):
     def pay(self, client):
         self.c.submit("payment", client=client)
         self.c.run_for("2s")
-        self.c.check("agreement")
+        self.c.check("safety")
 
 
 def search(quorum):
@@ -50,7 +50,6 @@ def test_the_state_machine_finds_the_fork_of_a_small_quorum():
 
 
 @pytest.mark.acceptance
-@pytest.mark.filterwarnings("ignore::chainsim.testing.NoVerdict")
 @pytest.mark.filterwarnings("ignore:the fault partition did nothing")  # an example may end on it
 def test_the_state_machine_passes_with_a_safe_quorum():
     search(quorum=None)

@@ -60,7 +60,6 @@ def test_pbft_finalises_all_orders_under_generated_schedules(
     c.check()
 
 
-@pytest.mark.filterwarnings("ignore::chainsim.testing.NoVerdict")  # refusals move no money
 def test_generated_transactions_cover_success_and_each_kind_of_rejection() -> None:
     codes: set[str] = set()
 
@@ -71,7 +70,7 @@ def test_generated_transactions_cover_success_and_each_kind_of_rejection() -> No
         c = cluster(n=1)
         c.submit(order)
         c.settle()
-        c.check("conservation")
+        c.check("safety")  # It covers money, which a refusal doesn't move.
         codes.add(c.code("TRANSFER"))
 
     draw()

@@ -20,7 +20,7 @@ def complaints(result: RunResult | RunSummary, expect: Expect) -> list[str]:
     lines += [
         f"expected {row.title}: wanted {row.shown.wanted}, got {row.shown.got}"
         for row in result.expectations
-        if not row.ok and row.subject not in ("safety", "liveness", "sometimes")
+        if not row.ok and (row.untested or row.subject not in ("safety", "liveness", "sometimes"))
     ]
     violated = outcome_of(result).violated
     unjudged = {row.subject for row in result.expectations if not row.applicable}

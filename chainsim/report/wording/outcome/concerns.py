@@ -37,8 +37,6 @@ from chainsim.support.text.quantities import long_duration, plural
 
 UNTESTED: Final = "met no request and caused no outage"
 """Describes a fault that the run did not put to the test: it overlapped with no request."""
-UNTESTED_LIMIT: Final = "no fault put it to the test"
-"""Describes a scenario's limit on outages that held only because all faults were untested."""
 
 OVERTAKEN: Final = "a transaction overtook an authority's order"
 

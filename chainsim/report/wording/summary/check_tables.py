@@ -70,7 +70,7 @@ def expectation_table(summary: RunSummary) -> Table:
             rows.append((NOT_JUDGED, Cell(text, "dim")))
         elif not line.asked:  # the scenario accepts any result
             rows.append((Cell("·", "dim"), f"{line.name}: {line.got}; this doesn't fail the run"))
-        elif line.missed or line.untested:
+        elif line.missed or (line.ok and line.untested):  # only in the runs of earlier releases
             rows.append((MISSED if line.missed else UNTESTED, _comparison(line)))
         else:
             rows.append((HOLDS if line.ok else FAILS, _comparison(line)))

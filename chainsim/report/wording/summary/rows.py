@@ -50,7 +50,7 @@ from chainsim.report.wording.network.faults import format_moment
 from chainsim.report.wording.network.fork import side
 from chainsim.report.wording.network.permissions import holdings
 from chainsim.report.wording.network.steady_load import brief_load_text, load_text
-from chainsim.report.wording.outcome.concerns import UNTESTED, UNTESTED_LIMIT, business_wait
+from chainsim.report.wording.outcome.concerns import UNTESTED, business_wait
 from chainsim.report.wording.outcome.harms import with_branch_prefix
 from chainsim.report.wording.outcome.remarks import (
     losses,
@@ -251,14 +251,10 @@ def _unplanned_payments_text(summary: RunSummary) -> str:
 
 
 def _untested_fault_rows(summary: RunSummary) -> Iterator[Row]:
-    """Yields a row on the faults during which no request was pending, and a row on the scenario's
-    limits on outages that held only because no fault tested them."""
+    """Yields a row on the faults during which no request was pending."""
     if faults := untested_faults(summary):
         named = first_few(f"{fault.kind}{_who_and_when(summary, fault)}" for fault in faults)
         yield Row("untested", f"{join_with_and(named)} {UNTESTED}", Topic.WARNING, "warning")
-    if titles := first_few(line.title for line in summary.expectations if line.untested):
-        text = f"the limit on {join_with_and(titles)}: {UNTESTED_LIMIT}"
-        yield Row("untested", text, Topic.WARNING, "warning")
 
 
 def _who_and_when(summary: RunSummary, fault: FaultLine) -> str:

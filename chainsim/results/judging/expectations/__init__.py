@@ -100,6 +100,7 @@ _RULES: Final[dict[Subject, Callable[[Scenario, Facts], Iterator[ExpectationLine
     "receipts": ledger.receipts,
     "balance": balances.balances,
     "metric": bounds.metrics,
+    "checks": properties.users_checks,
     "failed_invariants": properties.failed_invariants,
     "verb": verbs.outcomes,
     "step": ledger.steps,

@@ -5,11 +5,12 @@ for programs, and as ``Shown`` for people. ``covered`` says what part of the run
 
 A figure that was not measured fails its bound. But if a run ended early and the rest of it could
 still have met the bound, ``Facts.unless_early`` turns the failure into "not judged".
+A bound on uptime or outages also fails if a fault that no request met may hide a miss.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Final
 
@@ -21,10 +22,14 @@ from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.service.periods import OUTAGE_STATES, UP_STATES, Service
+from chainsim.results.values.spans import Spans
 from chainsim.results.values.summary import ExpectationLine, FaultLine, Shown
 from chainsim.results.values.window import bound_note
+from chainsim.support.text.prose import first_few, join_with_and
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.tables.metric_text import parse_limit_value, show_figure_value
 from scenarios.tables.metrics import ESCAPED, METRICS, Unit
@@ -41,11 +46,8 @@ _MISSES: Final[dict[Unit, tuple[str, str]]] = {
 """The words for a value below its bound, and for one above it."""
 _OF_OUTAGES: Final = ("longest_recovery", "time_down")
 """The figures that are only a lower bound while an outage goes on."""
-_OF_SERVICE: Final = (
-    *_OF_OUTAGES,
-    *("time_no_quorum", "time_slow", "uptime_ppm", "availability_ppm", "transactions_in_outages"),
-)
-"""The figures that measure outages and uptime."""
+_OF_SERVICE: Final = (*_OF_OUTAGES, "uptime_ppm", "availability_ppm")
+"""The figures that miss an outage in which no request waited."""
 
 
 def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -92,7 +94,8 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             covered = of_figure(metric.name, scenario, facts)
         verdict = replace(limit_line(metric, scenario, facts.figures, facts.money), covered=covered)
         if metric.name in _OF_SERVICE and facts.requests is not None:
-            verdict = qualified(verdict, metric, fault_lines(scenario, facts.requests))
+            faults = fault_lines(scenario, facts.requests)
+            verdict = qualified(verdict, metric, faults, facts.requests.service)
         # A limit in one currency can be met while there is harm in another, so point that out.
         left_out = (
             harm_left_out(metric.name, figure.asset, facts) if figure and figure.asset else ""
@@ -100,18 +103,7 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if verdict.ok and left_out:
             note = f"the limit on {verdict.title} doesn't cover {left_out}"
             verdict = replace(verdict, note=note)
-        if verdict.ok and metric.name in _OF_SERVICE and _tests_no_fault(scenario, facts):
-            verdict = replace(verdict, untested=True)
         yield verdict if _is_exceeded(figure, metric.op, bound) else facts.unless_early(verdict)
-
-
-def _tests_no_fault(scenario: Scenario, facts: Facts) -> bool:
-    """Whether the run has faults, but none was put to the test: each had no effect, or fell in a
-    time without requests. Meeting a limit on outages then proves nothing."""
-    if facts.requests is None or facts.interrupted or facts.violated or facts.stalled:
-        return False
-    faults = fault_lines(scenario, facts.requests)
-    return bool(faults) and all(fault.untested or fault.no_effect for fault in faults)
 
 
 def limit_line(
@@ -125,12 +117,44 @@ def limit_line(
 
 
 def qualified(
-    verdict: ExpectationLine, metric: ExpectMetric, faults: Iterable[FaultLine]
+    verdict: ExpectationLine, metric: ExpectMetric, faults: Sequence[FaultLine], service: Service
 ) -> ExpectationLine:
-    """Mark the verdict if its figure is only an upper bound. This applies to uptime, when a fault
-    may have stopped the service at a time when no request would have revealed that."""
-    note = bound_note(metric.name, faults)
-    return replace(verdict, is_upper_bound=True) if note else verdict
+    """Take the faults into account that no request met, and that may have stopped the service
+    unnoticed. A limit fails as untested if it would be missed with such a stop."""
+    if bound_note(metric.name, faults):
+        verdict = replace(verdict, is_upper_bound=True)
+    unmet = [fault for fault in faults if fault.began and fault.untested]
+    if not (verdict.ok and unmet and metric.name in _OF_SERVICE):
+        return verdict
+    bound = parse_limit_value(metric.name, metric.value)
+    assert bound is not None, "the loader has validated the bound"
+    if _worst_case(metric.name, unmet, service).meets(metric.op, bound):
+        return verdict
+    kinds = join_with_and(first_few(fault.kind for fault in unmet))
+    remedy = f"no request met the fault {kinds}, so send requests while it lasts"
+    shown = verdict.readable or Shown(verdict.wanted, verdict.got)
+    readable = Shown(shown.wanted, f"{shown.got}, which is untested: {remedy}")
+    return replace(verdict, ok=False, untested=True, readable=readable)
+
+
+def _worst_case(name: str, faults: Sequence[FaultLine], service: Service) -> Measured:
+    """The figure ``name`` if the service had been down for the whole length of these faults."""
+    end_us = service.length_us
+    periods = ((f.from_us, end_us if f.until_us is None else f.until_us) for f in faults)
+    hidden = Spans.merged(periods).between(0, end_us)
+    down = hidden | service.spans(*OUTAGE_STATES)
+    if name == "longest_recovery":
+        return Measured(name, max((until_us - from_us for from_us, until_us in down), default=0))
+    if name == "time_down":
+        return Measured(name, sum(service.counted_us(*span) for span in down))
+    states = UP_STATES if name == "uptime_ppm" else ("serving",)
+    lost = hidden & service.spans(*states)
+    # Good time after the end of a lengthened run's scenario isn't measured, but lost time is.
+    stated_us = service.lengthened_from_us or end_us
+    good = (service.spans(*states) & ~lost).between(0, stated_us)
+    good_us = sum(service.counted_us(*span) for span in good)
+    added_us = sum(service.counted_us(*span) for span in lost.between(stated_us, end_us))
+    return Measured(name, PPM * good_us // max(1, service.window_us(*states) + added_us))
 
 
 def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:

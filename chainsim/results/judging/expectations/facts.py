@@ -122,6 +122,13 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         come."""
         return unjudged(expectation, NOT_DUE) if self.ahead and not expectation.ok else expectation
 
+    def untested(self, expectation: ExpectationLine, reason: str) -> ExpectationLine:
+        """Returns ``expectation`` as failed, because the run gave it nothing to judge. It is only
+        "not due yet" while a test's run has steps or results to come."""
+        if self.ahead or (self.is_mid_run and self.requests and self.requests.open):
+            return unjudged(expectation, NOT_DUE)
+        return msgspec.structs.replace(expectation, ok=False, untested=True, got=reason, covered="")
+
     def results(self) -> Iterator[Receipt]:
         """Yields the receipts, but only one for a request that is in the chain several times."""
         return (

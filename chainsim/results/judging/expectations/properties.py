@@ -53,7 +53,18 @@ def liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     if judged or expect.liveness != "recovers":
         yield verdict if facts.stalled else facts.unless_early(verdict)
     elif expect.within is not None:
-        yield unjudged(verdict, got)
+        reason = f"no verdict: {progress[0].detail}" if progress else got
+        yield facts.untested(
+            verdict, f"{reason}; send requests that can finish after the last fault"
+        )
+
+
+def users_checks(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Yields a failing line for each check of ``expect.checks`` that had nothing to judge."""
+    for check in facts.checks:
+        if check.name in (scenario.expect.checks or ()) and check.applicable and not check.judged:
+            verdict = line(f"check {check.name}", False, "a verdict", "", "")
+            yield facts.untested(verdict, f"none: {check.detail}")
 
 
 def _checks(facts: Facts, kinds: Collection[str]) -> str:
