@@ -67,7 +67,15 @@ def suite_of_run(name: str, summary: RunSummary, expect: Expect) -> Suite:
             for case in cases
         ]
         cases.append(Case("run", "error", "the run was interrupted"))
-    lines = full_verdict(summary), *_money(summary.money), f"run folder: {summary.run_dir}"
+    # GitLab ignores a suite's output, so each failure names the folder too.
+    folder = f"run folder: {summary.run_dir}"
+    cases = [
+        case._replace(message=f"{case.message}\n{folder}")
+        if case.status in ("failure", "error")
+        else case
+        for case in cases
+    ]
+    lines = full_verdict(summary), *_money(summary.money), folder
     return Suite(name, cases, summary.wall_s, "\n".join(lines))
 
 
@@ -202,13 +210,15 @@ def to_xml(suites: Sequence[Suite]) -> bytes:
 
     root = ElementTree.Element("testsuites", {"name": "chainsim", **_totals(suites)})
     del root.attrib["skipped"]  # Jenkins' schema allows it only on a suite
-    for suite, name in zip(suites, _distinct(suite.name for suite in suites), strict=True):
+    names = _distinct(suite.name for suite in suites)
+    classes = _distinct(_class_name(suite.name) for suite in suites)
+    for suite, name, class_name in zip(suites, names, classes, strict=True):
         element = ElementTree.SubElement(root, "testsuite", {"name": name, **_totals([suite])})
         for case, title in zip(
             suite.cases, _distinct(case.name for case in suite.cases), strict=True
         ):
             child = ElementTree.SubElement(
-                element, "testcase", classname=name, name=title, time="0"
+                element, "testcase", classname=class_name, name=title, time="0"
             )
             if case.status != "passed":
                 text = sanitise_text(case.message)
@@ -219,6 +229,11 @@ def to_xml(suites: Sequence[Suite]) -> bytes:
     ElementTree.indent(root)
     document: bytes = ElementTree.tostring(root, encoding="utf-8", xml_declaration=True)
     return document + b"\n"
+
+
+def _class_name(suite_name: str) -> str:
+    """A suite's name without dots, because Jenkins takes all before the last dot for a package."""
+    return suite_name.replace(".toml", "").removeprefix("./").replace(".", "_")
 
 
 def _totals(suites: Sequence[Suite]) -> dict[str, str]:

@@ -1,14 +1,15 @@
 """An executor that uses only the dask workers whose source code matches this process.
 
 ``chainsim explore`` submits chunks of seeds to it. Workers that join later are verified first, and
-the chunks of lost workers are resubmitted. If all workers or the scheduler are lost, pending chunks
-fail with ``BrokenExecutor``.
+the chunks of lost workers are resubmitted. Pending chunks fail with ``BrokenExecutor`` if the
+scheduler or all workers are lost, or if a chunk kills more workers than ``allowed-failures``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from concurrent.futures import BrokenExecutor, Executor, Future
+from itertools import count
 from threading import Event, RLock, Thread
 from typing import Any, Final
 
@@ -38,6 +39,10 @@ class _Call(msgspec.Struct):
     remote: Future[Any]
     workers: frozenset[str]
     """The workers that may run the call."""
+    key: str
+    """The name of this attempt's task on the scheduler."""
+    earlier_deaths: int
+    """The number of workers that died during earlier attempts."""
 
 
 class ClusterWorkers(Executor):
@@ -56,6 +61,7 @@ class ClusterWorkers(Executor):
         self._code: Final = code
         self._say: Final = say
         self._executor: Final = client.get_executor(pure=False)  # results need no caching
+        self._attempts: Final = count()
         self._workers = workers
         self._refused: set[str] = set()
         self._calls: dict[Future[Any], _Call] = {}
@@ -86,13 +92,15 @@ class ClusterWorkers(Executor):
     def __exit__(self, kind: type[BaseException] | None, *details: Any) -> None:
         self.shutdown(wait=kind is not KeyboardInterrupt)
 
-    def _dispatch(self, future: Future[Any], arguments: tuple[Any, ...]) -> None:
+    def _dispatch(self, future: Future[Any], arguments: tuple[Any, ...], deaths: int = 0) -> None:
+        key = f"chainsim-{self._client.id}-{next(self._attempts)}"
         try:
-            remote = self._executor.submit(call_verified, self._code, *arguments,
-                                          workers=sorted(self._workers))  # fmt: skip
+            remote = self._executor.submit(
+                call_verified, self._code, *arguments, key=key, workers=sorted(self._workers)
+            )
         except Exception as error:  # dask raises various types on a lost connection
             raise BrokenExecutor(self._fail_all(self._scheduler_gone_message())) from error
-        self._calls[future] = _Call(arguments, remote, self._workers)
+        self._calls[future] = _Call(arguments, remote, self._workers, key, deaths)
         remote.add_done_callback(lambda done: self._on_remote_done(future, done))
 
     def _on_remote_done(self, future: Future[Any], remote: Future[Any]) -> None:
@@ -168,8 +176,32 @@ class ClusterWorkers(Executor):
             self._workers = (self._workers & remote.keys()) | newly_admitted
             if not self._workers:
                 return
-            lost = [f for f, call in self._calls.items() if not call.workers & self._workers]
-            for future in lost:
-                before = self._calls[future]
-                self._dispatch(future, before.arguments)
-                before.remote.cancel()
+            lost = {f: call for f, call in self._calls.items() if not call.workers & self._workers}
+        for future, call in lost.items():
+            self._resubmit(future, call)
+
+    def _resubmit(self, future: Future[Any], call: _Call) -> None:
+        """Hand a call to the present workers, unless too many workers have died of it.
+
+        Dask counts deaths for each task, and every attempt is a new task. So the counts are added
+        up here. The lock must be free meanwhile, because dask's thread takes it in callbacks.
+        """
+
+        # A local function is pickled whole, so the scheduler doesn't need chainsim.
+        def count_deaths(key: str, dask_scheduler: Any) -> tuple[int, int]:
+            task = dask_scheduler.tasks.get(key)
+            return task.suspicious if task else 0, dask_scheduler.allowed_failures
+
+        deaths, allowed = self._client.run_on_scheduler(count_deaths, call.key)
+        deaths += call.earlier_deaths
+        with self._lock:
+            if self._calls.get(future) is not call:
+                return  # finished or cancelled meanwhile
+            if deaths > allowed:
+                self._fail_all(
+                    f"{deaths} workers died of the same runs, which is more than dask's "
+                    "allowed-failures; see the workers' logs, and check their memory"
+                )
+                return
+            self._dispatch(future, call.arguments, deaths)
+            call.remote.cancel()

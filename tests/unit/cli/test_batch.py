@@ -111,6 +111,19 @@ def test_junit_report_contains_a_failure_only_if_the_run_fails(chainsim, small, 
     assert ("failure" in cases.values()) == bool(code)
 
 
+def test_junit_classes_have_no_dots_and_a_failure_names_its_run_folder(chainsim, folder):
+    Path("all/b.toml").rename("all/b.2.toml")
+    runs = json.loads(chainsim("run", folder, "--json", *JUNIT).stdout)["runs"]
+    root = ElementTree.parse(JUNIT[1]).getroot()
+    classes = {case.get("classname") for case in root.iter("testcase")}
+    assert classes == {"all/a, seed 5", "all/b_2, seed 5"}
+    [failure] = root.iter("failure")
+    assert failure.text.splitlines() == [
+        failure.get("message"),
+        f"run folder: {runs[0]['run_dir']}",
+    ]
+
+
 def test_a_table_exits_with_the_code_of_its_worst_row(chainsim, small):
     vary = ("run", small, "--jobs", "1", "--vary")
     assert chainsim(*vary, "expect.min_height=1,2").returncode == 0

@@ -47,7 +47,7 @@ def test_two_validators_in_one_city_fail_the_placement_expectations_and_junit_na
     done = chainsim("run", "placed.toml", "--set", "validators[1].city=karachi", "--junit", "r.xml")
     assert done.returncode == 1
     cases = ElementTree.parse(tmp_path / "r.xml").iterfind(".//testcase[failure]")
-    assert {case.get("name"): case[0].text for case in cases} == {
+    assert {case.get("name"): case[0].get("message") for case in cases} == {
         "expect halt_alone_never city": "wanted fewer than 2 validators, got 2 in karachi",
         "expect fork_alone_never city": "wanted fewer than 2 validators, got 2 in karachi",
         # Karachi is down for 8,760 h * 8 / 8,768, and the other two cities are up for 99.8 % of it.

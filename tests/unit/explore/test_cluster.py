@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from concurrent.futures import BrokenExecutor
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from importlib import invalidate_caches
 from io import StringIO
@@ -229,6 +231,25 @@ def test_a_late_worker_with_other_code_gets_no_seeds(
         "it has another version of chainsim: its runs would differ."
     ]
     assert (found.lost, found.digest) == ("", sweep(job, 0, CHUNK + 1, InProcessExecutor()).digest)
+
+
+def test_a_call_that_kills_its_workers_is_tried_as_often_as_dask_allows(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(UNMONITORED, "DASK_DISTRIBUTED__SCHEDULER__ALLOWED_FAILURES", "1")
+    monkeypatch.setattr(cluster_workers, "WORKER_WAIT_S", BOUND_S)
+    with (
+        cluster(tmp_path) as (address, first, _),
+        executors.workers(1, f"dask:{address}") as (executor, _),
+    ):
+        fatal = executor.submit(os._exit, 9)
+        assert first.wait(BOUND_S) == 9
+        with a_worker(tmp_path) as second:
+            assert second.wait(BOUND_S) == 9
+        with a_worker(tmp_path) as third:
+            with pytest.raises(BrokenExecutor, match="2 workers died"):
+                fatal.result(BOUND_S)
+            assert third.poll() is None
 
 
 @pytest.mark.acceptance
