@@ -23,6 +23,7 @@ PRESET: Final = "besu"
 MAX_SECONDS: Final = 10**6
 
 Seconds = Annotated[int, msgspec.Meta(ge=0, le=MAX_SECONDS)]
+Milliseconds = Annotated[int, msgspec.Meta(ge=0, le=MAX_SECONDS * 1000)]
 PositiveSeconds = Annotated[int, msgspec.Meta(ge=1, le=MAX_SECONDS)]
 
 
@@ -39,10 +40,13 @@ class Besu(Table, frozen=True, kw_only=True):
     """The ``qbft`` section of a Besu genesis file. Selects the preset ``besu``; a value given here
     must not contradict the setting that it stands for. It is valid only with
     ``protocol = "besu"``, so leave it out when you compare protocols. Vary its parameters as in
-    ``--vary consensus.besu.requesttimeoutseconds=2,20``."""
+    ``--vary consensus.besu.requesttimeoutseconds=2,20``. Besu's other keys, on rewards, gas,
+    buffers, the validator contract and the start block, are accepted and ignored."""
 
     blockperiodseconds: PositiveSeconds | None = None
     """Sets ``block_interval``. If both are left out: 1."""
+    xblockperiodmilliseconds: Milliseconds | None = None
+    """Unless 0, replaces ``blockperiodseconds``."""
     requesttimeoutseconds: PositiveSeconds | None = None
     """Sets ``request_timeout``. If both are left out: 1."""
     emptyblockperiodseconds: Seconds | None = None
@@ -70,8 +74,19 @@ BESU_RULES: Final = {
     "late_commits": False,
 }
 """The rules of Besu 26.8.0 with its default options."""
+BESU_EXECUTE: Final = "415us"
+"""The cost of one transaction in Besu, fitted to a published benchmark. The method and the errors
+are in ``docs/reference/measurements.md``."""
+IGNORED_PARAMETERS: Final = (
+    *("blockreward", "miningbeneficiary", "pertxgaslimit"),
+    *("validatorcontractaddress", "startblock"),
+    *("gossipedhistorylimit", "messagequeuelimit", "duplicatemessagelimit"),
+    *("futuremessageslimit", "futuremessagesmaxdistance"),
+)
+"""The keys of Besu's ``qbft`` section for things that the model lacks."""
 BESU_PARAMETERS: Final = {
     "blockperiodseconds": "consensus.block_interval",
+    "xblockperiodmilliseconds": "consensus.block_interval",
     "requesttimeoutseconds": "consensus.request_timeout",
     "xemptyblockperiodseconds": "consensus.qbft.empty_block_interval",
     "emptyblockperiodseconds": "consensus.qbft.empty_block_interval",
@@ -80,11 +95,25 @@ BESU_PARAMETERS: Final = {
 """The setting that each of Besu's parameters stands for."""
 
 
-def _equals_seconds(value: Any, seconds: int) -> bool:
+def _is_same_duration(value: Any, duration: str) -> bool:
     try:
-        return parse_duration(value) == seconds * 1_000_000
+        return parse_duration(value) == parse_duration(duration)
     except UnitError:
         return False
+
+
+def _effective_parameters(section: dict[str, Any]) -> dict[str, Any]:
+    """The parameters of a ``qbft`` section that take effect. Besu ignores the case of keys."""
+    parameters = {
+        key.lower(): value
+        for key, value in section.items()
+        if key.lower() not in IGNORED_PARAMETERS
+    }
+    if parameters.get("xblockperiodmilliseconds"):
+        parameters.pop("blockperiodseconds", None)
+    else:
+        parameters.pop("xblockperiodmilliseconds", None)
+    return parameters
 
 
 def canonical_protocol_name(protocol: str) -> str:
@@ -119,6 +148,10 @@ def expand_besu_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
             'Besu lets every validator propose in turn; remove the list, or set protocol = "qbft"',
         )
     consensus["protocol"] = "qbft"
+    if isinstance(cpu := document.setdefault("cpu", {}), dict):
+        cpu.setdefault("execute", BESU_EXECUTE)
+    if isinstance(consensus.get(PRESET), dict):
+        consensus[PRESET] = _effective_parameters(consensus[PRESET])
     rules = consensus.setdefault("qbft", {})
     try:
         besu = msgspec.convert(consensus.get(PRESET, {}), Besu)
@@ -129,19 +162,20 @@ def expand_besu_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
     consensus.pop(PRESET, None)
     origins: dict[str, str] = {}  # setting -> the Besu parameter that has set it
     for parameter, path in BESU_PARAMETERS.items():
-        seconds = getattr(besu, parameter)
-        if seconds is None:
+        value = getattr(besu, parameter)
+        if value is None:
             continue
+        duration = f"{value}ms" if parameter.endswith("milliseconds") else f"{value}s"
         table = rules if ".qbft." in path else consensus
         name = path.rpartition(".")[2]
-        if name in table and not _equals_seconds(table[name], seconds):
+        if name in table and not _is_same_duration(table[name], duration):
             yield ScenarioError(
                 origins.get(path, path),
-                f"conflicts with consensus.besu.{parameter} = {seconds}, which stands for the same "
+                f"conflicts with consensus.besu.{parameter} = {value}, which stands for the same "
                 "setting; set or vary only one of them",
             )
-        elif seconds or name != "max_round_timeout":  # 0 is no cap
-            table[name], origins[path] = f"{seconds}s", f"consensus.besu.{parameter}"
+        elif value or name != "max_round_timeout":  # 0 is no cap
+            table[name], origins[path] = duration, f"consensus.besu.{parameter}"
     consensus.setdefault("block_max_bytes", MAX_BLOCK_BYTES)  # Besu limits gas, not bytes
     consensus.setdefault("block_interval", "1s")
     consensus.setdefault("view_change_timeout", consensus.setdefault("request_timeout", "1s"))

@@ -157,8 +157,11 @@ def test_links_point_to_existing_files_and_headings(page: Path) -> None:
 
 def test_the_readme_quotes_the_measured_error_for_besu() -> None:
     measurements = (ROOT / "docs/reference/measurements.md").read_text("utf-8")
-    [factor] = re.findall(r"is \*\*([0-9]+) times too high", measurements)
-    assert f"Besu by a factor of {factor}." in (ROOT / "README.md").read_text("utf-8")
+    [below] = re.findall(r"in the wiki's setup, ([0-9]+) % below", measurements)
+    [above] = re.findall(r"by ([0-9]+) % with 24 validators", measurements)
+    readme = (ROOT / "README.md").read_text("utf-8")
+    assert f"is {below} % below" in readme
+    assert f"{above} % above another with 24" in readme
 
 
 def test_docs_index_links_to_every_page() -> None:

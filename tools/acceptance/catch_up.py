@@ -48,6 +48,7 @@ duration = "{stop_s + 60}s"
 {nodes}
 network = {{ latency = {{ kind = "constant", value = "1ms" }} }}
 consensus = {{ signatures = "fast", protocol = "{self.protocol}" }}
+cpu.execute = "20us"
 workload = [{{ kind = "transfers", rate = "{self.rate}/s", start = "500ms", stop = "{stop_s}s" }}]
 faults = [
   {{ kind = "link", at = "0s", from = "far", {latency} }},

@@ -118,6 +118,7 @@ def stress_test(seed: int) -> tuple[dict[str, Any], dict[str, list[str]]]:
         "duration": clock_time(CLOSES + 180),
         "calendar": {"start": "2027-03-01", "day": "24h", "hours": "00:05-02:05"},
         "consensus": {"signatures": "fast", **list(NETWORKS.values())[seed % len(NETWORKS)]},
+        "cpu": {"execute": "20us"},  # the same for every protocol
         "network": {"latency": "pakistan-gulf"},
         "validators": [{"id": id_, "city": city} for id_, city in seats.items()],
         "genesis": _genesis(rng, banks, is_tight=has_tight_cash(seed)),

@@ -98,7 +98,7 @@ name = "relayed"
 duration = "8s"
 validators = 4
 consensus = { protocol = "besu", signatures = "fast", checkpoint_interval = 2, window = 4 }
-cpu = { verify = "2ms" }
+cpu = { verify = "2ms", execute = "20us" }
 network = { loss = 0.05, duplicate = 0.1 }
 genesis = { include = "cash" }
 workload = [{ kind = "transfers", rate = "2/s", start = "1s", stop = "7s" }]
