@@ -26,7 +26,7 @@ from ``SHARED``. "unread": it has none, because the caller won't look at the com
 
 def undisturbed(scenario: Scenario) -> Scenario:
     """A copy of the scenario without faults or expectations; its seed is the same."""
-    expect = Expect(liveness="ignore")
+    expect = Expect(liveness="ignore", refusals="report")
     return replace(scenario, faults=(), expect=expect, warnings=None, load_test=None)
 
 

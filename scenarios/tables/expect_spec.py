@@ -139,11 +139,11 @@ class Expect(Table, frozen=True, kw_only=True):
     """Limits on figures, each as a table or as text like ``"longest outage <= 3s"``."""
     checks: tuple[str, ...] | None = None
     """Your own checks, as ``module:Class``. A failure of one is a violation of safety."""
-    refusals: Literal["report", "named", "ignore"] = "report"
-    """Treatment of refused transactions that neither ``expect_code`` nor ``expect.receipts``
-    expects. ``named``: any of them fails the run. ``report``: likewise, but those of the workloads
-    ``script``, ``transfers``, ``dvp`` and ``trades`` are only listed. ``ignore``: all are allowed,
-    and none is listed."""
+    refusals: Literal["named", "scripts", "report", "ignore"] = "scripts"
+    """Refused transactions that neither ``expect_code`` nor ``expect.receipts`` expects. ``named``:
+    each fails the run. ``scripts``: likewise, but those of ``log``, ``transfers``, ``dvp`` and
+    ``trades`` are only listed. ``report``: those of a ``script`` are only listed too. ``ignore``:
+    all are allowed, and none is listed."""
     obligations: Literal["on-time", "paid"] | None = None
     """``on-time``: no coupon, redemption, allotment, queued payment or planned trade may be unpaid,
     failed or late. ``paid``: all that became binding on the ledger must settle, though perhaps

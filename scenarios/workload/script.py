@@ -25,6 +25,7 @@ from scenarios.tables.genesis_spec import PartyId
 from scenarios.tables.table import Name, Table
 from scenarios.values.units import Time, takes_file
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
+from scenarios.verbs.spec import ANY_CODE
 from scenarios.workload.approvals import Approving, approved, approving_of
 from scenarios.workload.base import (
     Context,
@@ -64,7 +65,8 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     expiry_height: Annotated[int, msgspec.Meta(ge=0, lt=2**62)] = 0
     """The number of the last block in which the transaction may execute; 0: no limit."""
     expect_code: str | None = None
-    """The expected receipt code. With E_SCHEMA, values in ``body`` may be out of range."""
+    """The expected receipt code, or ``any``. Left out: a refusal fails the run. With E_SCHEMA,
+    values in ``body`` may be out of range."""
     wait: bool | None = None
     """``false``: the step is sent at its time, whatever has happened, and no step waits for it.
     ``true``: it waits for all earlier steps, and all later ones wait for it. Left out: it waits for
@@ -80,6 +82,10 @@ class Step(Table, frozen=True, kw_only=True, rename={"from_": "from"}):
     """Co-signatures that are given in advance, can be used once, and have a deadline."""
     via: Name | None = None
     """The transaction's only entry node."""
+
+    @property
+    def may_succeed(self) -> bool:
+        return self.expect_code in (None, OK, ANY_CODE)
 
 
 class Script(Workload, frozen=True, kw_only=True, tag="script"):
@@ -127,10 +133,11 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 step.tx,
                 transaction.encode(),
                 step.cosigners,
-                step.expect_code or "",
+                "" if step.expect_code == ANY_CODE else step.expect_code or "",
                 f"steps[{index}]",
                 ordering=ORDERINGS[step.wait],
                 via=step.via or "",
+                may_be_refused=step.expect_code == ANY_CODE,
             )
 
     def holidays(self, first: datetime.date) -> Iterator[datetime.date]:
@@ -223,7 +230,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
     def _accepted(self, *types: str) -> Iterator[Step]:
         """The well-formed steps of some transaction types, except those that expect a refusal."""
         for _, step in entries("steps", self.steps, Step):
-            if step.tx in types and is_fully_converted(step) and step.expect_code in (None, OK):
+            if step.tx in types and is_fully_converted(step) and step.may_succeed:
                 yield step
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
@@ -250,7 +257,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
                 yield ScenarioError(
                     f"{base}.at", "this time is after the end of the run; raise duration"
                 )
-            yield from unknown(f"{base}.expect_code", "code", step.expect_code, CODES)
+            yield from unknown(f"{base}.expect_code", "code", step.expect_code, (*CODES, ANY_CODE))
             if is_fully_converted(step.tx):
                 yield from _body_problems(step, base, context)
 
@@ -286,7 +293,7 @@ def derives_key(step: Step, workloads: Iterable[Workload]) -> bool:
     The exception is a party whose key an earlier step has replaced. Its KEY_RECOVER restores the
     original key instead.
     """
-    if step.tx != "KEY_RECOVER" or "public_key" in step.body or step.expect_code not in (None, OK):
+    if step.tx != "KEY_RECOVER" or "public_key" in step.body or not step.may_succeed:
         return False
     scripts = (workload for workload in workloads if isinstance(workload, Script))
     return not any(script.replaces_key(step.body["party"], step.at) for script in scripts)

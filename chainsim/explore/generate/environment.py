@@ -114,7 +114,16 @@ def with_general_expectations(base: Scenario) -> Scenario:
         refusals=stated.refusals,
         checks=stated.checks,
     )
-    return msgspec.structs.replace(base, expect=general)
+    return with_refusable_scripts(msgspec.structs.replace(base, expect=general))
+
+
+def with_refusable_scripts(scenario: Scenario) -> Scenario:
+    """The scenario in which a script's refusals are only listed. Drawing and shrinking add, move
+    and remove steps and faults, and so cause refusals that the author couldn't have expected."""
+    if scenario.expect.refusals != "scripts":
+        return scenario
+    expect = msgspec.structs.replace(scenario.expect, refusals="report")
+    return msgspec.structs.replace(scenario, expect=expect)
 
 
 def size_problem(base: Scenario, n: int) -> str:

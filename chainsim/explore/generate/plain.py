@@ -73,7 +73,10 @@ def plain_cluster(
         genesis=base.genesis if base.expect.checks else GenesisSpec(include="clients"),
         workload=(Requests(rate=max(1, rate), start=1_000, stop=2_000),),
         expect=Expect(
-            safety=base.expect.safety, liveness=base.expect.liveness, checks=base.expect.checks
+            safety=base.expect.safety,
+            liveness=base.expect.liveness,
+            checks=base.expect.checks,
+            refusals="report",
         ),
     )
     # Clients' routes and the list of leaders may still name nodes that were dropped above.

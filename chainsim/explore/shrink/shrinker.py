@@ -17,6 +17,7 @@ from typing import Final
 import msgspec
 
 from chainsim.explore.generate.budget import Usage
+from chainsim.explore.generate.environment import with_refusable_scripts
 from chainsim.explore.generate.model import hostile_in
 from chainsim.explore.shrink.budget import MAX_EVENTS, ShrinkBudget
 from chainsim.explore.shrink.cuts import Cuts
@@ -30,6 +31,7 @@ from consensus.types import max_byzantine
 from scenarios.derived_facts import protocol_declaration
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.schema import Scenario
+from scenarios.workload.script import Script
 
 OTHER_SEEDS: Final = 12
 """Seeds that are tried with a smaller scenario once nothing smaller fails under the original
@@ -133,8 +135,9 @@ def shrink(
 
     work = Shrinker(scenario, outcome, still_fails, run, budget, tell)
     complete = work.minimise(cuts.candidates(scenario, failure.check) if cuts else ())
+    has_script = any(isinstance(load, Script) for load in work.scenario.workload)
     return Shrunk(
-        scenario=work.scenario,
+        scenario=with_refusable_scripts(work.scenario) if has_script else work.scenario,
         outcome=work.outcome,
         check=failure.check,
         category=failure.category,

@@ -6,9 +6,10 @@ A refusal is expected if:
 - the scenario sets a bound on ``transactions_failed``, and ``expect.refusals`` isn't "named"; or
 - the transaction was one of several attempts at a *task*, and another attempt completed it.
 
-All others are reported. They also fail the run if ``expect.refusals`` is "named", or if all steps
-of their workload must succeed, as in an auction. The exception is a bid or order that missed the
-close because of a fault: that is a result of the run, and no mistake in the scenario.
+All others are reported, and fail the run unless they are *tolerated*. A step with ``expect_code =
+"any"`` always is. Unless ``expect.refusals`` is "named", so are the requests of a load, and a bid
+or order that missed the close because of a fault: those are results of the run, and no mistakes in
+the scenario. "report" also tolerates the refusals of a script.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from scenarios.tables.expect_spec import Expect
 from scenarios.workload import Submission
 from scenarios.workload.log import Log
 
-ATTEMPTS: Final = ("script", "log", "transfers", "dvp", "trades")
+ATTEMPTS: Final = ("log", "transfers", "dvp", "trades")
 """Workloads whose requests may legitimately be refused, by a freeze, pause or deadline."""
 _ORDERS: Final = types_of("bid", "order")
 
@@ -46,7 +47,7 @@ def refused_steps(
     ``submissions`` has each planned transaction with its sender's request number."""
     expect = scenario.expect
     is_counted = any(metric.name == "transactions_failed" for metric in expect.metric)
-    if expect.refusals == "ignore" or (is_counted and expect.refusals == "report"):
+    if expect.refusals == "ignore" or (is_counted and expect.refusals != "named"):
         return
     refused: dict[tuple[str, int], Receipt] = {}
     partial: set[tuple[str, int]] = set()
@@ -60,16 +61,15 @@ def refused_steps(
     groups = _unexpected_refusals(expect, submissions, refused, partial)
     details = Refusals(scenario, (s for s, _ in submissions if groups))
     missed = _requests_past_close(requests) if requests and groups else set()
-    for (index, type_name, _), (first, refusals) in groups.items():
+    for (index, type_name, *_), (first, refusals) in groups.items():
         workload = scenario.workload[index]
         kind = workload.__struct_config__.tag
         if kind == "market":  # this fuzzer sends invalid transactions on purpose
             continue
         name = f"{workload_name(scenario.workload, index)} {type_name} of {_senders(refusals)}"
-        is_legitimate = kind in ATTEMPTS or all(
-            (item.client, item.number) in missed for item in refusals
-        )
-        ok = expect.refusals == "report" and is_legitimate
+        is_attempt = kind in ATTEMPTS or (kind == "script" and expect.refusals == "report")
+        missed_close = all((item.client, item.number) in missed for item in refusals)
+        ok = first.may_be_refused or (expect.refusals != "named" and (is_attempt or missed_close))
         reference = ""
         if isinstance(workload, Log) and first.row is not None:
             reference = workload.rows[first.row].reference
@@ -77,6 +77,8 @@ def refused_steps(
         if was_barred and refusals[0].code == E_UNVERIFIED:
             detail = refusal(E_UNVERIFIED)  # the receipt calls a barred party "not verified"
         got = _reason(refusals, reference, detail)
+        if not ok and kind == "script" and expect.refusals == "scripts":
+            got += f'; if that is intended, add expect_code = "{refusals[0].code}"'
         yield ExpectationLine(name=name, ok=ok, wanted=IGNORED if ok else OK, got=got)
 
 
@@ -95,9 +97,10 @@ def _unexpected_refusals(
     submissions: Sequence[tuple[Submission, int]],
     refused: dict[tuple[str, int], Receipt],
     partial: set[tuple[str, int]],
-) -> dict[tuple[int, str, str], tuple[Submission, list[Receipt]]]:
-    """Group the unexpected refusals by workload index, type and code, each group with its first
-    submission. ``refused`` and ``partial`` identify requests by sender and number."""
+) -> dict[tuple[int, str, str, bool], tuple[Submission, list[Receipt]]]:
+    """Group the unexpected refusals by workload index, type, code and ``may_be_refused``, each
+    group with its first submission. ``refused`` and ``partial`` identify requests by sender and
+    number."""
     planned = [(s.workload, s, number) for s, number in submissions if s.workload is not None]
     accepted = {
         (submission.party, number): submission.task
@@ -106,7 +109,7 @@ def _unexpected_refusals(
     }
     begun = set(accepted.values())
     completed = {task for request, task in accepted.items() if request not in partial}
-    groups: dict[tuple[int, str, str], tuple[Submission, list[Receipt]]] = {}
+    groups: dict[tuple[int, str, str, bool], tuple[Submission, list[Receipt]]] = {}
     for index, submission, number in planned:
         receipt = refused.get((submission.party, number))
         if receipt is None or submission.expect_code or submission.verb:
@@ -115,7 +118,8 @@ def _unexpected_refusals(
         if submission.task in (begun if receipt.code == E_DUP else completed):
             continue
         if not _is_expected_refusal(expect, receipt):
-            _, refusals = groups.setdefault((index, receipt.type, receipt.code), (submission, []))
+            key = index, receipt.type, receipt.code, submission.may_be_refused
+            _, refusals = groups.setdefault(key, (submission, []))
             refusals.append(receipt)
     return groups
 

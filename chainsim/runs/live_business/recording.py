@@ -95,7 +95,8 @@ class Recording:
             at_us, party, transaction
         )
         added = step(at_us, party, transaction, cosigners)
-        self.steps.append(replace(added, wait=False, via=via or None))
+        # The caller gets the result, so a refusal must not fail the run.
+        self.steps.append(replace(added, wait=False, via=via or None, expect_code=ANY_CODE))
         nodes, operation = self._simulation.nodes, transaction.encode()
         has_client = self._simulation.starts_with_client(party)
         if party in nodes.newcomers.parties:

@@ -150,7 +150,9 @@ class AttackedMarket:
             description="",
             tags=(),
             faults=(),
-            expect=Expect(safety="ignore", liveness="ignore", beside="undisturbed"),
+            expect=Expect(
+                safety="ignore", liveness="ignore", beside="undisturbed", refusals="report"
+            ),
             skip_idle=True,
             explore=None,
             warnings=None,

@@ -40,7 +40,9 @@ def schedule_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     if scenario.expect.checks:
         problem = "a run with [schedule] has no ledger, so it can't apply your checks"
         yield ScenarioError("expect.checks", f"{problem}; remove them")
-    if replace(scenario.expect, safety="holds", checks=None) != Expect():
+    # Such a run has no transaction to refuse, but its saved file states ``refusals``.
+    rest = replace(scenario.expect, safety="holds", checks=None)
+    if rest != Expect(refusals=rest.refusals):
         yield ScenarioError("expect", "a run with [schedule] judges only safety; remove the rest")
 
     ids = [validator.id for validator in seats(scenario)]

@@ -11,7 +11,6 @@ from typing import Final
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.claims import APPROVAL
-from nodes.ledger.values.codes import OK
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.plan.submissions import context_of
@@ -34,7 +33,7 @@ def subject_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         keys = cheap_keys(scenario)
         context = context_of(scenario, make_genesis(scenario, keys), keys, index)
         for number, (step, body) in enumerate(script.transactions(context)):
-            if step.expect_code in (None, OK):
+            if step.may_succeed:
                 path = f"workload[{index}].steps[{number}].body"
                 yield from _problems(path, body, step.at, context)
 

@@ -84,7 +84,8 @@ def test_an_order_never_takes_anything_out_of_a_frozen_account(early_ms, wait):
 @pytest.mark.slow
 def test_a_freeze_does_not_pass_the_order_of_a_licensor_that_is_cut_off():
     cut = {"kind": "isolate", "node": "regulator", "at": "9s", "for": "50s"}
-    run = ran(BY_ORDER, order("11s", "FREEZE", account="joe/cash", amount="200 USD"), faults=[cut])
+    freeze = order("11s", "FREEZE", account="joe/cash", amount="200 USD")
+    run = ran(BY_ORDER, freeze | {"expect_code": "any"}, faults=[cut])
     assert not any(row["partition"] == "frozen" for row in run.postings.rows())
 
 

@@ -83,7 +83,7 @@ def test_a_refused_attestation_is_a_shortfall_with_the_business_done_since(tmp_p
     document = market(*steps, script=(attestation("10s", 400),))
     run = chainsim.run(document, out=tmp_path)
     (shortfall,) = run.summary.shortfalls
-    assert (run.summary.outcome.concerns, run.summary.exit_code) == (("shortfall",), 0)
+    assert (run.summary.outcome.concerns, run.summary.exit_code) == (("shortfall",), 1)
     assert (shortfall.max_missing, shortfall.sold, shortfall.redeemed) == (
         600_000,
         600_000,
@@ -101,7 +101,8 @@ def test_a_refused_attestation_is_a_shortfall_with_the_business_done_since(tmp_p
 
 
 def test_a_later_attestation_ends_the_shortfall_but_not_the_concern(tmp_path):
-    document = market(sale("30s", 5), script=(attestation("10s", 400), attestation("20s", 1000)))
+    script = attestation("10s", 400, expect_code="any"), attestation("20s", 1000)
+    document = market(sale("30s", 5), script=script)
     run = chainsim.run(document, out=tmp_path)
     (shortfall,) = run.summary.shortfalls
     assert (shortfall.until_us // 10**6, shortfall.is_over, shortfall.sold) == (20, True, 0)
@@ -142,7 +143,7 @@ def test_a_workloads_refused_attestation_is_no_shortfall():
 
 @pytest.mark.parametrize(("bound", "is_met"), [("40%", True), ("40.01%", False)])
 def test_a_limit_judges_the_lowest_share_backed(bound, is_met):
-    document = market(script=(attestation("10s", 400),))
+    document = market(script=(attestation("10s", 400, expect_code="any"),))
     document["expect"] = {"metric": [{"name": FIGURE, "op": ">=", "value": bound}]}
     assert chainsim.run(document).summary.ok == is_met
 

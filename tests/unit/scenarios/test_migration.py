@@ -62,6 +62,7 @@ OLD_DEFAULTS = [
     (5, 'workload = [{ kind = "days" }]', "workload[0].start", "500ms"),
     (5, ISSUE, "one more workload", {"kind": "days", "start": "500ms"}),
     (5, REGISTRATION, "workload[0].steps[0].body.country", "PK"),
+    (5, REGISTRATION, "expect.refusals", "report"),
     (5, MARKET % "5.00 EUR", "genesis.parties[b].balance", "none"),
     (3, REAL_DAYS + TRANSFERS, "workload[0].ordered", False),
     (3, CITY_FAULT + TRANSFERS, "validators[0].city", "islamabad"),

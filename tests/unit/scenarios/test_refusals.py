@@ -95,12 +95,12 @@ def test_unexpected_refusal_is_reported_with_its_reason() -> None:
 )
 def test_refusal_gives_a_face_value_in_the_currency_of_its_series(step: str, reason: str) -> None:
     script = f'[[workload]]\nkind = "script"\nsteps = [{{ at = "3s", {step} }}]\n'
-    result = build(load_text(AUCTION.replace("RATE", "") + script)).run()
+    result = build(load_text(AUCTION.replace("RATE", "") + script + STRICT)).run()
     assert reason in [row.got for row in result.expectations]
 
 
-def test_refused_step_without_expect_code_is_listed_but_passes() -> None:
-    result = build(load_text(TOO_MUCH.replace("EXPECTED", ""))).run()
+def test_refused_step_is_listed_but_passes_under_report() -> None:
+    result = build(load_text(TOO_MUCH.replace("EXPECTED", '[expect]\nrefusals = "report"'))).run()
     assert result.exit_code == ExitCode.OK
     [listed] = [row for row in result.expectations if not row.asked]
     assert listed.got.startswith("E_FREE_BAL (")
