@@ -280,4 +280,5 @@ def test_a_failed_seizure_is_not_told_as_lateness(market):
     days = 'calendar={start=2027-03-01, day="24h"}'
     text = told(api.run(market(SEIZE, PAY), [censor("FORCED_TRANSFER"), days]).summary)
     assert "(a seizure)" in text
-    assert " late" not in text
+    assert "none late" in text
+    assert " late" not in text.replace("none late", "")
