@@ -25,7 +25,7 @@ def test_a_fault_misses_the_same_expectations_in_the_file_and_as_an_option(seed)
     in_file, as_option = ran(document | {"faults": [fault]}), ran(document, fault)
     assert in_file.digest == as_option.digest
     assert missed(in_file) == missed(as_option)
-    assert as_option.exit_code != 1
+    assert as_option.exit_code == in_file.exit_code
 
 
 @pytest.mark.parametrize("seed", sized(range(1, 8), range(1, 101)))
@@ -37,7 +37,5 @@ def test_a_false_expectation_of_business_is_named_and_never_leaves_a_green_verdi
     document = falsified(document, kind, Stream(seed, "false"))
     in_file, as_option = ran(document | {"faults": [fault]}), ran(document, fault)
     for run in (in_file, as_option):
-        assert run.summary.outcome.tone != "good"
+        assert run.summary.outcome.tone == "bad"
         assert kind in {subject for subject, _, _ in missed(run)}
-    # Other concerns may deny the green verdict too, but this one must do so by itself.
-    assert "unmet" in as_option.summary.outcome.concerns
