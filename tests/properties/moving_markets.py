@@ -110,6 +110,8 @@ def moving_market(seed: int, *, with_moves: bool = True) -> dict:
         "duration": "150s",
         "validators": 4,
         "calendar": {"start": date(2027, 3, 11), "day": "20s"},
+        # The drawn trades may meet a freeze or a revoked licence.
+        "expect": {"refusals": "report"},
         "consensus": {"protocol": ("pbft", "qbft")[seed % 2], "signatures": "fast"},
         "genesis": {"include": "none", "currencies": ["USD"], "parties": parties, "series": [bond]},
         "steps": [
