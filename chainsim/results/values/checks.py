@@ -169,7 +169,7 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     step: StepResult | msgspec.UnsetType = msgspec.UNSET
     """The parts of ``clause``. Up to release 0.13.0, it is unset."""
     missed: bool | msgspec.UnsetType = msgspec.UNSET
-    """Only in runs of release 0.18.0 or earlier: the expectation is not met, but ``ok`` is true."""
+    """Set if the expectation is not met although ``ok`` is true, as only older runs allowed."""
     note: str | msgspec.UnsetType = msgspec.UNSET
     """For a limit on money that is met: the failures in other assets, which it doesn't cover."""
     remarks: tuple[Remark, ...] | msgspec.UnsetType = msgspec.UNSET
@@ -177,8 +177,7 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     has a ``text`` and a ``kind``: ``success``, or the warnings ``old-account``, ``left-behind``,
     ``unfinished`` and ``caveat``. Up to release 0.14.0, it is unset."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set for a limit or check that fails because the run didn't test it. Up to release 0.18.0,
-    such a limit passed."""
+    """Set for a limit or check that fails because the run didn't test it."""
     is_upper_bound: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for a limit on the uptime, if a fault that no request met may hide a stop."""
 
