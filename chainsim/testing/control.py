@@ -33,7 +33,7 @@ from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.assembly.settings import world_settings
 from chainsim.runs.live_business.recording import Recording
 from chainsim.support.text.hints import raise_unknown_attribute
-from chainsim.support.user_warnings import warn_of_scenario
+from chainsim.support.user_warnings import Inconclusive, warn_at_user_line, warn_of_scenario
 from chainsim.testing.arguments.durations import Duration, duration_us
 from chainsim.testing.arguments.faults import flatten_arguments
 from chainsim.testing.arguments.predicates import Predicates, name_of, require_function
@@ -324,9 +324,9 @@ class Cluster(MessageRules):
         as in ``check("safety", "longest outage <= 3s")``.
 
         Without names, all checks and the scenario's expectations apply. The run can continue
-        afterwards. A named check without a verdict raises ``NotReached``, unless a request is open.
-        A claim of progress in an unfinished run warns with ``Inconclusive``, as does a message that
-        a variant holds back without harm.
+        afterwards. A named check without a verdict raises ``NotReached``, or warns with
+        ``Inconclusive`` while a request is open. A claim of progress in an unfinished run warns
+        too, as does a message that a variant holds back without harm.
         """
         result, base = self._judge(), self._recording.base
         for name in names or ("safety",):
@@ -342,8 +342,10 @@ class Cluster(MessageRules):
             raise CheckFailed(verdict.failure(result, errors, base), self)
         # Half-way, an open request may still bring a verdict. The error is no ``CheckFailed``,
         # because a test may expect that as the proof of a violation.
-        if not result.transactions.open and (unjudged := unjudged_complaints(names, result.checks)):
-            raise NotReached("\n".join(unjudged), self)
+        if unjudged := "\n".join(unjudged_complaints(names, result.checks)):
+            if not result.transactions.open:
+                raise NotReached(unjudged, self)
+            warn_at_user_line(Inconclusive(unjudged))
         verdict.warn_of_advice(result, names)
         if self._simulation.measurement.is_played:
             # An async test ends with an automatic check, which should not warn of an idle test.

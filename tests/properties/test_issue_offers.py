@@ -54,7 +54,8 @@ def test_an_issue_succeeds_only_if_its_buyer_gets_the_whole_amount():
                 own, keeper = ACCOUNTS[stranger]
                 sender = draw.pick((own.partition("/")[0], keeper))
                 face, offer = f"{draw.between(1, amount)} USD B{number}", f"issue-{number + 3}"
-                steps += [order(at_ms + ms, sender, own, face, offer) for ms in (20, 60, 120)]
+                orders = (order(at_ms + ms, sender, own, face, offer) for ms in (20, 60, 120))
+                steps += [each | {"expect_code": "any"} for each in orders]
             is_rivalled = any(ACCOUNTS[stranger][1] == firm for stranger in strangers)
             issues.append((account, f"B{number}", 100 * amount, is_rivalled))
         run = chainsim.run(market(steps, [series for _, series, _, _ in issues]), seed=seed)

@@ -34,6 +34,7 @@ Subject = Literal[
     "step",
     "refusals",
     "verb",
+    "set_aside",
     "failed_invariants",
 ]
 """The key of ``[expect]`` from which an expectation comes; ``step`` for an ``expect_code``, and
@@ -170,6 +171,9 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     """The parts of ``clause``. Up to release 0.13.0, it is unset."""
     missed: bool | msgspec.UnsetType = msgspec.UNSET
     """Set if the expectation is not met although ``ok`` is true, as only older runs allowed."""
+    missed_keys: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """For the subject ``set_aside``, which only older runs have: the expectations that an option
+    made optional, and that the run missed."""
     note: str | msgspec.UnsetType = msgspec.UNSET
     """For a limit on money that is met: the failures in other assets, which it doesn't cover."""
     remarks: tuple[Remark, ...] | msgspec.UnsetType = msgspec.UNSET
@@ -203,6 +207,9 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def shown(self) -> Shown:
         """The expected and the actual value, worded for display."""
+        if self.missed_keys is not msgspec.UNSET:
+            got = self.got if self.missed_keys else "all met anyway"
+            return Shown(f"your changes made {self.wanted} optional", got)
         shown = self.readable or Shown(self.wanted, self.got)
         if self.is_upper_bound:
             return Shown(shown.wanted, f"an upper bound of {shown.got}")

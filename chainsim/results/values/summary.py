@@ -11,7 +11,6 @@ and no clients. A struct whose name ends in ``Line`` is one row of a list in the
 
 from __future__ import annotations
 
-import re
 from typing import Any, Literal, get_args
 
 import msgspec
@@ -453,8 +452,6 @@ def to_json(summary: RunSummary, *, indent: int = 0) -> str:
 
 def from_json(text: bytes) -> RunSummary:
     """Parses a summary written by ``to_json``. Raises ``msgspec.MsgspecError`` if it is invalid."""
-    # Up to release 0.18.0, one line without a verdict stood for the limits that an option dropped.
-    text = re.sub(rb'"subject": ?"set_aside"', b'"subject": "metric"', text)
     summary = decode_json(text, RunSummary)
     lines = tuple(map(_with_subject, summary.expectations))
     return msgspec.structs.replace(summary, expectations=lines)

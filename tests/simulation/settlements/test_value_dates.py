@@ -5,7 +5,7 @@ from datetime import date
 import pytest
 
 import chainsim
-from tests.simulation.settlements.test_settled_value import DAYS, HOURS, OFFER, market
+from tests.simulation.settlements.offer_market import DAYS, HOURS, OFFER, market
 
 HOUR_US = 3_600_000_000
 MONDAY = {"start": date(2027, 3, 1)}

@@ -144,7 +144,9 @@ def test_the_first_refusal_decides_although_a_later_customer_stays_away_for_a_da
     move = MOVE | {"expect_code": "E_FROZEN"}
     # This payment shows that joe is absent, so his client doesn't get the move's transfer.
     unsent = PAYMENT | {"at": "6s", "from": "joe", "expect_code": "any"}
-    run = ran({"freeze": "ida"}, unsent, move, faults=[away("joe", "30h")], duration="26h")
+    document = market({"freeze": "ida"}, unsent, move, faults=[away("joe", "30h")], duration="26h")
+    run = chainsim.run(chainsim.load(document))
+    assert len(run.failures) == 1  # The refusal was expected, but not that joe is left behind.
     assert "500.00 USD free in joe/cash" in outcomes(run)[2]
 
 

@@ -13,7 +13,7 @@ from scenarios.loading.stage1_read.saved_by import with_release_header
 from scenarios.loading.user_notation.scenario_toml import brief_toml
 from scenarios.plan.submissions import plan_of
 from scenarios.tables.expect_spec import Expect
-from tests.simulation.settlements.test_settled_value import market
+from tests.simulation.settlements.offer_market import market
 
 OVERDRAFT = {
     "at": "1s",

@@ -172,6 +172,7 @@ def test_written_and_shrunk_scenarios_load_to_the_same_transactions() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:coupons and redemptions go to")
 def test_amounts_in_data_files_use_the_declared_decimals_of_their_token(tmp_path: Path) -> None:
     files = {
         "balances.csv": 'account,asset,amount\na/cash,USDC,"4,000,000.25"\na/bonds,B,150\n'

@@ -12,7 +12,15 @@ import pytest
 import chainsim.testing
 from chainsim.examples.two_phase import TwoPhase
 from chainsim.runs.build import build
-from chainsim.testing import CheckFailed, Cluster, NotReached, Order, WrongUse, cluster
+from chainsim.testing import (
+    CheckFailed,
+    Cluster,
+    Inconclusive,
+    NotReached,
+    Order,
+    WrongUse,
+    cluster,
+)
 from chainsim.trace.records import FaultChanged
 from nodes.ledger.transactions import CashMint, Money, Transaction
 from scenarios.errors import ScenarioErrors
@@ -193,7 +201,8 @@ def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
     c.run_for("60s")
     with pytest.raises(CheckFailed, match=r"liveness: .*request 1.*that a quorum needs"):
         c.check()
-    c.check("agreement", "durability")
+    with pytest.warns(Inconclusive, match='"agreement" has no verdict'):
+        c.check("agreement", "durability")
 
 
 @pytest.mark.slow

@@ -22,6 +22,7 @@ def after_one_request(cluster, **options):
 
 
 @pytest.mark.parametrize("names", [(), ("liveness",), ("safety", "view changes <= 5")])
+@pytest.mark.filterwarnings("ignore:the check .* has no verdict")
 def test_a_claim_of_progress_warns_while_a_request_is_open(cluster, names):
     c = after_one_request(cluster)
     crash = c.crash("r0", "r1")

@@ -52,6 +52,7 @@ def test_guide_pytest_example_fails_with_the_documented_output(pytester: pytest.
     result.stdout.fnmatch_lines(patterns(RELEASED["pytest_output"]))
 
 
+@pytest.mark.filterwarnings("ignore:the check .* has no verdict")
 def test_guide_hypothesis_example_finds_the_fork(
     pytester: pytest.Pytester, no_shrinking: None
 ) -> None:
