@@ -68,12 +68,12 @@ class Read(msgspec.Struct, frozen=True):
         return None if is_within(path, self.overridden) else self.source.defining(path)
 
     def meanings_of(self, source: Source | None) -> Meanings:
-        """How a file's values are read. A base keeps its own schema. An override (None) has that
-        of the outermost file, and can change it."""
+        """The schema's flags for a file's values. A base keeps its own schema. An override (None)
+        has that of the outermost file, and can change it."""
         return source.meanings if source and source.depth else Meanings.of(self.document)
 
     def meanings_at(self, path: str) -> Meanings:
-        """How the value at ``path`` is read."""
+        """The flags of the schema under which the value at ``path`` is read."""
         return self.meanings_of(self.origin(path) if self.source.bases() else None)
 
     @property
