@@ -14,12 +14,13 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, overload
 
 from msgspec.structs import replace
 
 from chainsim.api.loading import Source
 from chainsim.checks.base import format_exact_time
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.request_log import Ticket
@@ -48,6 +49,7 @@ from chainsim.testing.operations.fault_operations import Injected
 from chainsim.testing.operations.message_rules import MessageRules
 from chainsim.testing.operations.queries import Readings
 from chainsim.testing.parties.party import Controls, PartySession, SimulatedParty
+from chainsim.testing.parties.pending import Pending, PendingTransaction, SeveralPending
 from chainsim.testing.saved_scenario import save_scenario
 from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.transactions import Transaction
@@ -141,22 +143,39 @@ class Cluster(MessageRules):
 
     # -- work -------------------------------------------------------------------------
 
+    @overload
+    def submit(  # type: ignore[overload-overlap]  # a string is a sequence of strings
+        self, what: str | Order, /, *, client: str = "", via: str | None = None
+    ) -> Pending: ...
+
+    @overload
     def submit(
         self, *what: str | Order | Sequence[str | Order], client: str = "", via: str | None = None
-    ) -> None:
+    ) -> SeveralPending: ...
+
+    def submit(
+        self, *what: str | Order | Sequence[str | Order], client: str = "", via: str | None = None
+    ) -> Pending | SeveralPending:
         """Submit each item from ``client`` (default: the first party with cash).
 
         A string is sent as a cash transfer with that label. The call doesn't wait, and the items
         travel side by side, so they may be executed in any order. ``via`` is the only entry node of
-        each, also for its retransmissions.
+        each, also for its retransmissions. Returns a handle on the request, or a tuple of handles for
+        a list or several items.
         """
         self._begin_operation("submit")
         if not what:
             warn_untested('submit() sends nothing: give a label, as in submit("a"), or a list')
         node = self._entry_node(via)
+        sent = []
         for label, order in self._labels.orders(flatten_arguments(what), client):
             ticket = self._add_step(order.client, order.transaction, (), node)
             self._labels.sent[ticket] = label, order
+            sent.append(
+                PendingTransaction(self._stepper, label, ticket, order.transaction.encode())
+            )
+        is_single = len(what) == 1 and isinstance(what[0], str | Order)
+        return sent[0] if is_single else SeveralPending(sent)
 
     def _entry_node(self, via: str | None) -> str:
         """Resolve ``via`` to a node's id, or to "" if it is None. Raises ``WrongUse``."""
@@ -377,10 +396,13 @@ class Cluster(MessageRules):
     @property
     def scenario(self) -> Scenario:
         """A scenario that reproduces all operations and ends now. It also expects the limits that
-        failed in the last ``check``."""
+        failed in the last ``check``, and the check ``specification`` if that has failed."""
         scenario = self._recording.up_to(self.now_us)
         limits = dict.fromkeys((*scenario.expect.metric, *self.unmet_limits))
         expect = replace(scenario.expect, metric=tuple(limits))
+        if self._stepper.has_left_specification():  # ``chainsim run`` checks it only on request
+            checks = dict.fromkeys((*(expect.checks or ()), SPECIFICATION))
+            expect = replace(expect, checks=tuple(checks))
         if self._failures_of_invariants:
             expect = replace(expect, failed_invariants=tuple(self._failures_of_invariants))
         return replace(scenario, expect=expect)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, NamedTuple, get_args
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, get_args
 
 from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import Simulation
@@ -26,6 +26,7 @@ from chainsim.testing.stepping.transcript import transcript
 from chainsim.trace.records import Record
 from consensus.accountability.rejections import Rejection
 from consensus.declaring.lookup import PROTOCOLS
+from consensus.misbehaviour import Misbehaviour
 from consensus.types import quorum_size
 from nodes.block import Block
 from nodes.durable import Found
@@ -48,11 +49,13 @@ _LOSSES: Final = ("loss", "down", "overflow", "unknown", "coalesced", "disconnec
 
 
 class Standing(NamedTuple):
-    """A snapshot of the running validators' views and heights, with the leader and quorum size."""
+    """A snapshot of the running validators' views and heights, with the leader and the
+    validator set."""
 
     statuses: dict[str, Status]
     leader: str
     quorum: int
+    members: tuple[str, ...]
 
     def height(self, node: str) -> int | None:
         """A validator's last executed height; None while it is down."""
@@ -70,8 +73,8 @@ class Readings(GivesHints):
     _lost_pools: set[tuple[str, int]]
     """The (validator, boot count) pairs for which ``waiting`` has warned that it is down."""
     _shown: Standing | None = None
-    """If set, views, heights, leader and quorum are read from this snapshot. It is set while a
-    test's wait condition is evaluated, so that the condition can't get ahead of the trace."""
+    """If set, views, heights, leader, quorum and members are read from this snapshot. It is set
+    while a test's wait condition is evaluated, so that it can't get ahead of the trace."""
 
     @property
     def _simulation(self) -> Simulation:
@@ -83,6 +86,18 @@ class Readings(GivesHints):
         """The validators, including those that have lost their seat. By default they lead in this
         order; ``consensus.leaders`` changes that."""
         return tuple(host.id for host in self._simulation.world.validators)
+
+    @property
+    def members(self) -> tuple[str, ...]:
+        """The validators that have a vote now, whether they run or not: the newest validator set
+        that has come into force."""
+        if self._shown is not None:
+            return self._shown.members
+        history = self._simulation.measurement.history
+        entered = history.epochs.of(max(history.entered))
+        # The running validators know of an epoch before the trace does, but they may all lag.
+        known = self._simulation.world.committee()
+        return entered.ids if known is None or known.epoch < entered.epoch else known.ids
 
     @property
     def clients(self) -> tuple[str, ...]:
@@ -155,6 +170,13 @@ class Readings(GivesHints):
         if self._simulation.scenario.consensus.protocol not in PROTOCOLS:
             raise WrongUse(f"rejections are counted only under {', '.join(PROTOCOLS)}")
         return counts(self._simulation.world.rejected, get_args(Rejection))
+
+    @property
+    def evidence(self) -> tuple[Misbehaviour[Any], ...]:
+        """The proofs of cheating so far: the first for each ``culprit`` and ``kind``, with the
+        signed messages ``first`` and ``second``. ``result().fork`` has the culprits of a fork."""
+        proofs = self._simulation.measurement.history.evidence.values()
+        return tuple(proof for proof in proofs if proof is not None)
 
     @property
     def final(self) -> tuple[str, ...]:
@@ -329,7 +351,7 @@ class Readings(GivesHints):
         return Ledger(self._simulation.genesis)
 
     def _standing(self) -> Standing:
-        return Standing(self._statuses(), self.leader, self.quorum)
+        return Standing(self._statuses(), self.leader, self.quorum, self.members)
 
     def _statuses(self) -> dict[str, Status]:
         if self._shown is not None:

@@ -53,8 +53,17 @@ class Pending(GivesHints):
     def __str__(self) -> str:
         return self._text
 
+    def __repr__(self) -> str:
+        result = self.result
+        return f"<{self}: {result.code or result.detail or 'no result yet'}>"
+
     def __bool__(self) -> bool:
         return self.result.ok
+
+    @property
+    def latency_us(self) -> int | None:
+        """The time from sending the request to its result; None until then."""
+        return self.result.latency_us
 
     @property
     def done(self) -> bool:
@@ -67,12 +76,22 @@ class Pending(GivesHints):
         raise NotImplementedError
 
 
+class SeveralPending(tuple[Pending, ...]):
+    """The handles of one call of ``Cluster.submit``. A plain tuple would be true at once, so that
+    ``assert c.submit("a", "b")`` could never fail."""
+
+    __slots__ = ()
+
+    def __bool__(self) -> bool:
+        return all(self)
+
+
 def _intent(stepper: Stepper, operation: bytes, relative: tuple[str, ...] = ()) -> Intent:
     """Builds an ``Intent``: the record that a party on a real network keeps of a request. The
     ``outcomes`` module, which is shared with real parties, needs one to build a ``Result``."""
-    transaction = decode(operation)
-    assert transaction is not None
-    chain, reference = stepper.simulation.genesis.hash.hex(), transaction.reference or ""
+    transaction = decode(operation)  # a test may submit a malformed ``Order`` on purpose
+    reference = "" if transaction is None else transaction.reference or ""
+    chain = stepper.simulation.genesis.hash.hex()
     return Intent(0, chain, operation, reference, on_ledger=True, relative=relative)
 
 
@@ -107,7 +126,7 @@ class PendingTransaction(Pending):
         text: str,
         ticket: Ticket,
         operation: bytes,
-        relative: tuple[str, ...],
+        relative: tuple[str, ...] = (),
     ) -> None:
         super().__init__(stepper, text, stepper.now_us)
         self._ticket: Final = ticket

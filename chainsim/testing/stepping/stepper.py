@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
+from chainsim.checks.suite import SPECIFICATION
 from chainsim.results.history.request_log import RequestRow, Ticket
 from chainsim.runs.build import build
 from chainsim.runs.live_business.recording import Recording
@@ -108,6 +109,13 @@ class Stepper:
         nodes = map(self.simulation.world.node, sorted(self.simulation.context.honest))
         running = [node for node in nodes if isinstance(node, Validator)]
         return max(running, key=lambda node: node.ledger.height, default=None)
+
+    def has_left_specification(self) -> bool:
+        """Whether a validator has broken a rule of PBFT's specification so far."""
+        suite = self.simulation.suite
+        if not self.has_raised:  # otherwise a user's check may be what raised, or hung
+            suite.catch_up()
+        return any(check.name == SPECIFICATION and check.findings for check in suite.checks)
 
     def _build(self) -> None:
         recorder = Recorder()
