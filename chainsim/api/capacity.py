@@ -45,7 +45,7 @@ def search_capacity(
     load: Callable[[int | None, Point], Scenario],
     path: str,
     ends: tuple[str, str],
-    limit: str,
+    limits: Sequence[str],
     *,
     seeds: int,
     jobs: int,
@@ -54,14 +54,14 @@ def search_capacity(
     progress: Callable[[str], None] = lambda _line: None,
     on_fallback: OnFallback = None,
 ) -> Capacity:
-    """Finds the highest value of the setting ``path``, between ``ends``, that meets ``limit``.
+    """Finds the highest value of the setting ``path``, between ``ends``, that meets ``limits``.
 
     ``load`` builds the scenario from a seed (None for the scenario's own) and overrides. After
     ``limit_s`` seconds, the result has only the bounds so far. The safety margin may put the result
     below the lower end. Raises ``Refused`` or ``SearchInterrupted``.
     """
     try:
-        bound, number = parse_limit(limit), Search(*ends).number
+        bound, number = parse_limit(limits[-1], *limits[:-1]), Search(*ends).number
     except ValueError as error:
         raise Refused(str(error)) from None
     first, _ = (load(None, (f"{path}={end}",)) for end in ends)  # validates both ends
@@ -226,7 +226,11 @@ class Capacity(Variation):
 
     def _reason(self, trial: Trial) -> str:
         """Says why a trial failed."""
-        row, metric = trial.row, self.limit.metric
+        row = trial.row
+        is_lengthened = row.load_us != trial.written_us
+        limit = self.limit.first_missed(row, is_lengthened=is_lengthened)
+        limit = limit or self.limit.first_missed(row) or self.limit
+        metric = limit.metric
         if not row.works:
             return "; ".join((f"the verdict is {row.verdict}", *row.failures[:1]))
         elif trial.failure == "backlog":
@@ -237,7 +241,7 @@ class Capacity(Variation):
             value = row.metrics[metric]
             is_time = METRICS[metric].unit == "duration"
             # Round a duration only if it can still be told apart from the limit.
-            is_clear = is_time and rounded_us(value) != rounded_us(self.limit.bound)
+            is_clear = is_time and rounded_us(value) != rounded_us(limit.bound)
             text = seconds(value) if is_clear else show_figure_value(metric, value)
             reason = f"{metric} is {'over ' if metric in row.rising else ''}{text}"
             reason += row.bound_note(metric)

@@ -134,5 +134,12 @@ def capacity(
         # Load once here, so that warnings are issued once and not for every trial.
         load_with_warnings(scenario, (*fixed, f"{path}={ends[0]}"), seed, command)
         return search_capacity(
-            load, path, ends, limit, seeds=seeds, jobs=jobs, burst=burst, limit_s=time_limit_s(time)
+            load,
+            path,
+            ends,
+            [limit],
+            seeds=seeds,
+            jobs=jobs,
+            burst=burst,
+            limit_s=time_limit_s(time),
         )

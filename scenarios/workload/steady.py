@@ -140,3 +140,9 @@ class Steady(Workload, frozen=True, kw_only=True):
                 f"{planned}, but the limit is {MAX_SUBMISSIONS:,}; "
                 "lower `rate`, or set an earlier `stop`",
             )
+
+
+def drain_us(block_interval_us: int) -> int:
+    """The time after a load within which a network that keeps up answers all its requests: a
+    minute, or four block intervals if that is longer."""
+    return max(60_000_000, 4 * block_interval_us)

@@ -319,7 +319,7 @@ def _run_capacity_searches(
                     partial(load_with, other),
                     path,
                     (low, high),
-                    request.limits[-1],
+                    request.limits,
                     seeds=request.seeds,
                     jobs=jobs,
                     burst=request.burst,

@@ -71,7 +71,9 @@ def percentile(ordered: Sequence[int], percent: int) -> int:
 # Waits
 
 
-def _percentile(percent: int, ended: Sequence[int], waiting: Sequence[tuple[int, int]]) -> Value:
+def _percentile(
+    percent: int, ended: Sequence[int], waiting: Sequence[tuple[int, int]]
+) -> int | AtLeast | None:
     """A percentile of waiting times, or bounds on it if unfinished waits affect it. ``ended`` has
     the finished waits; ``waiting`` has (time so far, remaining time) of the others."""
     if not ended and not waiting:
@@ -88,12 +90,26 @@ def _percentile(percent: int, ended: Sequence[int], waiting: Sequence[tuple[int,
     return AtLeast(value, at_most if at_most < NEVER_US else None)
 
 
-def _finality_percentile(percent: int, tables: Tables) -> Value:
+def _finality_percentile(percent: int, tables: Tables) -> int | AtLeast | None:
     """A percentile of the time until a transaction is final."""
     requests = tables.requests
     so_far = ((requests.finality_us(row), requests.later_us(row)) for row in requests.open)
     waiting = [(wait_us, later_us) for wait_us, later_us in so_far if wait_us is not None]
     return _percentile(percent, requests.finalities_us, waiting)
+
+
+def _load_percentile(percent: int, tables: Tables) -> Value:
+    """The highest percentile of any steady load, so that a limit on it covers them all."""
+    lows, highs = [], []
+    for of_load in tables.of_loads:
+        value = _finality_percentile(percent, of_load)
+        if value is not None:
+            low, high = value if isinstance(value, AtLeast) else (value, value)
+            lows.append(low)
+            highs.append(NEVER_US if high is None else high)
+    if not lows or max(lows) == max(highs):
+        return max(lows, default=None)
+    return AtLeast(max(lows), max(highs) if max(highs) < NEVER_US else None)
 
 
 def _wait_percentile(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
@@ -287,9 +303,9 @@ FORMULAS: Final[dict[str, Formula]] = {
     "main_final_rate": lambda t: _rate(attrgetter("final_us"), t.of_main_workload),
     "throughput": lambda t: _rate(attrgetter("final_us"), t.of_workload),
     "load_throughput": lambda t: t.loads[0].served_per_hour if t.loads else None,
-    "load_p50": lambda t: _finality_percentile(50, t.of_load),
-    "load_p95": lambda t: _finality_percentile(95, t.of_load),
-    "load_p99": lambda t: _finality_percentile(99, t.of_load),
+    "load_p50": partial(_load_percentile, 50),
+    "load_p95": partial(_load_percentile, 95),
+    "load_p99": partial(_load_percentile, 99),
     "finality_p50": partial(_finality_percentile, 50),
     "finality_p99": partial(_finality_percentile, 99),
     "finality_max": partial(_finality_percentile, 100),

@@ -112,10 +112,9 @@ def serious_censorship(fault: FaultLine) -> list[Censored]:
 
 
 def loads_that_fell_behind(run: RunResult | RunSummary) -> list[ServedLoad]:
-    """Return the constant-rate workloads with which the network failed to keep up. Only load tests
-    count, because other scenarios may overload the network on purpose."""
+    """Return the constant-rate workloads with which the network failed to keep up."""
     loads = run.load.steady if isinstance(run, RunSummary) else run.measures.tables.loads
-    return [load for load in loads if load.is_tested and load.keeps_up is False]
+    return [load for load in loads if load.keeps_up is False]
 
 
 def is_undecided(run: RunResult | RunSummary) -> bool:

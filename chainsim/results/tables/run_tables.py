@@ -78,11 +78,12 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         )
 
     @lazy
-    def of_load(self) -> Tables:
-        """A copy of the tables with only the first load's requests. A trade takes several requests,
-        but counts as one."""
-        rows = arrivals_of(self.requests.rows, self.loads[0].workload) if self.loads else []
-        return replace(self, requests=replace(self.requests, rows=rows))
+    def of_loads(self) -> list[Tables]:
+        """For each steady load, a copy of the tables with only its requests. A trade takes several
+        requests, but counts as one."""
+        requests = self.requests
+        arrivals = (arrivals_of(requests.rows, load.workload) for load in self.loads)
+        return [replace(self, requests=replace(requests, rows=rows)) for rows in arrivals]
 
     @lazy
     def by_workload(self) -> Counter[int | None]:

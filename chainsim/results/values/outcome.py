@@ -57,7 +57,7 @@ Concern = Literal[
 - ``outage``, ``short-outages``: The service had one long outage, or short ones that add up to that.
 - ``unserved``: A party's business waited for over a minute because the party had no service.
 - ``held``: At the end, requests still wait for an earlier step.
-- ``behind``: The network fell behind a steady load in a load test.
+- ``behind``: The network fell behind a steady load.
 - ``unmet``: An expectation about the business was missed, without affecting the exit code.
 - ``doubt``: A check or an expectation passed with a warning.
 - ``untested-order``: The run can't show whether money would escape a delayed order. Either the

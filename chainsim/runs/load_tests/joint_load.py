@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.formulas import measure
 from chainsim.results.tables.requests.backlog import backlog_of
-from chainsim.results.tables.requests.latency_trend import DRAIN_US, SHORTEST_US, long_load_us
+from chainsim.results.tables.requests.latency_trend import SHORTEST_US, long_load_us
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.steady_load import Backlog, second_half
@@ -26,7 +26,7 @@ from scenarios.loading.stage2_convert.lengthening import lengthened_to
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
-from scenarios.workload.steady import Steady
+from scenarios.workload.steady import Steady, drain_us
 from scenarios.workload.transfers import Transfers
 
 LENGTHENING: Final = 10
@@ -100,7 +100,8 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
     def overloading_us(self) -> int:
         """The duration of a run that overloads the network mildly, to measure its throughput."""
         wanted_us = max(2 * self._min_requests_us, 3 * SHORTEST_US)
-        return self._capped_duration_us(min(wanted_us, long_load_us(self.requests_per_hour)))
+        long_us = long_load_us(self.requests_per_hour, self.scenario.consensus.block_interval)
+        return self._capped_duration_us(min(wanted_us, long_us))
 
     @property
     def _min_requests_us(self) -> int:
@@ -138,11 +139,12 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
             return self
         longer = {i: replace(w, stop=max(w.stop, stop_us)) for i, w in self.workloads.items()}
         last_us = stop_us + max(workload.lasts_us for workload in longer.values())
+        drained_us = last_us + drain_us(scenario.consensus.block_interval)
         scenario = replace(
             lengthened_to(scenario, last_us),
             calendar=replace(scenario.calendar, hours=None, extension=None),
             # A verdict needs the results of the last requests.
-            duration=max(scenario.duration + stop_us - self.stop_us, last_us + DRAIN_US),
+            duration=max(scenario.duration + stop_us - self.stop_us, drained_us),
             workload=tuple(longer.get(i, w) for i, w in enumerate(scenario.workload)),
             expect=replace(scenario.expect, receipts=(), balance=(), metric=()),
         )

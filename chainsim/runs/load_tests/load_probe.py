@@ -1,7 +1,7 @@
 """Simulates a constant-rate load for longer than a run did, to tell whether the network keeps up.
 
 A short load test may end before an overload shows. A *probe* is a second simulation of the same
-load, lengthened to about 60 s or 10,000 requests, without checks or output. To save time, it judges
+load, made as long as ``long_load_us`` says, without checks or output. To save time, it judges
 growing *prefixes* of the load: the first 5 s, say, then 10 s, then 20 s. It stops at the first
 prefix in which the network falls behind. A mild overload can pass once by chance, so "keeps up"
 needs two prefixes in a row, or the whole load.
@@ -18,7 +18,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.tables.requests.latency_trend import DRAIN_US, SHORTEST_US, long_load_us
+from chainsim.results.tables.requests.latency_trend import SHORTEST_US, long_load_us
 from chainsim.results.tables.requests.steady_loads import arrivals_of, fault_changes_us, served_load
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.steady_load import ServedLoad
@@ -32,6 +32,7 @@ from chainsim.simulation.status import Progress
 from chainsim.support.stopping import checkpoint, periodic_checkpoints
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
+from scenarios.workload.steady import drain_us
 
 FIRST_SPAN_US: Final = 5_000_000
 """The shortest prefix that is judged. In a shorter one, warming up makes the served rate a third
@@ -62,7 +63,8 @@ def with_probe(
     assert load is not None
 
     # Run for `long_us` after the last fault began or ended, but add at most twice that to the load.
-    long_us = long_load_us(load.workloads[tested.workload].requests_per_hour)
+    per_hour = load.workloads[tested.workload].requests_per_hour
+    long_us = long_load_us(per_hour, scenario.consensus.block_interval)
     stop_us = min(max([load.start_us, *changes_us]) + long_us, load.stop_us + 2 * long_us)
     since_us = max([load.start_us, *(at_us for at_us in changes_us if at_us < drained_us)])
     if stop_us <= max(load.stop_us, since_us):
@@ -154,6 +156,7 @@ def _run_and_judge_until(
     """Runs until the requests due before ``due_us`` have results or count as lost; judges them."""
     world, scenario = simulation.world, simulation.scenario
     now_us = max(world.now_us, due_us)
+    drained_us = due_us + drain_us(scenario.consensus.block_interval)
     while True:
         world.run(now_us, progress=progress)
         requests = simulation.measurement.requests(now_us)
@@ -162,7 +165,7 @@ def _run_and_judge_until(
         # If a longer load would give no verdict either, the open requests are those of a client
         # that is down, and there is no point in waiting for them.
         can_end_early = served.needs_us is None and (is_rough or served.keeps_up is None)
-        if not served.open or can_end_early or now_us >= due_us + DRAIN_US:
+        if not served.open or can_end_early or now_us >= drained_us:
             return served
         # Collecting the requests is costly, so poll less often the longer the wait has lasted.
         now_us += max(POLL_US, (now_us - due_us) // 4)

@@ -59,6 +59,11 @@ a collapse, such as a series of view changes, and then says nothing about lower 
 COLLAPSE_LENGTHENING: Final = 5
 """Once a collapse has been seen, a confirming load lasts this many times as long. A rare burst can
 start a collapse, and a short load may have no such burst."""
+SATURATED_PPM: Final = 700_000
+"""From this use of the busiest CPU or link on, such a burst may be enough for a collapse."""
+SATURATED_LOAD_US: Final = 600_000_000
+"""The length of the load that confirms the top of the range near saturation. No value has failed
+then, so the search has no margin, and doesn't know whether the network can collapse."""
 
 MILD_OVERLOAD: Final = Decimal("1.15")
 DEEP_OVERLOAD: Final = Decimal("1.3")
@@ -265,7 +270,9 @@ class CapacitySearch:
         load = steady_load(scenario, self._path)
         is_rate = load is not None and load.varied_per_hour > 0
         is_calm = not (scenario.faults or self._burst)
-        return is_rate and is_calm and self._limit.metric in MEDIAN_OF and "<" in self._limit.sign
+        limits = (self._limit, *self._limit.others)
+        is_latency = all(limit.metric in MEDIAN_OF and "<" in limit.sign for limit in limits)
+        return is_rate and is_calm and is_latency
 
     def _fails_at_lowest_rate(self, low: str) -> Steps[bool]:
         """Tries the lowest rate, and returns whether it fails. If so, its trial is recorded."""
@@ -511,6 +518,8 @@ class CapacitySearch:
             min_length_us = load.confirming_us
         if confirm and load.varied_per_hour and self._may_collapse(load):
             min_length_us = max(min_length_us, COLLAPSE_LENGTHENING * load.confirming_us)
+        if confirm and _is_saturated(row) and not any(t.failure for t in self._trials.values()):
+            min_length_us = max(min_length_us, SATURATED_LOAD_US)
         while not failure and length_us < load.longest_us:
             if _is_behind(row, load):
                 # A fault may have caused the backlog, which a longer run would then clear.
@@ -522,11 +531,11 @@ class CapacitySearch:
             length_us = min(wanted_us, load.longest_us)
             longer = load.lasting(length_us)
             row = yield partial(measure, longer.scenario, row.point, longer)
-            # A limit on a running total, such as a count of view changes, would fail in any load
-            # that is long enough. So the longer run then only has to stay safe and live.
-            if not (row.works if self._limit.is_cumulative else self._limit.holds(row)):
+            if not self._limit.holds(row, is_lengthened=True):
                 failure = "limit"
         is_behind = _is_behind(row, load)
+        if self._limit.metric in LOAD_PERCENTILES.values():  # Such a limit covers every load.
+            is_behind = any(served.keeps_up is False for served in row.loads)
         if not failure and (is_behind or _length_needed_us(row, load)):
             failure = "backlog"
         return Trial(
@@ -544,6 +553,11 @@ def _is_behind(row: RunRow, load: SteadyLoad) -> bool:
     return any(
         served.keeps_up is False for served in row.loads if served.workload in load.workloads
     )
+
+
+def _is_saturated(row: RunRow) -> bool:
+    busiest = row.bottleneck.busiest
+    return busiest is not None and busiest.busy_ppm >= SATURATED_PPM
 
 
 def _length_needed_us(row: RunRow, load: SteadyLoad) -> int:

@@ -241,6 +241,31 @@ def test_search_reports_no_capacity_if_the_lowest_rate_fails_in_the_long_run(mod
     assert found.failed.value == "98/s"
 
 
+@pytest.mark.parametrize(("busy_ppm", "holds"), [(300_000, True), (900_000, False)])
+def test_top_of_the_range_near_saturation_must_survive_a_longer_load(
+    model, monkeypatch, busy_ppm, holds
+) -> None:
+    """At 20/s, the network collapses only after five minutes."""
+    model(lambda rate, seconds: 10 if rate >= 20 and seconds >= 300 else 0)
+    modelled = searching.measure
+
+    def busy(*arguments) -> RunRow:
+        row = modelled(*arguments)
+        busiest = replace(row.bottleneck.busiest, busy_ppm=busy_ppm)
+        return replace(row, bottleneck=replace(row.bottleneck, busiest=busiest))
+
+    monkeypatch.setattr(searching, "measure", busy)
+    assert (modelled_search("10/s", "20/s").passed.value == "20/s") is holds
+
+
+@pytest.mark.usefixtures("fluid")
+@pytest.mark.parametrize("step", [1, -1])
+def test_search_judges_every_limit(step) -> None:
+    limit = parse_limit(*["finality_max <= 1s", "finality_p99 <= 1h"][::step])
+    search = CapacitySearch(partial(network, ()), RATE, limit, burst=True)
+    assert finished(search, "50/s", "400/s").passed.value == "120/s"
+
+
 def test_reported_capacity_is_below_the_throughput_measured_under_overload(model) -> None:
     """The network keeps up with 100/s, but carries only 95/s once it has a backlog."""
     model(lambda rate, seconds: rate - 95 if rate > 100 else 0)

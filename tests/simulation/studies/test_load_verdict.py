@@ -124,6 +124,37 @@ def test_load_test_that_falls_behind_has_a_concern_but_does_not_fail(rate, conce
     assert outcome.tone == ("warning" if concerns else "good")
 
 
+@pytest.mark.parametrize(
+    ("seconds", "limit", "keeps_up", "exit_code"),
+    [
+        (12, "p99 < 60s", False, 1),
+        (12, "finality_p99 < 60s", False, 0),
+        (1, "p99 < 60s", None, 0),
+    ],
+)
+def test_later_load_of_a_file_that_falls_behind_fails_a_limit_on_loads(
+    seconds, limit, keeps_up, exit_code
+):
+    scenario = steady((2, 1, 4), (25, 5, 5 + seconds))
+    run = chainsim.run(scenario, [*BLOCKS_OF_TEN, f"--limit={limit}"])
+    assert (run.summary.load.steady[1].keeps_up, run.exit_code) == (keeps_up, exit_code)
+    assert ("behind" in run.summary.outcome.concerns) == (keeps_up is False)
+
+
+@pytest.mark.parametrize("crash_at", ["2s", "12s"])
+def test_percentile_is_that_of_the_slowest_load(crash_at):
+    crash = f"crash nodes=v0,v1 at={crash_at} for=3s"
+    run = chainsim.run(steady((5, 1, 5), (5, 11, 15), faults=[crash]), ["--limit=p99 < 1s"])
+    assert run.summary.figures["load_p99"] == max(run.requests["finality_us"]) > 3 * SECOND
+    assert run.exit_code == 1
+
+
+def test_load_test_outlasts_a_block_interval_of_minutes():
+    slow_blocks = ("consensus.protocol=besu", "consensus.besu.blockperiodseconds=120")
+    load = verdict_of("6/m", 60, *slow_blocks)
+    assert (load.keeps_up, load.open) == (True, 0)
+
+
 def test_nothing_kept_up_after_a_fork():
     attack = "--fault=byzantine nodes=v0,v1 behaviour=spend-twice at=1s"
     summary = load_test(10, 6, attack).summary
@@ -143,9 +174,7 @@ def test_spike_has_a_row_if_it_was_served_slowly(rate, rows):
 @pytest.mark.parametrize(
     ("loads", "settings", "advised"),
     [
-        (2, ["--limit=p99 < 2s"], "finality_p99"),
-        (2, ["--limit=finality_p99 < 2s"], None),
-        (1, ["--limit=p99 < 2s"], None),
+        (2, ["--limit=p99 < 2s"], None),
         (1, ["--rate=10", "--limit=throughput >= 8/s"], '"served"'),
         (1, ["--limit=throughput >= 8/s"], None),
     ],

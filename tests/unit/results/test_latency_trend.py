@@ -55,6 +55,12 @@ def test_load_must_last_three_block_intervals():
     assert trend(lambda at: 0.2, 10, block_interval=4).keeps_up is None
 
 
+@pytest.mark.parametrize(("block_interval", "keeps_up"), [(1, False), (15, None)])
+def test_rise_within_a_block_interval_is_no_overload(block_interval, keeps_up):
+    found = trend(lambda at: 4 + 0.06 * at, 120, block_interval=block_interval)
+    assert found.keeps_up is keeps_up
+
+
 def test_only_the_time_since_the_last_change_of_a_fault_counts():
     def stepped(at):
         return 0.2 if at < 15 else 0.9

@@ -81,15 +81,21 @@ def keeps_up_cell(load: ServedLoad) -> str:
 
 
 def load_text(
-    load: ServedLoad, figures: Mapping[str, Measured], moment: Callable[[int], str]
+    load: ServedLoad,
+    figures: Mapping[str, Measured],
+    moment: Callable[[int], str],
+    *,
+    is_only: bool,
 ) -> str:
-    """Returns the lines on the load in the summary of a load test. ``figures`` has the load's
-    percentiles, if it has any, and ``moment`` formats a time of the run."""
+    """Returns the lines on the load in the summary of a load test. ``figures`` has the highest
+    percentiles of any load, which are its own if it ``is_only``. ``moment`` formats a time."""
     lines = [_rates(load)]
     if load.transactions_each > 1:
         transactions = rate(load.transactions_each * load.offered_per_hour, "transactions")
         lines.append(f"the offer is {transactions}")
-    times = (f"{label} {figures[key]}" for label, key in LOAD_PERCENTILES.items() if key in figures)
+    times = [f"{label} {figures[key]}" for label, key in LOAD_PERCENTILES.items() if key in figures]
+    if times and not is_only:
+        times[-1] += " (the highest of all loads)"
     lines += [GAP.join(times), GAP.join(_failure_counts(load)), _verdict(load, moment)]
     if load.probed_us:  # the run was repeated with a longer load, to get a clear verdict
         length = long_duration(load.probed_us)

@@ -199,7 +199,8 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
         if is_behind or load.was_served_slowly or (is_first and load.arrivals > 1):
             text = brief_load_text(load)
             if is_tested:
-                text = load_text(load, summary.measured, partial(format_moment, summary))
+                moment = partial(format_moment, summary)
+                text = load_text(load, summary.measured, moment, is_only=len(loads) == 1)
             if len(loads) > 1:
                 text = f"workload[{load.workload}]: {text}"
             # On a full screen, the topic decides whether this row is dropped in favour of losses.

@@ -5,7 +5,8 @@ for programs, and as ``Shown`` for people. ``covered`` says what part of the run
 
 A figure that was not measured fails its bound. But if a run ended early and the rest of it could
 still have met the bound, ``Facts.unless_early`` turns the failure into "not judged".
-A bound on uptime or outages also fails if a fault that no request met may hide a miss.
+A bound on uptime or outages also fails if a fault that no request met may hide a miss. One on the
+latency of steady loads fails if a load falls behind, since a longer run would then miss it.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.service.periods import OUTAGE_STATES, UP_STATES, Service
 from chainsim.results.values.spans import Spans
+from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import ExpectationLine, FaultLine, Shown
 from chainsim.results.values.window import bound_note
 from chainsim.support.text.prose import first_few, join_with_and
@@ -32,7 +34,7 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.tables.metric_text import parse_limit_value, show_figure_value
-from scenarios.tables.metrics import ESCAPED, METRICS, Unit
+from scenarios.tables.metrics import ESCAPED, LOAD_PERCENTILES, METRICS, Unit
 from scenarios.values.money import parse_amount
 from scenarios.values.units import show_duration
 
@@ -92,7 +94,8 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             covered = asset_scope(figure.asset, facts)
         else:
             covered = of_figure(metric.name, scenario, facts)
-        verdict = replace(limit_line(metric, scenario, facts.figures, facts.money), covered=covered)
+        verdict = limit_line(metric, scenario, facts.figures, facts.money, facts.loads)
+        verdict = replace(verdict, covered=covered)
         if metric.name in _OF_SERVICE and facts.requests is not None:
             faults = fault_lines(scenario, facts.requests)
             verdict = qualified(verdict, metric, faults, facts.requests.service)
@@ -107,11 +110,19 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def limit_line(
-    metric: ExpectMetric, scenario: Scenario, figures: Mapping[str, Measured], money: Settlements
+    metric: ExpectMetric,
+    scenario: Scenario,
+    figures: Mapping[str, Measured],
+    money: Settlements,
+    loads: Sequence[ServedLoad],
 ) -> ExpectationLine:
     """Compare one ``[[expect.metric]]`` with the figures so far, even during a run."""
     figure, bound = _figure_and_bound(metric, scenario, figures, money)
     ok, got, words = _compare_with_bound(figure, metric.op, bound)
+    behind = [f"workload[{load.workload}]" for load in loads if load.keeps_up is False]
+    if ok and behind and metric.name in LOAD_PERCENTILES.values() and "<" in metric.op:
+        reason = f", but the network falls behind {join_with_and(first_few(behind))}"
+        ok, got, words = False, got + reason, words + reason
     wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
     return line(f"metric {metric.name}", ok, wanted, got, "", readable)
 

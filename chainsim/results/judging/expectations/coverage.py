@@ -25,7 +25,7 @@ from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.derived_facts import light_observers
 from scenarios.schema import Scenario
-from scenarios.tables.metrics import ESCAPED, LOAD_FIGURES
+from scenarios.tables.metrics import ESCAPED, LOAD_PERCENTILES, LOAD_THROUGHPUT
 from scenarios.workload.steady import Steady
 
 ALL_SETTLEMENTS: Final = "final_by_value_date_ppm"
@@ -167,10 +167,10 @@ def _observers_scope(scenario: Scenario, _facts: Facts) -> str:
     return plural(len(light_observers(scenario)), "light observer")
 
 
-def _steady_load_scope(scenario: Scenario, _facts: Facts) -> str:
-    loads = (n for n, workload in enumerate(scenario.workload) if isinstance(workload, Steady))
-    index = next(loads, None)
-    return "no steady load" if index is None else f"the load of workload[{index}]"
+def _steady_loads_scope(scenario: Scenario, _facts: Facts, *, count: int | None = None) -> str:
+    """Names the first ``count`` steady loads; by default all."""
+    loads = [f"workload[{n}]" for n, w in enumerate(scenario.workload) if isinstance(w, Steady)]
+    return f"the load of {join_with_and(first_few(loads[:count]))}" if loads else "no steady load"
 
 
 def _baseline(scenario: Scenario, _facts: Facts) -> str:
@@ -185,7 +185,8 @@ _FIGURES: Final[dict[Callable[[Scenario, Facts], str], tuple[str, ...]]] = {
         *("submit_to_final_p50", "submit_to_final_p99", "offered_rate", "sent_rate", "final_rate"),
     ),
     _main_workload_scope: ("main_offered_rate", "main_final_rate"),
-    _steady_load_scope: LOAD_FIGURES,
+    partial(_steady_loads_scope, count=1): (LOAD_THROUGHPUT,),
+    _steady_loads_scope: tuple(LOAD_PERCENTILES.values()),
     _finality_scope: ("finality_p50", "finality_p99", "finality_max", "finality_mean"),
     _service_scope: ("uptime_ppm", "time_down", "time_slow", "time_no_quorum", "availability_ppm"),
     partial(_service_scope, is_in_hours=False): ("longest_recovery",),

@@ -26,6 +26,7 @@ from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.service.periods import OUTAGE_STATES
+from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import ExpectationLine, Shown
 from consensus.support.lazy import lazy
 from consensus.types import Committee
@@ -60,6 +61,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The expected downtime per year; computed only if the scenario bounds it."""
     requests: Requests | None = None
     """The table of requests, which shows the steps that were held or delayed."""
+    loads: Sequence[ServedLoad] = ()
     settlements: Sequence[Movement] = ()
     """The table of settlements: the obligations, and the rows that were only requested."""
     value_date: ValueDate = ValueDate()

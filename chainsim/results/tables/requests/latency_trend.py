@@ -7,7 +7,8 @@ Counting completed requests would not reveal that, because a short load fits int
    time at which requests were due, and take each third's median latency. Latency *grew* if the last
    median clearly exceeds an earlier one.
 2. The network *keeps up* if latency didn't grow, and is short in relation to the time observed.
-3. It *falls behind* if latency rose from each third to the next, steeply or for a long time.
+3. It *falls behind* if latency rose from each third to the next, steeply or for a long time, and by
+   more than a block interval in all. A smaller rise may be only the wait for the next block.
 4. Otherwise, the load is too short to tell.
 
 Under heavy overload, most requests of a third are still unanswered when the run ends, so that third
@@ -31,6 +32,7 @@ from typing import Final, NamedTuple
 
 from chainsim.results.values.spans import NEVER_US
 from scenarios.values.units import HOUR_US, SECOND_US
+from scenarios.workload.steady import drain_us
 
 SHORTEST_US: Final = 2_000_000
 """The shortest load that can be judged."""
@@ -50,8 +52,9 @@ LONG_US: Final = 60_000_000
 LONG_REQUESTS: Final = 10_000
 """A load that lasts this long, or has this many requests, counts as *long*: warming up can't
 explain a growth of its latency."""
-DRAIN_US: Final = 60_000_000
-"""A request that lacks a result this long after the load shows that the network fell behind."""
+LONG_BLOCKS: Final = 30
+"""Between rare blocks, a queue grows slowly in relation to the wait for the next one. So a load
+with few requests is long only after this many block intervals."""
 
 
 class RequestWait(NamedTuple):
@@ -79,9 +82,10 @@ class Trend(NamedTuple):
     """The time by which the backlog of a fault had cleared."""
 
 
-def long_load_us(requests_per_hour: int) -> int:
+def long_load_us(requests_per_hour: int, block_interval_us: int) -> int:
     """The duration from which a load at this rate counts as long; see ``LONG_US``."""
-    return min(LONG_US, LONG_REQUESTS * HOUR_US // requests_per_hour)
+    wanted_us = max(LONG_US, LONG_BLOCKS * block_interval_us)
+    return min(wanted_us, LONG_REQUESTS * HOUR_US // requests_per_hour)
 
 
 def trend_of(
@@ -99,7 +103,7 @@ def trend_of(
     run. A load of ``long_us`` or more counts as long.
     """
     start_us, stop_us = period
-    has_waited = end_us >= stop_us + DRAIN_US
+    has_waited = end_us >= stop_us + drain_us(block_interval_us)
     is_stalled = has_waited and _lacks_result(waits[2 * len(waits) // 3 :])
     # Faults count until the last result arrives, even after the load has stopped: a client that
     # comes back only then sends all its requests at that time.
@@ -113,7 +117,7 @@ def trend_of(
 
     def undecided(wanted_us: int, growth: Fraction | None = None) -> Trend:
         """Returns no verdict, but suggests a load of ``wanted_us`` or more. A network that left
-        requests unanswered for ``DRAIN_US`` has fallen behind all the same."""
+        requests unanswered for ``drain_us`` has fallen behind all the same."""
         if is_stalled:
             return Trend(False, judged_us, growth)
         wanted_us = max(wanted_us, 2 * span_us, 2 * SHORTEST_US, LATENCIES * block_interval_us)
@@ -145,14 +149,15 @@ def trend_of(
         third_us = Fraction(span_us, 3)
         growth = max(0, last_us - first_us) / (2 * third_us)
         least_rise_us = (MILD if span_us >= long_us else STEEP) * third_us
-        if min(second_us - first_us, last_us - second_us) >= least_rise_us:
+        is_rising = min(second_us - first_us, last_us - second_us) >= least_rise_us
+        if is_rising and last_us - first_us > block_interval_us:
             return Trend(False, judged_us, growth)
         return undecided(long_us, growth)
     if _lacks_result(waits):
         return undecided(0)
     if span_us < LATENCIES * last_us:
         # Suggest a load that is two latencies longer than needed, in case latency still rises.
-        return undecided(min((LATENCIES + 2) * last_us, LONG_US), Fraction(0))
+        return undecided(min((LATENCIES + 2) * last_us, max(LONG_US, long_us)), Fraction(0))
     cleared_us = _backlog_cleared_us(waits, since_us, stop_us) if since_us > start_us else None
     return Trend(True, judged_us, Fraction(0), cleared_us=cleared_us)
 

@@ -123,7 +123,7 @@ def _periods(
 ) -> Iterator[LoadPeriod]:
     """Yield the periods of a load. Each gets its own trend, because any backlog drains between
     them, for example overnight."""
-    lag_us = workload.last_step_us
+    lag_us, interval_us = workload.last_step_us, scenario.consensus.block_interval
     starts_us = [start_us + lag_us for start_us, _ in planned]
     changes_us = fault_changes_us(scenario, requests.history.faults)
     groups: list[list[RequestRow]] = [[] for _ in planned]
@@ -138,8 +138,8 @@ def _periods(
             period=(start_us + lag_us, stop_us + lag_us),
             changes_us=changes_us,
             end_us=requests.end_us,
-            long_us=long_load_us(workload.requests_per_hour),
-            block_interval_us=scenario.consensus.block_interval,
+            long_us=long_load_us(workload.requests_per_hour, interval_us),
+            block_interval_us=interval_us,
         )
         trend = _worst_trend(requests, period_rows, judge)
         if any(row.reason == QUEUE_FULL for row in period_rows):  # The backlog can grow no further.
