@@ -141,9 +141,9 @@ class Expect(Table, frozen=True, kw_only=True):
     """Your own checks, as ``module:Class``. A failure of one is a violation of safety."""
     refusals: Literal["named", "scripts", "report", "ignore"] = "scripts"
     """Refused transactions that neither ``expect_code`` nor ``expect.receipts`` expects. ``named``:
-    each fails the run. ``scripts``: likewise, but those of ``log``, ``transfers``, ``dvp`` and
-    ``trades`` are only listed. ``report``: those of a ``script`` are only listed too. ``ignore``:
-    all are allowed, and none is listed."""
+    each fails the run, and so does a script's step that gets no receipt. ``scripts``: likewise, but
+    those of ``log``, ``transfers``, ``dvp`` and ``trades`` are only listed. ``report``: those of a
+    ``script`` are only listed too. ``ignore``: all are allowed, and none is listed."""
     obligations: Literal["on-time", "paid"] | None = None
     """``on-time``: no coupon, redemption, allotment, queued payment or planned trade may be unpaid,
     failed or late. ``paid``: all that became binding on the ledger must settle, though perhaps

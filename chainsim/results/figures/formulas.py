@@ -287,7 +287,9 @@ FORMULAS: Final[dict[str, Formula]] = {
     "transactions_offered": lambda t: len(t.requests.rows),
     "transactions_submitted": lambda t: sum(row.sent_us is not None for row in t.requests.rows),
     "transactions_final": lambda t: len(t.requests.finalities_us),
-    "transactions_failed": lambda t: t.codes.total() - t.codes["OK"] - t.codes["REPEAT"],
+    "transactions_failed": lambda t: sum(
+        row.code not in ("", "OK", "REPEAT") for row in t.requests.rows
+    ),
     "transactions_open": lambda t: len(t.requests.open),
     "transactions_never_sent": lambda t: sum(
         t.requests.outcome(row) == "never-sent" for row in t.requests.open

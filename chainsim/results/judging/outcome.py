@@ -149,7 +149,7 @@ def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
 
 def untested_faults(run: RunResult | RunSummary) -> list[FaultLine]:
     """Return the faults that took effect but tested nothing: they affected no request and caused no
-    outage. Of a repeating fault, only the first such period is returned.
+    outage. A repeating fault counts if no period of it was tested; its first one is returned.
 
     The list is empty if the run was cut short, or if a check failed, perhaps because of them.
     """
@@ -157,8 +157,9 @@ def untested_faults(run: RunResult | RunSummary) -> list[FaultLine]:
     if run.ended in ("interrupted", "failed") or is_violated or run.schedule:
         return []
     first: dict[int, FaultLine] = {}
+    tested = {fault.index for fault in run.faults if not fault.untested}
     for fault in run.faults:
-        if fault.untested and not fault.no_effect:
+        if fault.index not in tested and not fault.no_effect:
             first.setdefault(fault.index, fault)
     return list(first.values())
 

@@ -177,9 +177,9 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """The members of a coalition that refused to sign a member's removal in this period. The
     entry of the removal itself has them only if it failed for lack of signatures."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set if no period of the fault met a request or an outage, or made a validator stop voting. A
-    client's attack, or a change of seats or keys, is a request itself. Up to release 0.15.0, it is
-    unset."""
+    """Set if this period of the fault met no request or outage, and made no validator stop voting.
+    A client's attack, or a change of seats or keys, is a request itself. Up to release 0.15.0, it
+    is unset."""
 
     @property
     def no_effect(self) -> str:

@@ -58,6 +58,16 @@ def test_only_an_expected_refusal_passes(steps, tables, expected):
     assert exit_code(load(*steps, **tables)) == expected
 
 
+@pytest.mark.parametrize("expect", [{}, {"metric": ["transactions refused == 0"]}])
+def test_refusal_counts_although_its_sender_crashed_before_the_reply(expect):
+    assert exit_code(load(OVERDRAFT, faults=["crash node=west at=1010ms"], expect=expect)) == 1
+
+
+@pytest.mark.parametrize(("step", "expected"), [(OVERDRAFT, 1), (ANY, 0)])
+def test_step_that_never_gets_a_receipt_fails_unless_any_result_will_do(step, expected):
+    assert chainsim.run(load(step, faults=["crash node=west at=0s"])).exit_code == expected
+
+
 def test_refusals_of_a_random_load_are_only_listed():
     transfers = {"kind": "transfers", "rate": "2/s", "smallest": "5000 USD", "largest": "5000 USD"}
     assert exit_code(load(workload=[transfers | {"stop": "2s"}])) == 0

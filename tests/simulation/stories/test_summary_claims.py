@@ -139,6 +139,13 @@ def test_limit_is_untested_if_one_of_several_faults_is():
     assert "untested crash of v0 at 11:00" in words
 
 
+def test_limit_is_untested_if_one_period_of_a_repeating_fault_is():
+    summary, _ = run("crash node=v3 at=09:59 for=10m every=1h until=11:30", settings=LIMIT)
+    assert [bool(fault.untested) for fault in summary.faults] == [False, True]
+    assert any(line.untested for line in summary.expectations)
+    assert "untested-faults" not in summary.outcome.concerns
+
+
 def test_request_that_waits_for_its_own_client_does_not_test_a_validator():
     summary, _ = run("crash node=east at=09:59 for=3h", IDLE_CRASH)
     assert [bool(fault.untested) for fault in summary.faults] == [False, True]

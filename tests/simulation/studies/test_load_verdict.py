@@ -149,6 +149,15 @@ def test_percentile_is_that_of_the_slowest_load(crash_at):
     assert run.exit_code == 1
 
 
+def test_blocks_that_grow_to_a_steady_size_are_no_overload():
+    """The CPU is 70 % busy, but latency rises for a minute, until blocks are 6 s apart."""
+    settings = ["consensus.protocol=raft", "cpu.execute=500ms", "consensus.block_interval=2s"]
+    settings += ["consensus.request_timeout=12s", "consensus.view_change_timeout=12s"]
+    settings += ["consensus.block_max_txs=8"]
+    run = chainsim.run(steady((1.4, 1, 71), duration="140s"), settings)
+    assert run.summary.load.steady[0].keeps_up is None
+
+
 def test_load_test_outlasts_a_block_interval_of_minutes():
     slow_blocks = ("consensus.protocol=besu", "consensus.besu.blockperiodseconds=120")
     load = verdict_of("6/m", 60, *slow_blocks)

@@ -136,8 +136,9 @@ def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
     lines = tuple(
         replace(line, nothing="") if line.nothing and had_effect(line) else line for line in lines
     )
-    tested = {line.index for line in lines if _is_tested(line, requests)}
-    return tuple(line if line.index in tested else replace(line, untested=True) for line in lines)
+    return tuple(
+        line if _is_tested(line, requests) else replace(line, untested=True) for line in lines
+    )
 
 
 def _is_tested(line: FaultLine, requests: Requests) -> bool:

@@ -141,7 +141,7 @@ def qualified(
     assert bound is not None, "the loader has validated the bound"
     if _worst_case(metric.name, unmet, service).meets(metric.op, bound):
         return verdict
-    kinds = join_with_and(first_few(fault.kind for fault in unmet))
+    kinds = join_with_and(first_few(dict.fromkeys(fault.kind for fault in unmet)))
     remedy = f"no request met the fault {kinds}, so send requests while it lasts"
     shown = verdict.readable or Shown(verdict.wanted, verdict.got)
     readable = Shown(shown.wanted, f"{shown.got}, which is untested: {remedy}")

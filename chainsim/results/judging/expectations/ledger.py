@@ -16,6 +16,7 @@ from typing import Final
 
 import msgspec
 
+from chainsim.results.history.request_log import RequestRow
 from chainsim.results.judging.expectations import coverage
 from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.judging.refusals import refused_steps
@@ -97,8 +98,7 @@ def _held_steps(scenario: Scenario, facts: Facts) -> Iterator[Submission]:
     if not facts.requests:
         return
     for row in facts.requests.rows:
-        is_scripted = row.workload is not None and type(scenario.workload[row.workload]) is Script
-        if row.plan and is_scripted and row.offered_us != row.due_us:
+        if row.plan and _is_scripted(scenario, row) and row.offered_us != row.due_us:
             yield row.plan
 
 
@@ -156,14 +156,37 @@ def steps(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 
 def refusals(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Yields a failing line for each group of unexpected refusals. If there is none, and
-    ``expect.refusals = "named"`` demands that, yields one passing line."""
+    """Yields a failing line for each group of unexpected refusals, and for a script that the ledger
+    never finished. If there is none, and ``expect.refusals = "named"``, yields one passing line."""
     refused = facts.count("transactions_failed")
     unexpected: list[ExpectationLine] = []
     if refused:
         unexpected += refused_steps(scenario, facts.submissions, facts.results(), facts.requests)
+    if scenario.expect.refusals in ("named", "scripts"):
+        unexpected += _unfinished_scripts(scenario, facts)
     yield from unexpected
     if scenario.expect.refusals == "named" and not unexpected:
         results = plural(facts.count("transactions_final"), "final transaction")
         covered = f"{results}, {refused:,} of them refused"
         yield line("refusals", True, "named", "no unexpected refusal", covered)
+
+
+def _unfinished_scripts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
+    """Yields a line for the first step of each script that was due, but has no receipt. Nothing
+    shows that the ledger would accept it, so it fails as an unfinished verb does."""
+    if facts.requests is None:
+        return
+    reported: set[int | None] = set()
+    for row in facts.requests.open:
+        step = row.plan
+        if step is None or row.code or row.workload in reported or not _is_scripted(scenario, row):
+            continue
+        if step.verb or step.expect_code or step.may_be_refused or facts.is_under_way(row):
+            continue
+        reported.add(row.workload)
+        verdict = line(f"{step.path} {step.type} of {step.party}", False, OK, "no receipt", "")
+        yield msgspec.structs.replace(verdict, root_cause=facts.roots.of(row))
+
+
+def _is_scripted(scenario: Scenario, row: RequestRow) -> bool:
+    return row.workload is not None and type(scenario.workload[row.workload]) is Script

@@ -8,7 +8,8 @@ Counting completed requests would not reveal that, because a short load fits int
    median clearly exceeds an earlier one.
 2. The network *keeps up* if latency didn't grow, and is short in relation to the time observed.
 3. It *falls behind* if latency rose from each third to the next, steeply or for a long time, and by
-   more than a block interval in all. A smaller rise may be only the wait for the next block.
+   more than two blocks' time in all. Even without a queue, a request may wait for the block that is
+   under way and then for its own, and blocks grow for a while after the load has begun.
 4. Otherwise, the load is too short to tell.
 
 Under heavy overload, most requests of a third are still unanswered when the run ends, so that third
@@ -96,11 +97,13 @@ def trend_of(
     end_us: int,
     long_us: int,
     block_interval_us: int,
+    block_gap_us: int = 0,
 ) -> Trend:
     """Judges the ``waits`` of a ``period``, which are in order of due time.
 
     ``changes_us`` are the times at which faults began or ended, and ``end_us`` is the end of the
-    run. A load of ``long_us`` or more counts as long.
+    run. A load of ``long_us`` or more counts as long. ``block_gap_us`` is the measured time
+    between blocks, which exceeds the setting ``block_interval_us`` if blocks take long to make.
     """
     start_us, stop_us = period
     has_waited = end_us >= stop_us + drain_us(block_interval_us)
@@ -139,6 +142,7 @@ def trend_of(
             # shorter part is judged as a long load too.
             long_us=0 if span_us >= long_us else long_us,
             block_interval_us=block_interval_us,
+            block_gap_us=block_gap_us,
         )
         if answered.keeps_up is False:
             return Trend(False, judged_us, answered.growth)
@@ -150,7 +154,7 @@ def trend_of(
         growth = max(0, last_us - first_us) / (2 * third_us)
         least_rise_us = (MILD if span_us >= long_us else STEEP) * third_us
         is_rising = min(second_us - first_us, last_us - second_us) >= least_rise_us
-        if is_rising and last_us - first_us > block_interval_us:
+        if is_rising and last_us - first_us > 2 * max(block_interval_us, block_gap_us):
             return Trend(False, judged_us, growth)
         return undecided(long_us, growth)
     if _lacks_result(waits):

@@ -18,6 +18,8 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from fractions import Fraction
 from functools import partial
+from itertools import pairwise
+from statistics import median_low
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -140,11 +142,19 @@ def _periods(
             end_us=requests.end_us,
             long_us=long_load_us(workload.requests_per_hour, interval_us),
             block_interval_us=interval_us,
+            block_gap_us=_median_block_gap_us(period_rows),
         )
         trend = _worst_trend(requests, period_rows, judge)
         if any(row.reason == QUEUE_FULL for row in period_rows):  # The backlog can grow no further.
             trend = Trend(False, trend.judged_us, trend.growth or None)
         yield LoadPeriod((start_us, stop_us), period_rows, trend)
+
+
+def _median_block_gap_us(rows: Iterable[RequestRow]) -> int:
+    """The median time between the blocks that executed ``rows``; 0 with fewer than two blocks."""
+    times_us = {row.batch.executed_us for row in rows if row.batch and row.batch.executed_us}
+    gaps_us = [later - earlier for earlier, later in pairwise(sorted(times_us))]
+    return median_low(gaps_us) if gaps_us else 0
 
 
 def _worst_trend(
