@@ -154,7 +154,7 @@ def test_blocks_that_grow_to_a_steady_size_are_no_overload():
     settings = ["consensus.protocol=raft", "cpu.execute=500ms", "consensus.block_interval=2s"]
     settings += ["consensus.request_timeout=12s", "consensus.view_change_timeout=12s"]
     settings += ["consensus.block_max_txs=8"]
-    run = chainsim.run(steady((1.4, 1, 71), duration="140s"), settings)
+    run = chainsim.run(steady((1.4, 1, 71), duration="140s", validators=5, seed=112), settings)
     assert run.summary.load.steady[0].keeps_up is None
 
 
