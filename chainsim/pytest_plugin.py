@@ -4,8 +4,7 @@
 - The fixture ``network`` is its counterpart for async tests under pytest-trio.
 - ``@pytest.mark.seeds(50)`` runs a test for each of 50 seeds; ``--chainsim-seeds N`` (or ``N:M``)
   overrides the range.
-- A test that passes gets the warning ``Untested`` if one of its faults had no effect, or if it
-  overlooked a violation.
+- A test fails at its end if one of its faults had no effect, or if it overlooked a violation.
 - A failed test's clusters are saved in ``runs/``, and the report shows how to replay them. If the
   test process is killed, even by SIGKILL, that hint goes to standard error.
 
@@ -185,11 +184,12 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object
 
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_call(item: pytest.Item) -> None:
-    """Warns of what a test has overlooked. pytest comes here only after the test has passed."""
+    """Fails a test for what it has overlooked. pytest comes here only after the test has passed."""
     if "chainsim.testing" in sys.modules:
         from chainsim.testing.false_passes import used_clusters
 
-        used_clusters.warn_of_oversights()
+        if oversights := used_clusters.oversights():
+            pytest.fail("\n".join(dict.fromkeys(map(str, oversights))), pytrace=False)
 
 
 @pytest.hookimpl(hookwrapper=True)

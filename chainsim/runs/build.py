@@ -22,6 +22,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult
+from chainsim.checks.context import RunEnd
 from chainsim.checks.suite import CheckSuite, default_check_names
 from chainsim.results.figures.downtime.yearly import Downtime
 from chainsim.results.figures.reference import Reference, baseline_reference
@@ -351,9 +352,13 @@ class Simulation(Setup):
         trial.world.run(self.scenario.duration, stop=lambda: is_resolved() or trial.may_stop())
         trial.release_child()
 
+    def read_end(self) -> RunEnd:
+        """The state of the nodes now, as the checks would see it if the run ended here."""
+        return self._read().end
+
     def verdicts(self) -> tuple[CheckResult, ...]:
         """The results of the checks now, without the figures and extra runs of ``finish``."""
-        return self.suite.finish(self._read().end)
+        return self.suite.finish(self.read_end())
 
     def finish(self, ended: Ending) -> RunResult:
         """Evaluates the run in its current state, after running any baseline. Call it once."""

@@ -1,4 +1,4 @@
-"""Defines the classes of chainsim's warnings, and issues a warning at the user's line."""
+"""Defines the class of chainsim's warnings, and issues a warning at the user's line."""
 
 from __future__ import annotations
 
@@ -11,20 +11,8 @@ _LIBRARY_PREFIXES: Final = ("chainsim.", "scenarios.", "contextlib", "collection
 
 
 class ScenarioWarning(UserWarning):
-    """A scenario is valid, but a part of it or of its data may not do what its author meant."""
-
-
-class Untested(UserWarning):
-    """A test checks less than it says: a fault touched nothing, none of its late messages arrived,
-    or a cancellation left it in place; a call, argument or filter can't do what it says; no
-    ``check()`` saw a violation of safety; or no new process could repeat the run of a ``Node``."""
-
-
-class Inconclusive(UserWarning):
-    """A step of a test can't show what it seems to: ``check()`` claims progress in an unfinished
-    run, or passes although a variant held a message back; a wait is for a milestone that the
-    protocol doesn't report; fewer validators meet a ``count`` than it suggests; or ``waiting()``
-    asks a validator that is down."""
+    """A scenario is valid, but a part of it, of its data or of its protocol may not do what its
+    author meant."""
 
 
 class Caller(NamedTuple):

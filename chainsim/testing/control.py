@@ -1,7 +1,7 @@
 """``Cluster``: a simulated network that a test controls step by step.
 
 Each operation takes effect at once and uses one microsecond of virtual time, so operations happen
-in the order of the calls. ``run_for``, ``run_until`` and ``settle`` advance time.
+in the order of the calls. ``run_for``, ``run_until``, ``settle`` and ``check`` advance time.
 
 Each operation is also added to a scenario (the *recording*), so that a failed test can be saved and
 run again. If the running simulation can't take an addition, it is rebuilt from the recording and
@@ -26,6 +26,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.request_log import Ticket
 from chainsim.results.judging.named_checks import (
     named_complaints,
+    require_known,
     unjudged_complaints,
     unmet_limits,
 )
@@ -34,7 +35,8 @@ from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.assembly.settings import world_settings
 from chainsim.runs.live_business.recording import Recording
 from chainsim.support.text.hints import raise_unknown_attribute
-from chainsim.support.user_warnings import Inconclusive, warn_at_user_line, warn_of_scenario
+from chainsim.support.text.prose import first_few, join_with_and
+from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.testing.arguments.durations import Duration, duration_us
 from chainsim.testing.arguments.faults import flatten_arguments
 from chainsim.testing.arguments.predicates import Predicates, name_of, require_function
@@ -42,9 +44,8 @@ from chainsim.testing.arguments.transactions import Labels, Order
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.failure_reports import black_box, verdict
 from chainsim.testing.false_passes import used_clusters
-from chainsim.testing.false_passes.oversights import Oversight, Oversights
-from chainsim.testing.false_passes.unfinished import warn_if_unfinished
-from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.testing.false_passes.oversights import Oversight, Oversights, Review
+from chainsim.testing.false_passes.unfinished import Wait, claims_progress
 from chainsim.testing.operations.fault_operations import Injected
 from chainsim.testing.operations.message_rules import MessageRules
 from chainsim.testing.operations.queries import Readings
@@ -114,7 +115,6 @@ class Cluster(MessageRules):
         self._failures_of_invariants: Final[list[str]] = []
         """A text "NAME at TIME" for each failed predicate, which goes into the saved scenario."""
         self._invariants = []
-        self._lost_pools = set()
         self._predicates = Predicates()
         self._oversights = Oversights()
         self._stepper = Stepper(self._recording, messages=messages, memoise=self._MEMOISES)
@@ -160,12 +160,12 @@ class Cluster(MessageRules):
 
         A string is sent as a cash transfer with that label. The call doesn't wait, and the items
         travel side by side, so they may be executed in any order. ``via`` is the only entry node of
-        each, also for its retransmissions. Returns a handle on the request, or a tuple of handles for
-        a list or several items.
+        each, also for its retransmissions. Returns a handle on the request, or a tuple of handles
+        for a list or several items.
         """
         self._begin_operation("submit")
         if not what:
-            warn_untested('submit() sends nothing: give a label, as in submit("a"), or a list')
+            raise WrongUse('submit() sends nothing: give a label, as in submit("a"), or a list')
         node = self._entry_node(via)
         sent = []
         for label, order in self._labels.orders(flatten_arguments(what), client):
@@ -316,80 +316,113 @@ class Cluster(MessageRules):
         return format_exact_time(self._simulation.context.clock, self._simulation.world.now_us)
 
     def _not_reached(self, what: str, within_us: int) -> NotReached:
+        return NotReached(f"{what} within {show_duration(within_us)}: {self._stall()}", self)
+
+    def _stall(self) -> str:
+        """Describe where the validators stand, and why the network still has work."""
         where = verdict.standing(self._simulation.world)
         if self._simulation.world.skipper.is_suspended:
             where += "; idle time is being skipped (see skip_idle)"
         elif self._simulation.world.skipper.empty_blocks.is_running:
             where += "; the votes for empty blocks are not simulated (see skip_idle)"
         facts = verdict.describe_open_work(self._simulation, self._stepper.history.records)
-        return NotReached(
-            "\n".join([f"{what} within {show_duration(within_us)}: {where}", *facts]), self
-        )
+        return "\n".join([where, *facts])
 
     def result(self) -> RunResult:
-        """The run so far, with the verdicts of all checks. A failed check raises nothing."""
-        result = self._judge()
-        self._oversights.note_seen(result.checks)
-        return result
+        """The run so far, with the verdicts of all checks. A failed check raises nothing, and time
+        doesn't pass."""
+        return self._oversights.watched(self._judge())
 
     def _judge(self) -> RunResult:
         used_clusters.note(self)
         self._simulation.world.emit_fault_outcomes()
-        self._oversights.result = self._simulation.finish("duration")
+        try:
+            self._oversights.result = self._simulation.finish("duration")
+        except Exception:  # of a user's check or protocol
+            self._stepper.has_raised = True
+            raise
         return self._oversights.result
 
     def check(self, *names: str) -> RunResult:
         """Raise ``CheckFailed`` if one of the checks, groups of checks or limits ``names`` fails,
-        as in ``check("safety", "longest outage <= 3s")``.
+        as in ``check("safety", "longest outage <= 3s")``. Without names, all checks and the
+        scenario's expectations apply.
 
-        Without names, all checks and the scenario's expectations apply. The run can continue
-        afterwards. A named check without a verdict raises ``NotReached``, or warns with
-        ``Inconclusive`` while a request is open. A claim of progress in an unfinished run warns
-        too, as does a message that a variant holds back without harm.
+        A claim of progress first runs the cluster on, until nothing is outstanding.
+        ``check("safety")`` never moves the clock. The run can continue afterwards.
         """
-        result, base = self._judge(), self._recording.base
+        base = self._recording.base
+        with as_wrong_use():
+            require_known(names, base)
+        wait = Wait(names, self._simulation, self._recording, self._oversights.required)
+        result = self._judge_after(wait)
         for name in names or ("safety",):
             self._oversights.note_seen(
                 check for check in result.checks if name_selects_check(name, check.name, check.kind)
             )
-        with as_wrong_use():
-            errors = (
-                named_complaints(result, base, names) if names else complaints(result, base.expect)
-            )
+        errors = named_complaints(result, base, names) if names else complaints(result, base.expect)
         self.unmet_limits = unmet_limits(result, base, names)
+        waited_us = self._simulation.world.now_us - wait.start_us
+        if wait.unserved:
+            parties = join_with_and(first_few(wait.unserved))
+            errors.append(f"liveness: a request of {parties} is still open: {self._stall()}")
+        if waited_us and any(error.startswith("liveness") for error in errors):
+            errors.append(verdict.ran_on(waited_us))
         if errors:
             raise CheckFailed(verdict.failure(result, errors, base), self)
-        # Half-way, an open request may still bring a verdict. The error is no ``CheckFailed``,
-        # because a test may expect that as the proof of a violation.
-        if unjudged := "\n".join(unjudged_complaints(names, result.checks)):
-            if not result.transactions.open:
-                raise NotReached(unjudged, self)
-            warn_at_user_line(Inconclusive(unjudged))
+        self._require_tested(names, result)
         verdict.warn_of_advice(result, names)
-        if self._simulation.measurement.is_played:
-            # An async test ends with an automatic check, which should not warn of an idle test.
-            return result
-        if not (names or result.chain or base.expect.liveness == "stalls"):
-            warn_untested(
-                "check() passes, but no block was decided: submit a request and settle() "
-                'first, or name what to judge, as in check("safety")'
-            )
-        warn_if_unfinished(names, result, self._simulation, self._recording)
-        return result
+        return self._oversights.watched(result)
 
-    def _overlooked(self) -> list[Oversight]:
+    def _judge_after(self, wait: Wait) -> RunResult:
+        """Run on until ``wait`` is over, and judge the run then."""
+        simulation, world = self._simulation, self._simulation.world
+        result = self._judge()
+        until_us = wait.next_stop_us(result.end, result.checks)
+        if until_us is None:
+            return result
+        while until_us is not None:
+            self._run(until_us, stop=None if world.settled() else world.settled)
+            world.emit_fault_outcomes()
+            end = simulation.read_end()  # the figures of a whole result would cost far more
+            until_us = wait.next_stop_us(end, simulation.suite.finish(end))
+        if world.settled():
+            self._wait_for_disks(self.now_us + wait.patience_us)  # ``history`` has stored blocks
+        return self._judge()
+
+    def _require_tested(self, names: Sequence[str], result: RunResult) -> None:
+        """Raise if a ``check(*names)`` without a failure has proved less than it claims. The errors
+        are no ``CheckFailed``, because a test may expect that as the proof of a violation."""
+        # Validators that were asked for a block, and safely decided none, have been tested.
+        has_withstood = result.transactions.open and not result.chain
+        if not has_withstood and (unjudged := unjudged_complaints(names, result.checks)):
+            raise NotReached("\n".join(unjudged), self)
+        if not claims_progress(names, self._recording.base.expect):
+            return
+        # An async test ends with an automatic check, which claims nothing of an idle network.
+        is_own_claim = not (names or self._simulation.measurement.is_played)
+        has_progress = result.chain or any(self.views.values())
+        if is_own_claim and not has_progress and self._recording.base.expect.liveness == "recovers":
+            raise WrongUse(
+                "check() claims progress, but no block was decided: submit a request first, or "
+                'name what to judge, as in check("safety")'
+            )
+        if not used_clusters.is_test_running():  # a script has no end at which to look for these
+            review = self._review()
+            if oversights := [*review.flaws, *review.idle]:
+                raise WrongUse("\n".join(map(str, oversights)))
+
+    def _review(self) -> Review:
         """Return reasons why a passing test may have proved nothing, such as a violation that it
-        never looked at, or a fault without effect. They become warnings when the test ends."""
-        oversights, simulation = self._oversights, self._simulation
+        never looked at, or a fault without effect. They fail the test when it ends."""
         if self._stepper.has_raised:
-            return []  # the test has caught that error, and the run is in no state to be judged
-        try:
-            flaws = [*oversights.unseen_violations(simulation), *oversights.idle_faults(simulation)]
-        except Exception as error:  # a user's check or protocol must not fail the test here
-            flaws = [(oversights.created, f"this cluster couldn't be judged: {error!r}")]
+            return Review()  # the test has caught that error, and the run can't be judged
+        review = self._oversights.review(self._simulation, self._recording)
+        flaws = [*review.flaws, *self._faults_left_by_cancellation()]
         if self._invariants and self._stepper.now_us < 0:
-            flaws.append((oversights.created, "always was never evaluated: let this cluster run"))
-        return [*flaws, *self._faults_left_by_cancellation()]
+            text = "always was never evaluated: let this cluster run"
+            flaws.append(Oversight(self._oversights.created, text))
+        return review._replace(flaws=flaws)
 
     # -- saving -----------------------------------------------------------------------
 

@@ -14,8 +14,7 @@ from chainsim.api.loading import Source, adapt_for_full_runs, load
 from chainsim.api.values import Settings, importable_name, settings_as_overrides
 from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.testing.errors import WrongUse, as_wrong_use, explains_unknown_arguments
-from chainsim.testing.false_passes.untested import warn_untested
-from chainsim.testing.false_passes.unused_hooks import HOOKS, unused_hook_warnings
+from chainsim.testing.false_passes.unused_hooks import HOOKS, unused_hooks
 from chainsim.users_protocols.external import commands
 from chainsim.users_protocols.external.node import Node
 from consensus.protocol import ConsensusProtocol, Environment
@@ -76,7 +75,7 @@ def make_scenario(
         if quorum is not None:
             changes += settings_as_overrides({"consensus.quorum": quorum})
         if isinstance(protocol, type):
-            _warn_of_unused_members(protocol)
+            _refuse_unused_members(protocol)
         if protocol is not None:
             name = json.dumps(protocol_name(protocol), ensure_ascii=False)
             changes.append(f"consensus.protocol={name}")
@@ -89,9 +88,9 @@ def make_scenario(
             source = _default_toml(n) if scenario is None else scenario
             loaded = load(source, changes, seed, report=_warn)
         if scenario is not None and n not in (4, len(loaded.validators)):  # 4 is the default
-            warn_untested(f"n={n!r} is ignored beside a scenario, which has its own validators")
+            raise WrongUse(f"n={n!r} is ignored beside a scenario, which has its own validators")
         if seed not in (None, loaded.seed):
-            warn_untested(f"the seed {seed} is ignored for a loaded Scenario: pass it to load()")
+            raise WrongUse(f"the seed {seed} is ignored for a loaded Scenario: pass it to load()")
         loaded = adapt_for_full_runs(loaded, _warn)
         if not checks:
             return loaded
@@ -101,20 +100,20 @@ def make_scenario(
         )
 
 
-def _warn_of_unused_members(variant: type) -> None:
-    """Warn if ``variant``, a user's subclass of a built-in replica, defines something that will
+def _refuse_unused_members(variant: type) -> None:
+    """Raise if ``variant``, a user's subclass of a built-in replica, defines something that will
     never be used. That is an override of a *hook* (a method meant for overriding) that is misspelt
     or shadowed, or an attribute ``quorum``."""
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
-    for warning in unused_hook_warnings(variant):
-        warn_untested(warning)
-    # The built-in replicas take their quorum from the scenario, and ignore such an attribute. Warn
+    if complaints := list(unused_hooks(variant)):
+        raise WrongUse("\n".join(complaints))
+    # The built-in replicas take their quorum from the scenario, and ignore such an attribute. Raise
     # only if no code of the user's could read it: the class has no methods of its own, and its base
     # class has no ``quorum``.
     has_methods = any(callable(value) for name, value in vars(variant).items() if name != "quorum")
     extends_shipped = bool(inherited) and not hasattr(variant.__base__, "quorum")
     if "quorum" in vars(variant) and extends_shipped and not has_methods:
-        warn_untested(f"nothing reads {variant.__name__}.quorum: write cluster(quorum=...)")
+        raise WrongUse(f"nothing reads {variant.__name__}.quorum: write cluster(quorum=...)")
 
 
 def _warn(item: FileSummary | str) -> None:

@@ -32,6 +32,7 @@ from chainsim.explore.generate.faults.single_faults import draw_faults, drawn_ki
 from chainsim.explore.generate.model import BYZANTINE, Cast, FaultModel
 from chainsim.testing.arguments.transactions import ASSET, Order
 from chainsim.testing.default_scenario import ProtocolFactory, protocol_name
+from chainsim.testing.false_passes import used_clusters
 from chainsim.testing.random_scenarios.generator import (
     PROTOCOLS,
     draw_scenario,
@@ -95,7 +96,7 @@ def schedules(
     protocol: str | ProtocolFactory = DEFAULT,
 ) -> tuple[Fault, ...]:
     """Fault schedules for ``cluster(n)``: at most f Byzantine validators, and other faults that
-    end.
+    end. They are optional: a test passes even if they do nothing.
 
     ``kinds`` restricts the fault kinds, and ``hostile`` allows Byzantine validators. Up to ``most``
     other faults begin before ``busy_us``. The validator set never changes. Pass ``protocol`` as for
@@ -118,6 +119,7 @@ def schedules(
     faults = draw_hostile(choices) if hostile else []
     for _ in range(draw(st.integers(0, most)) if usable else 0):
         faults += draw_faults(choices, draw(st.sampled_from(usable)))
+    used_clusters.note_drawn(faults)
     return tuple(faults)
 
 

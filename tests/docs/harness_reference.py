@@ -83,12 +83,6 @@ def operations() -> str:
     return _members("call", testing.Cluster, dict.fromkeys([*listed, *names]))
 
 
-def warnings() -> str:
-    names = ("Untested", "Inconclusive")
-    rows = [(f"`{name}`", as_text(_docstring(testing, name))) for name in names]
-    return table(("warning", "cause"), rows)
-
-
 def node() -> str:
     """The attributes that a subclass of ``Node`` declares, and the summary of each other member."""
     attributes = [(f"`{name}`", meaning(Node, name)) for name in Node.__annotations__]
@@ -115,7 +109,6 @@ TABLES: dict[str, Callable[[], str]] = {
     "kit-operations": operations,
     "kit-readings": lambda: _members("reading", Readings, _public_names(Readings)),
     "kit-party": lambda: _members("call", SimulatedParty, _public_names(SimulatedParty)),
-    "kit-warnings": warnings,
     "node-members": node,
     "replica-members": lambda: _members(
         "member", ConsensusProtocol, _public_names(ConsensusProtocol)

@@ -80,7 +80,6 @@ def test_every_readme_command_ends_as_the_page_says(tmp_path: Path) -> None:
             assert verdict in output, f"{command}\n{output}"
 
 
-@pytest.mark.filterwarnings("ignore:the check .* has no verdict")
 def test_the_readmes_tests_pass_and_fail_once_their_subjects_are_broken(pytester) -> None:
     [example] = (it.text for it in blocks(README) if it.language == "python")
     broken = example.replace('hold("commit", view=0)', 'hold("commit")')  # nothing becomes final

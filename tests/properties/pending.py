@@ -1,15 +1,14 @@
-"""Draws programs for the kit, and tests what the silence of their ``check()`` promises."""
+"""Draws programs for the kit, and tests what their ``check()`` promises."""
 
 from __future__ import annotations
 
-import re
 import warnings
 from contextlib import suppress
 from typing import Any, ClassVar, NamedTuple
 
 from chainsim.checks.base import Finding
 from chainsim.checks.liveness.diagnosis import Failure
-from chainsim.testing import CheckFailed, Cluster, Inconclusive, NotReached, cluster
+from chainsim.testing import CheckFailed, Cluster, NotReached, cluster
 from consensus.effects import Broadcast, Send
 from consensus.events import Receive
 from consensus.pbft.replica import Replica as Pbft
@@ -25,9 +24,10 @@ TYPES = {
 CATCHING_UP = ("certified-batch", "state", "status")
 DURATIONS = ("1ms", "15ms", "300ms", "2s", "7s")
 ENDLESS_BLOCKS = {"consensus.qbft.empty_block_interval": "2s"}
+CLIENT_CRASH = "crash node=dealer-a"
 JUST_RETURNED_US = 1_000_000
 LATER = "120s"
-"""The time for which a run continues after a silent ``check()``."""
+"""The time for which a run continues after a passed ``check()``."""
 
 Call = tuple[str, tuple[Any, ...]]
 """The name of a method of ``Cluster``, with its arguments."""
@@ -108,7 +108,7 @@ def _fault(rng: Stream, protocol: str) -> Call:
         f"mangle type={type_} to={node} drop=true",
         f"mangle type={type_} to={node} delay=300ms",
     ]
-    rare = [f"crash node={node} for=100ms every=3s", "crash node=dealer-a"]
+    rare = [f"crash node={node} for=100ms every=3s", CLIENT_CRASH]
     calls: list[Call] = [("fault", (line,)) for line in (*lines, rng.pick(rare))]
     calls += [("heal", ()), ("heal", ()), ("restart", (node,))]
     if protocol != "raft":  # Raft leaves no view on request.
@@ -124,35 +124,21 @@ def played(program: Program) -> tuple[Cluster, bool]:
     is_settled = False
     for name, arguments in program.calls:
         is_settled = False
+        fields = {"optional": True} if name in ("fault", "restart", "change_view") else {}
         with suppress(NotReached):
-            getattr(kit, name)(*arguments)
+            getattr(kit, name)(*arguments, **fields)
             is_settled = program.calls[-2:] == (("heal", ()), ("settle", ()))
     return kit, is_settled
 
 
-def verdict(kit: Cluster) -> tuple[str, str]:
-    """Whether ``check()`` "fails", is "unfinished", "advises" or is "silent", with its words."""
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
+def failure(kit: Cluster) -> str:
+    """The message with which ``check()`` fails; empty if it passes."""
+    with warnings.catch_warnings(action="ignore"):  # the advice on a variant's harmless habits
         try:
             kit.check()
-        except CheckFailed as failure:
-            return "fails", str(failure)
-    texts = [str(each.message) for each in caught if each.category is Inconclusive]
-    for text in texts:
-        if "not finished" in text:
-            return "unfinished", text
-    return ("advises", texts[0]) if texts else ("silent", "")
-
-
-def follow(kit: Cluster, advice: str, *, heals: bool = True) -> None:
-    """Do what the warning of an unfinished run says."""
-    match = re.search(r'Call (settle|run_for)\((?:within=)?(?:"(\w+)")?\)', advice)
-    assert match, advice
-    if heals:
-        kit.heal()
-    name, duration = match.groups()
-    getattr(kit, name)(*filter(None, [duration]))
+        except CheckFailed as error:
+            return str(error)
+    return ""
 
 
 def _is_stated_limit(finding: Finding, checked_us: int) -> bool:
@@ -165,22 +151,18 @@ def _is_stated_limit(finding: Finding, checked_us: int) -> bool:
 def examine(program: Program) -> str:
     """Assert the promises of the program's ``check()``, and return its verdict."""
     kit, is_settled = played(program)
-    first, words = verdict(kit)
-    if not program.flaw:
-        assert first in ("silent", "fails") or not is_settled, words
-    if first == "silent":
-        saved = cluster(scenario=kit.scenario).run()
-        findings = [finding for check in saved.checks for finding in check.findings]
-        if findings and all(_is_stated_limit(finding, kit.now_us) for finding in findings):
-            return "too recent"
-        assert [check.detail for check in saved.checks if not check.ok] == []
-        kit.run_for(LATER)
-        later, words = verdict(kit)
-        assert later != "fails", words
-    elif first == "unfinished":
-        with suppress(*([NotReached] if program.flaw else [])):  # that is a verdict on the flaw
-            follow(kit, words)
-            second, more = verdict(kit)
-            # What a flawed variant does during the wait may be pending in turn.
-            assert more != words if program.flaw else second == "silent", (words, more)
-    return first
+    words = failure(kit)
+    if words:
+        assert program.flaw or not is_settled, words
+        return "fails"
+    assert not kit.result().transactions.open or ("fault", (CLIENT_CRASH,)) in program.calls
+    if kit.views and len(kit.views) < kit.quorum:
+        return "passes"  # no request is open, but a whole run is also judged by its last quorum
+    saved = cluster(scenario=kit.scenario).run()
+    findings = [finding for check in saved.checks for finding in check.findings]
+    if findings and all(_is_stated_limit(finding, kit.now_us) for finding in findings):
+        return "too recent"
+    assert [check.detail for check in saved.checks if not check.ok] == []
+    kit.run_for(LATER)
+    assert failure(kit) == ""
+    return "passes"

@@ -11,12 +11,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from chainsim.testing import Cluster, Injected, NotReached, cluster
+from chainsim.testing import Cluster, Injected, NotReached, WrongUse, cluster
 from scenarios.faults.network import Mangle
 from tests.cases import sized
 
-# Drawn scripts have faults that touch nothing, and heal faults that can't be healed.
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")]
+pytestmark = pytest.mark.slow
 
 Call = tuple[str, tuple[Any, ...], dict[str, Any]]
 """The name of a method of ``Player`` or else of ``Cluster``, with its arguments."""
@@ -24,6 +23,8 @@ Call = tuple[str, tuple[Any, ...], dict[str, Any]]
 NODES = st.sampled_from(("r0", "r1", "r2", "r3"))
 TARGETS = NODES | st.just("primary")
 DURATIONS = st.sampled_from(("1ms", "15ms", "40ms", "300ms", "1500ms"))
+FAULTS = {"drop", "delay", "hold", "mangle", "crash", "restart", "isolate", "partition", "fault"}
+FAULTS |= {"byzantine", "change_view"}
 TYPES = {
     "pbft": ("pre-prepare", "prepare", "commit", "view-change", "new-view"),
     # QBFT also takes PBFT's names, which the kit and the loader must translate alike.
@@ -43,6 +44,8 @@ class Player:
     def play(self, call: Call) -> Any:
         name, arguments, fields = call
         method = getattr(self, name, None) or getattr(self._kit, name)
+        if name in FAULTS:
+            fields = fields | {"optional": True}  # many drawn faults touch nothing
         result = None
         with suppress(NotReached):  # the faults may have stopped the network
             result = method(*arguments, **fields)
@@ -58,10 +61,12 @@ class Player:
 
     def heal_one(self, position: int) -> None:
         if self._faults:
-            self._faults.pop(position % len(self._faults)).heal()
+            with suppress(WrongUse):  # not every fault can be healed
+                self._faults.pop(position % len(self._faults)).heal()
 
     def schedule(self, type_: str) -> None:
-        self._kit.schedule(Mangle(type=type_, drop=True, at=self._kit.now_us + 5000, for_=90_000))
+        rule = Mangle(type=type_, drop=True, at=self._kit.now_us + 5000, for_=90_000)
+        self._kit.schedule(rule, optional=True)
 
     def by_function(self, period: int, rule: Call) -> Any:
         """Apply a rule to every ``period``-th message, through a function that has state."""

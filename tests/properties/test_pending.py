@@ -1,12 +1,11 @@
-"""A silent ``check()`` leaves nothing pending, and the advice of one that warns can be followed."""
+"""A ``check()`` that passes leaves nothing outstanding, and a healed correct network passes."""
 
 import pytest
 
 from tests.cases import sized
 from tests.properties.pending import drawn, examine
 
-# Drawn programs have faults that touch nothing, and heal faults that can't be healed.
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")]
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:`drop` can't lose")]
 
 
 @pytest.mark.parametrize("seed", range(sized(20, 300)))

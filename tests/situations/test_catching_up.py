@@ -17,7 +17,6 @@ def test_a_laggard_catches_up_on_an_idle_network(cluster):
     agree(c, "abcde")
 
 
-@pytest.mark.filterwarnings("ignore:.*r5 must still catch up")  # r5 stays cut off on purpose.
 def test_a_laggard_does_not_stop_at_the_height_of_another_laggard(cluster):
     """indy-plenum: test_catchup_from_unequal_nodes_without_reasking."""
     c = cluster(7)

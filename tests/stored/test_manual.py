@@ -17,6 +17,8 @@ INTENDED_BREAKS = {
     "as_release": r".*: as_release\b",
     "MissedExpectation": r"chainsim\.testing(: |\.)MissedExpectation\b",
     "NoVerdict": r"chainsim\.testing(: |\.)NoVerdict\b",
+    "Inconclusive": r"chainsim\.testing(: |\.)Inconclusive\b",
+    "Untested": r"chainsim\.testing(: |\.)Untested\b",
     "expect.advisory": r"scenario\.expect(: |\.)advisory\b",
     "set_aside": r"scenario\.expect: set_aside\b",
     "missed_keys": r".*\bmissed_keys\b",

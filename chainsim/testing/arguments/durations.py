@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.false_passes.untested import warn_untested
 from scenarios.values.units import UnitError, parse_duration, show_duration
 
 Duration = str | int
@@ -13,7 +12,7 @@ Duration = str | int
 
 
 _SHORTEST_LIKELY_US: Final = 1000
-"""A smaller integer was probably meant as seconds, and gets a warning. The values 0 and 1 get none,
+"""A smaller integer was probably meant as seconds, and is refused. The values 0 and 1 are accepted,
 because they are the usual ways to advance by the smallest possible step."""
 
 
@@ -21,9 +20,9 @@ def duration_us(duration: Duration) -> int:
     """Convert a duration to microseconds. Raises ``WrongUse``."""
     if isinstance(duration, int):
         if duration < 0:
-            warn_untested(f"the duration {duration} is negative, so no time passes")
-        elif 1 < duration < _SHORTEST_LIKELY_US:
-            warn_untested(f'{duration} means microseconds: write "{duration}s" or "{duration}us"')
+            raise WrongUse(f"the duration {duration} is negative: time only moves forward")
+        if 1 < duration < _SHORTEST_LIKELY_US:
+            raise WrongUse(f'{duration} means microseconds: write "{duration}s" or "{duration}us"')
         return duration
     try:
         return parse_duration(str(duration))

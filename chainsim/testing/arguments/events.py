@@ -2,8 +2,8 @@
 
 A simulation emits a *trace* of records. ``occurrence_of`` translates a record to a named event, and
 ``Watch`` counts the events that match a wait. A *milestone* is an event that the consensus protocol
-itself reports, such as "prepared". The ``warn_*`` functions point out waits that prove less than
-they seem to.
+itself reports, such as "prepared". The ``refuse_*`` functions raise ``WrongUse`` for waits that
+prove less than they seem to.
 """
 
 from __future__ import annotations
@@ -15,8 +15,7 @@ import msgspec
 
 from chainsim.checks.results import outcome_of
 from chainsim.support.text.prose import first_few, join_with_and
-from chainsim.support.user_warnings import Inconclusive, warn_at_user_line
-from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.testing.errors import WrongUse
 from chainsim.trace import records
 from chainsim.trace.records import DIVERGED, STILL_DIVERGED, VIEW_CHANGE_REQUESTED, Record
 from consensus.declaration import LEADER_ELECTED, Declaration
@@ -81,8 +80,8 @@ class Occurrence(NamedTuple):
     height: Sequence | None = None
 
 
-def warn_of_ignored_filters(event: object, filters: Filters, count: int) -> None:
-    """Warn of each filter that doesn't apply to ``event``, which is a name or a predicate."""
+def refuse_ignored_filters(event: object, filters: Filters, count: int) -> None:
+    """Refuse a filter that doesn't apply to ``event``, which is a name or a predicate."""
     given = [name for name, value in filters._asdict().items() if value is not None]
     if count != 1:
         given.append("count")
@@ -93,22 +92,33 @@ def warn_of_ignored_filters(event: object, filters: Filters, count: int) -> None
         applicable = ("node", "count", *EVENTS.get(str(event), _SLOT))
     for name in given:
         if name not in applicable:
-            warn_untested(f"`{name}` is ignored for {subject}: leave it out")
+            raise WrongUse(f"`{name}` is ignored for {subject}: leave it out")
     if count < 1 and not callable(event):
-        warn_untested(f"count={count} doesn't wait for {subject}: count from 1")
+        raise WrongUse(f"count={count} doesn't wait for {subject}: count from 1")
 
 
-def warn_if_never_reported(event: str, protocol: Declaration, trace: Iterable[Record]) -> None:
-    """Warn if a wait may have timed out only because the protocol never reports ``event``."""
+def refuse_if_never_reported(event: str, protocol: Declaration, trace: Iterable[Record]) -> None:
+    """Refuse a wait that may have timed out only because the protocol never reports ``event``."""
     if _is_declared(event, protocol):
         return
     if any(seen.event == event for seen in filter(None, map(occurrence_of, trace))):
         return
-    text = (
+    raise WrongUse(
         f'this protocol neither declares "{event}" nor has reported it, so the time-out proves '
         "nothing: wait for a condition instead, such as a change of c.leader or c.views"
     )
-    warn_at_user_line(Inconclusive(text))
+
+
+def refuse_if_no_such_request(event: str, filters: Filters, trace: Iterable[Record]) -> None:
+    """Refuse a wait that timed out because its ``sequence`` was probably meant as a block's."""
+    number = filters.sequence
+    if event != "final" or number is None or filters.height is not None:
+        return
+    if not any(isinstance(sent, records.Submitted) and sent.number == number for sent in trace):
+        raise WrongUse(
+            f'for "final", sequence={number} is the number that a client gave its request, and no '
+            f"request has it. To wait for a block, write height={number}"
+        )
 
 
 def _is_declared(event: str, protocol: Declaration) -> bool:
@@ -124,16 +134,14 @@ def _is_declared(event: str, protocol: Declaration) -> bool:
     return protocol.speaks_pbft_or_qbft
 
 
-def warn_if_count_met_by_few(watch: Watch, validators: Collection[NodeId]) -> None:
-    """Warn of a likely mistake: with four validators, ``count=4`` suggests a wait for each of them,
+def refuse_if_count_met_by_few(watch: Watch, validators: Collection[NodeId]) -> None:
+    """Refuse a likely mistake: with four validators, ``count=4`` suggests a wait for each of them,
     but it was satisfied because one validator had the event twice and another not at all."""
     nodes = set(watch.met_by)
     if len(watch.met_by) == len(validators) and nodes < set(validators) and not watch.filters.node:
         missing = join_with_and(first_few(node for node in validators if node not in nodes))
         text = f'count={len(validators)} counts events, and no "{watch.event}" came from {missing}'
-        warn_at_user_line(
-            Inconclusive(f"{text}: to wait for every validator, use a condition, or node=")
-        )
+        raise WrongUse(f"{text}: add height= or node=, or wait for a condition")
 
 
 def occurrence_of(record: Record) -> Occurrence | None:

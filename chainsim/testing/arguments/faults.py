@@ -15,7 +15,6 @@ import msgspec
 
 from chainsim.api.values import importable_name
 from chainsim.testing.errors import WrongUse, as_wrong_use
-from chainsim.testing.false_passes.untested import warn_untested
 from scenarios.errors import ScenarioErrors
 from scenarios.faults import FAULTS, Fault
 from scenarios.faults.base import STAGE_ENDED
@@ -92,16 +91,16 @@ def read_fault(base: Scenario, kind: str, fields: Mapping[str, Any], now_us: int
     return fault
 
 
-def warn_of_ignored_fields(fault: Fault, fields: Mapping[str, Any]) -> None:
-    """Warn of each of ``fields`` that has no effect on ``fault``, which was built from them."""
+def refuse_ignored_fields(fault: Fault, fields: Mapping[str, Any]) -> None:
+    """Raise ``WrongUse`` if one of ``fields`` has no effect on ``fault``, built from them."""
     for name, value in fields.items():
         # ``Cluster.mangle`` passes () for ``type`` and ``picks`` by default; that is no mistake.
         if value == [] or (value == () and name not in ("type", "picks")):
-            warn_untested(f"an empty `{name}` counts as left out, not as none: skip this call")
+            raise WrongUse(f"an empty `{name}` counts as left out, not as none: skip this call")
     if isinstance(fault, ByzantineFault):
         for name in fault.given_options():
             if name not in fault.traits.OPTIONS:
-                warn_untested(f"`{name}` is ignored by {fault.behaviour}: leave it out")
+                raise WrongUse(f"`{name}` is ignored by {fault.behaviour}: leave it out")
 
 
 def flatten_arguments(arguments: Iterable[Any]) -> tuple[Any, ...]:

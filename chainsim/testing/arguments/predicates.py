@@ -1,7 +1,7 @@
 """Evaluates a test's predicates while its simulated cluster runs.
 
 A predicate is a function of the test, such as the lambda in ``c.run_until(lambda c: c.leader ==
-"r1")``, or a filter for messages. This module also warns of one that is true by mistake, for
+"r1")``, or a filter for messages. This module also refuses one that is true by mistake, for
 example because it returns a generator.
 """
 
@@ -13,7 +13,6 @@ from typing import Any
 
 from chainsim.support.stopping import is_from_signal_handler
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.false_passes.untested import warn_untested
 
 
 class Predicates:
@@ -27,7 +26,6 @@ class Predicates:
     def __init__(self) -> None:
         self._error: BaseException | None = None
         self._is_evaluating = False
-        self._warned: list[object] = []
 
     @property
     def has_error(self) -> bool:
@@ -35,21 +33,12 @@ class Predicates:
         return self._error is not None
 
     def answer(self, predicate: Callable[[Any], object], cluster: object) -> object:
-        """Return ``predicate(cluster)``, and warn if the result is true by mistake."""
+        """Return ``predicate(cluster)``, or raise ``WrongUse`` if it is true by mistake."""
         answer = predicate(cluster)
         if isinstance(answer, Coroutine):
             answer.close()  # avoids Python's own warning that it was never awaited
-        self.warn_if_always_true(predicate, answer)
+        refuse_if_always_true(predicate, answer)
         return answer
-
-    def warn_if_always_true(self, function: object, answer: object) -> None:
-        """Warn once for a predicate or filter whose answer is true only because of its type."""
-        if isinstance(answer, bool) or function in self._warned:
-            return
-        if remedy := _remedy_if_always_true(function, answer):
-            self._warned.append(function)
-            kind = type(answer).__name__
-            warn_untested(f"{name_of(function)} returns a {kind}, which counts as true: {remedy}")
 
     def ends_run(self, predicate: Callable[[], object]) -> bool:
         """Whether the run must stop, because ``predicate`` is true or raises. While an exception is
@@ -82,6 +71,13 @@ class Predicates:
         """Raise ``WrongUse`` if a predicate is running. Methods that change a cluster call this."""
         if self._is_evaluating:
             raise WrongUse("a predicate may only read the cluster: move this call into the test")
+
+
+def refuse_if_always_true(function: object, answer: object) -> None:
+    """Raise ``WrongUse`` if a predicate's or filter's answer is true only because of its type."""
+    if not isinstance(answer, bool) and (remedy := _remedy_if_always_true(function, answer)):
+        kind = type(answer).__name__
+        raise WrongUse(f"{name_of(function)} returns a {kind}, which counts as true: {remedy}")
 
 
 def _remedy_if_always_true(function: object, answer: object) -> str:

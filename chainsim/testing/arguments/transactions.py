@@ -16,7 +16,6 @@ import msgspec
 from chainsim.results.history.request_log import Ticket
 from chainsim.support.text.hints import GivesHints
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.transactions import Money, Transaction, Transfer
 from scenarios.errors import did_you_mean
@@ -58,7 +57,7 @@ class Labels:
             order = self._next_transfer(client) if isinstance(item, str) else item
             self.check(order.client)
             if client not in ("", order.client):
-                warn_untested(f'client="{client}" is ignored for an Order, which names its own')
+                raise WrongUse(f'client="{client}" is ignored for an Order, which names its own')
             label = item if isinstance(item, str) else item.transaction.type
             labelled.append((label, order))
         return labelled

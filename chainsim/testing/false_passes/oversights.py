@@ -1,25 +1,64 @@
-"""Warns when a test that uses chainsim's test kit passes for the wrong reason.
+"""Finds out whether a test that uses chainsim's test kit would pass for the wrong reason.
 
-There are two such *oversights*. A fault that the test injected may have done nothing, so that the
-test proves less than it seems to. Or the cluster violated safety, but the test never looked.
+There are two main *oversights*. A fault that the test injected may be *idle*: it did nothing, so
+the test proves less than it seems to. Or the cluster violated safety, but the test never looked.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from typing import Final
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from msgspec.structs import asdict
 
 from chainsim.checks.base import CheckResult
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import SAFETY_KINDS
+from chainsim.results.values.nodes import FaultLine
 from chainsim.runs.build import Simulation
+from chainsim.runs.live_business.recording import Recording
+from chainsim.simulation.faults.idle import COVERED
 from chainsim.support.text.quantities import seconds
 from chainsim.support.user_warnings import Caller, caller
 from chainsim.testing.fault_names import kit_name
+from nodes.ledger.values.codes import OK
+from scenarios.faults import Fault
+from scenarios.faults.network import Link, Mangle
+from scenarios.support.rng import PPM
 
-Oversight = tuple[Caller, str]
-"""The place in the test's source code to which a warning points, and the warning's text."""
+_OPTIONAL: Final = "If it need not act, pass optional=True"
+_VERDICTS: Final = frozenset(("ok", "checks", "fork", "exit_code"))
+"""The attributes of a result from which a test learns of a violation."""
+
+
+class Oversight(NamedTuple):
+    """A reason to fail a test, with the line of the test that it concerns."""
+
+    place: Caller
+    text: str
+
+    def __str__(self) -> str:
+        return f"{self.place.file}:{self.place.line}: {self.text}"
+
+
+class Review(NamedTuple):
+    """The oversights of one cluster."""
+
+    flaws: Sequence[Oversight] = ()
+    """All oversights other than idle faults."""
+    idle: Sequence[Oversight] = ()
+    acted: Sequence[Caller] = ()
+    """Where the test injected the faults that had an effect."""
+
+
+class VerbFault(NamedTuple):
+    """A fault that is carried out by transactions, such as ``remove-validator``."""
+
+    kind: str
+    place: Caller
+    epoch: int
+    """The newest epoch when the test injected the fault."""
 
 
 class Oversights:
@@ -27,57 +66,74 @@ class Oversights:
 
     def __init__(self) -> None:
         self.created: Final = caller()
-        self.injected: Final[dict[int, Caller]] = {}
+        self.required: Final[dict[int, Caller]] = {}
         """Fault index -> where the test injected it, for the faults that must have an effect."""
+        self.required_verbs: Final[dict[int, VerbFault]] = {}
+        """Verb index -> the fault that the verb carries out, if that must have an effect."""
         self.cancelled: Final[dict[int, Caller]] = {}
         """Fault index -> where it was injected, if a cancellation ended its ``with`` block."""
         self.result: RunResult | None = None
         """The result that the test last asked for; None once the run has continued."""
         self.has_seen_failure = False
 
+    def require_effect(self, index: int, fault: Fault) -> None:
+        """Note that the fault which the test is injecting must act, unless chance decides that."""
+        if not _is_left_to_chance(fault):
+            self.required[index] = caller()
+
     def note_seen(self, checks: Iterable[CheckResult]) -> None:
         """Note that the test has been shown the verdicts of ``checks``."""
         if _violated(checks):
             self.has_seen_failure = True
 
-    def idle_faults(self, simulation: Simulation) -> Iterator[Oversight]:
-        """Yield a warning for each injected fault that had no effect. That includes a fault that
-        delays messages, if none of them arrived before the test ended."""
-        if self.result is not None:
-            lines = self.result.faults
-        else:
-            simulation.world.emit_fault_outcomes()
-            lines = simulation.measurement.history.fault_periods()
-            # A Byzantine node may act only by refusing to sign, which just the final result shows.
-            if any(line.kind == "byzantine" for line in lines if line.no_effect):
-                lines = simulation.finish("duration").faults
-        for index, place in self.injected.items():
-            periods = [line for line in lines if line.index == index]
-            kind = kit_name(simulation.scenario.faults[index])
-            late_us = simulation.world.faults.first_late_arrival_us(index)
-            # ``no_effect`` alone is too lenient: it is empty for a partition that would have
-            # stopped the service, even if no message was sent. So also require ``touched``.
-            if not any(
-                period.refusers or (period.touched and not period.no_effect) for period in periods
-            ):
-                reason = periods[-1].no_effect if periods else "it never began"
-                text = (
-                    f"the fault {kind} did nothing: {reason or 'it touched no message'}. Inject it "
-                    "before the events that it should hit, and run until they happen"
-                )
-                yield place, text
-            # Require only the first delayed message to have arrived. Under a delay that lasts to
-            # the end, some are always still in flight.
-            elif late_us is not None and late_us > simulation.world.now_us:
-                text = (
-                    f"no message that the fault {kind} delayed or replayed has arrived: the first "
-                    f"is due {seconds(late_us - simulation.world.now_us)} after the test's end. "
-                    "settle() doesn't wait for them, so add run_for(...), or use drop or hold"
-                )
-                yield place, text
+    def watched(self, result: RunResult) -> RunResult:
+        """Return ``result``, in a form that notes when the test reads a violation from it."""
+        if not _violated(result.checks):
+            return result
+        copy = _WatchedResult(**asdict(result))
+        copy.__dict__["oversights"] = self
+        return copy
 
-    def unseen_violations(self, simulation: Simulation) -> Iterator[Oversight]:
-        """Yield a warning if safety is violated, unless the test or its scenario expects that."""
+    def review(self, simulation: Simulation, recording: Recording) -> Review:
+        """Return the oversights that the test would have if it ended now."""
+        idle, acted = [], []
+        for place, complaint in self._fault_complaints(simulation, recording):
+            if complaint:
+                idle.append(Oversight(place, f"{complaint}. {_OPTIONAL}"))
+            else:
+                acted.append(place)
+        return Review(list(self._unseen_violations(simulation)), idle, acted)
+
+    def _fault_complaints(
+        self, simulation: Simulation, recording: Recording
+    ) -> Iterator[tuple[Caller, str]]:
+        """Yield the place of each required fault, with the reason why it is idle, or with ""."""
+        for index, fault in self.required_verbs.items():
+            outcome = recording.sent[index].original.outcome
+            if outcome is not None and outcome.receipt is not None and outcome.receipt.code != OK:
+                reason = f"the ledger refused it with {outcome.code}"
+            elif (outcome is not None and outcome.ok) or newest_epoch(simulation) > fault.epoch:
+                reason = ""  # a new member counts even if it has not caught up
+            else:
+                reason = "it has not come into force"
+            yield fault.place, reason and f"the fault {fault.kind} did nothing: {reason}"
+        if self.required:
+            lines = self._fault_lines(simulation)
+            for index, place in self.required.items():
+                yield place, _complaint(simulation, index, lines)
+
+    def _fault_lines(self, simulation: Simulation) -> Sequence[FaultLine]:
+        if self.result is not None:
+            return self.result.faults
+        simulation.world.emit_fault_outcomes()
+        lines = simulation.measurement.history.fault_periods()
+        # A Byzantine node may act only by refusing to sign, which just the final result shows.
+        if any(line.kind == "byzantine" for line in lines if line.no_effect):
+            return simulation.finish("duration").faults
+        return lines
+
+    def _unseen_violations(self, simulation: Simulation) -> Iterator[Oversight]:
+        """Yield a violation of safety, unless the test or its scenario expects one."""
         if self.has_seen_failure:
             return
         checks = simulation.verdicts() if self.result is None else self.result.checks
@@ -87,10 +143,60 @@ class Oversights:
         if broken:
             text = (
                 f"no check() saw that this cluster violates safety ({broken[0].name}: "
-                f"{broken[0].detail}). End the test with check(). If the violation is intended, "
-                "expect CheckFailed, or read result()"
+                f"{broken[0].detail}). If that is intended, expect CheckFailed from check(), or "
+                "read result().ok"
             )
-            yield self.created, text
+            yield Oversight(self.created, text)
+
+
+class _WatchedResult(RunResult, frozen=True, dict=True):
+    """The result of a run that violates safety. A test that reads only its figures hasn't seen
+    that."""
+
+    def __getattribute__(self, name: str) -> Any:
+        if name in _VERDICTS and (oversights := self.__dict__.get("oversights")):
+            oversights.has_seen_failure = True
+        return super().__getattribute__(name)
+
+
+def newest_epoch(simulation: Simulation) -> int:
+    """The number of the newest validator set that has come into force."""
+    known = simulation.world.committee()  # the validators know of it before the trace does
+    return max(*simulation.measurement.history.entered, known.epoch if known else 0)
+
+
+def _complaint(simulation: Simulation, index: int, lines: Sequence[FaultLine]) -> str:
+    """Say why a fault is idle; empty if it isn't. A fault that delays messages is idle until one of
+    them has arrived."""
+    periods = [line for line in lines if line.index == index]
+    if any(period.no_effect == COVERED for period in periods):
+        return ""  # another fault did its work
+    kind = kit_name(simulation.scenario.faults[index])
+    # ``no_effect`` alone is too lenient: it is empty for a partition that would have stopped the
+    # service, even if no message was sent. So also require ``touched``.
+    if not any(period.refusers or (period.touched and not period.no_effect) for period in periods):
+        reason = periods[-1].no_effect if periods else "it never began"
+        return (
+            f"the fault {kind} did nothing: {reason or 'it touched no message'}. Inject it before "
+            "the events that it should hit, and run until they happen"
+        )
+    # Under a delay that lasts to the end, some messages are always in flight, so one is enough.
+    late_us = simulation.world.faults.first_late_arrival_us(index)
+    if late_us is not None and late_us > simulation.world.now_us:
+        return (
+            f"no message that the fault {kind} delayed or replayed has arrived: the first is due "
+            f"{seconds(late_us - simulation.world.now_us)} after the test's end. settle() doesn't "
+            "wait for them, so add run_for(...), or use drop or hold"
+        )
+    return ""
+
+
+def _is_left_to_chance(fault: Fault) -> bool:
+    """Whether a fault has a probability, so that under some seeds it touches nothing."""
+    if isinstance(fault, Link):
+        chances = fault.loss, fault.duplicate, fault.reorder, fault.corrupt
+        return any(0 < (ppm or 0) < PPM for ppm in chances)
+    return isinstance(fault, Mangle) and 0 < fault.probability < PPM
 
 
 def _violated(checks: Iterable[CheckResult]) -> list[CheckResult]:

@@ -17,11 +17,11 @@ from scenarios.errors import typo_hint
 HOOKS: Final = ("before_signing", "before_replying", "counts_vote", "accepts_certificate")
 
 
-def unused_hook_warnings(variant: type) -> Iterator[str]:
-    """Yield a warning for each hook that is misspelt, or that a shipped replica's method hides."""
+def unused_hooks(variant: type) -> Iterator[str]:
+    """Describe each hook that is misspelt, or that a shipped replica's method hides."""
     inherited = [hook for hook in HOOKS if hasattr(variant, hook) and hook not in vars(variant)]
     for name in vars(variant):
-        if hint := typo_hint(name, inherited):
+        if (hint := typo_hint(name, inherited)) and not _may_be_called(name, variant):
             yield f"{variant.__name__}.{name} overrides no hook{hint}"
 
     # Now the mixins. Compare their methods only with the hooks that the user has not overridden:

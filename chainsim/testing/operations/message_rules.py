@@ -18,6 +18,7 @@ from typing import Any
 from chainsim.simulation.draws import Identity
 from chainsim.simulation.mangling import Chooser
 from chainsim.testing.arguments.durations import Duration, duration_text
+from chainsim.testing.arguments.predicates import refuse_if_always_true
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.operations.fault_operations import FaultOperations, Injected
 from chainsim.testing.stepping.messages import MessageRow, message_row
@@ -54,7 +55,7 @@ class MessageRules(FaultOperations):
         and assume that it may choose any message that passes the other filters. So make those as
         narrow as you can.
 
-        Ordered links, as under Raft, resend a dropped message.
+        Ordered links, as under Raft, resend a dropped message, so ``nth`` is refused there.
         """
         return self._short_form("drop", types, drop=True, **fields)
 
@@ -112,7 +113,7 @@ class MessageRules(FaultOperations):
                 raise WrongUse(
                     "a generator or coroutine is always true: let the filter return a bool"
                 )
-            self._predicates.warn_if_always_true(function, answer)
+            refuse_if_always_true(function, answer)
             if answer:
                 picks.setdefault(index, set()).add(number)
 

@@ -15,11 +15,9 @@ from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import SimHost
 from chainsim.support.text.hints import GivesHints
-from chainsim.support.user_warnings import Inconclusive, warn_at_user_line
 from chainsim.testing.arguments.transactions import Labels, Order
 from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.false_passes.counts import counts
-from chainsim.testing.false_passes.untested import warn_untested
 from chainsim.testing.stepping.messages import MessageRow
 from chainsim.testing.stepping.stepper import Stepper
 from chainsim.testing.stepping.transcript import transcript
@@ -70,8 +68,6 @@ class Readings(GivesHints):
 
     _stepper: Stepper
     _labels: Labels
-    _lost_pools: set[tuple[str, int]]
-    """The (validator, boot count) pairs for which ``waiting`` has warned that it is down."""
     _shown: Standing | None = None
     """If set, views, heights, leader, quorum and members are read from this snapshot. It is set
     while a test's wait condition is evaluated, so that it can't get ahead of the trace."""
@@ -205,25 +201,18 @@ class Readings(GivesHints):
 
     def waiting(self, node: str) -> tuple[str, ...]:
         """The labels of the requests in a validator's pool, by client and number, until they
-        are executed. A request that it has seen only in a proposal is not in its pool."""
+        are executed. A request that it has seen only in a proposal is not in its pool. Raises
+        ``WrongUse`` while the validator is down."""
         validator = self._validator(node)
         if validator is None:
-            self._warn_of_lost_pool(self._host(node))
-            return ()
+            if self._stepper.now_us < 0:  # no node has started yet
+                return ()
+            raise WrongUse(f"{node} is down and has no pool; c.heights lists those that run")
         requests = validator.mempool.requests()
         return tuple(
             self._labels.name(request.operation, request.sender, request.number)
             for request in requests
         )
-
-    def _warn_of_lost_pool(self, host: SimHost) -> None:
-        # A test's wait condition is evaluated after every event, so warn only once per crash.
-        stop = host.id, host.incarnation
-        if stop in self._lost_pools or self._stepper.now_us < 0:  # then no node has started yet
-            return
-        self._lost_pools.add(stop)
-        text = f"{host.id} is down, so waiting() is empty even if nothing was executed"
-        warn_at_user_line(Inconclusive(f"{text}: ask only the validators in c.heights, which run"))
 
     def disk(self, node: str) -> Found:
         """The records that a node would find if it booted after a power cut now: its vote ``log``
@@ -299,7 +288,7 @@ class Readings(GivesHints):
                 return code
         labels = [label for label, _ in self._labels.sent.values()]
         if what not in labels and str(what).rpartition("#")[0] not in self.clients:
-            warn_untested(f'nothing was submitted as "{what}"{did_you_mean(str(what), labels)}')
+            raise WrongUse(f'nothing was submitted as "{what}"{did_you_mean(str(what), labels)}')
         return ""
 
     @property
@@ -331,7 +320,7 @@ class Readings(GivesHints):
     def _chain_host(self, node: str) -> SimHost:
         host = self._host(node)
         if host.kind == "client":
-            warn_untested(f"{node} is a client, and has no chain: name one of c.nodes")
+            raise WrongUse(f"{node} is a client, and has no chain: name one of c.nodes")
         return host
 
     def _validator(self, node: str) -> Validator | None:

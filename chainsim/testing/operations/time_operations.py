@@ -26,16 +26,16 @@ from chainsim.testing.arguments.events import (
     OF_CLIENTS,
     Filters,
     Watch,
-    warn_if_count_met_by_few,
-    warn_if_never_reported,
-    warn_of_ignored_filters,
+    refuse_if_count_met_by_few,
+    refuse_if_never_reported,
+    refuse_if_no_such_request,
+    refuse_ignored_filters,
 )
 from chainsim.testing.arguments.predicates import Predicates, require_function
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.failure_reports import black_box
 from chainsim.testing.false_passes import used_clusters
-from chainsim.testing.false_passes.oversights import Oversight, Oversights
-from chainsim.testing.false_passes.untested import warn_untested
+from chainsim.testing.false_passes.oversights import Oversights, Review
 from chainsim.testing.operations.queries import Readings
 from chainsim.trace.records import MessageMoved, Record
 from scenarios.errors import typo_hint
@@ -69,8 +69,8 @@ class TimeOperations(Readings, ABC):
         """Whether running ``scenario`` gives this run's digest (the hash of its trace)."""
 
     @abstractmethod
-    def _overlooked(self) -> list[Oversight]:
-        """Return the warnings that the cluster would get if the test ended now."""
+    def _review(self) -> Review:
+        """Return the oversights for which the test would fail if it ended now."""
 
     @abstractmethod
     def _breaks_invariant(self, now_us: int) -> bool:
@@ -106,7 +106,7 @@ class TimeOperations(Readings, ABC):
         self._predicates.refuse_operation()
         within_us = duration_us(within)
         filters = Filters(node, view, sequence, height)
-        warn_of_ignored_filters(event, filters, count)
+        refuse_ignored_filters(event, filters, count)
         if isinstance(event, str):
             self._run_to_event(event, filters, count, within_us)
         else:
@@ -122,14 +122,10 @@ class TimeOperations(Readings, ABC):
         watch = Watch(event, filters, count, self._stepper.history.replayed)
         earlier_records = len(self._stepper.history.records)
         if self._run_to_record(watch, self.now_us + within_us):
-            warn_if_count_met_by_few(watch, self.nodes)
+            refuse_if_count_met_by_few(watch, self.nodes)
             return
-        warn_if_never_reported(event, self._simulation.context.protocol, self.records)
-        if event == "final" and filters.sequence is not None and filters.height is None:
-            warn_untested(
-                f'for "final", sequence={filters.sequence} is the number that a client gave its '
-                f"request. To wait for a block, write height={filters.sequence}"
-            )
+        refuse_if_never_reported(event, self._simulation.context.protocol, self.records)
+        refuse_if_no_such_request(event, filters, self.records)
         error = self._not_reached(f"{watch} wasn't reached", within_us)
         earlier = [record for record in self.records[:earlier_records] if watch.matches(record)]
         if earlier:
@@ -242,14 +238,14 @@ class TimeOperations(Readings, ABC):
         self.has_ended = True
         result = self._oversights.result = self._simulation.conclude()
         self._predicates.raise_error()
-        return result
+        return self._oversights.watched(result)
 
     def _begin_operation(self, name: str) -> None:
         """Raise if the operation ``name`` is called from within a test's condition or invariant,
-        and warn if the run is over."""
+        or after the run's end."""
         self._predicates.refuse_operation()
         if self.has_ended:
-            warn_untested(f"{name} does nothing after run(): use run_for or settle until then")
+            raise WrongUse(f"{name} does nothing after run(): use run_for or settle until then")
 
     def _boot(self) -> None:
         """Start the nodes, unless an earlier call has done so. Until then, the time is negative."""

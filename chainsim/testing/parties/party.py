@@ -234,7 +234,7 @@ class PartySession:
 
         ``receipt("invoice-17")`` searches by reference, and ``receipt(3)`` by request number. The
         ``Lookup`` has the height of the ledger that answered, and the result, or None if there is
-        no result (yet). ``guarded`` makes a failed result warn if a test uses it as a boolean.
+        no result (yet).
         """
         from chainsim.processes.deployed import queries
         from chainsim.processes.deployed.reading import Lookup

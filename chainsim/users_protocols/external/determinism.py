@@ -21,7 +21,7 @@ from typing import Final
 from chainsim.support import stopping
 from chainsim.support.guard import timeout_s
 from chainsim.support.system import own_python
-from chainsim.support.user_warnings import Untested, warn_at_user_line
+from chainsim.support.user_warnings import warn_of_scenario
 from chainsim.users_protocols.external.child import ChildFailure, difference
 from chainsim.users_protocols.external.hash_seed import fixed
 from chainsim.users_protocols.external.host import EVENT, ObjectHost
@@ -61,7 +61,7 @@ def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
     """Repeat the events in a new Python process, as a later replay of the run would.
 
     Raises ``ChildFailure`` if the protocol is not deterministic. If the check is impossible, this
-    warns with ``Untested`` and returns the reason; otherwise it returns "".
+    warns and returns the reason; otherwise it returns "".
     """
     if NESTED_VARIABLE in os.environ or not transcript:
         return ""
@@ -69,7 +69,7 @@ def check_in_new_process(host: ObjectHost, transcript: Transcript) -> str:
         _compare_new_processes(host, transcript)
     except _NotRepeated as reason:
         text = f"{host.protocol} was not tested for determinism in a new process, because {reason}"
-        warn_at_user_line(Untested(text))
+        warn_of_scenario(text)
         return str(reason)
     return ""
 

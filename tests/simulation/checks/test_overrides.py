@@ -9,12 +9,12 @@ from typing import ClassVar
 import pytest
 from msgspec.structs import replace
 
-from chainsim import Attack
+from chainsim import Attack, ScenarioWarning
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.explore.generate.model import model_of
 from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
-from chainsim.testing import Inconclusive, cluster
+from chainsim.testing import cluster
 from consensus.common.catch_up import STATUS
 from consensus.effects import Broadcast, Send, SetTimer
 from consensus.events import Boot, Receive, TimerFired
@@ -296,7 +296,7 @@ def test_withheld_call_for_a_leader_is_advice_once_and_a_violation_twice(
     c = cluster(4, protocol=protocol)
     c.change_view()
     pay(c, "a")
-    with pytest.warns(Inconclusive, match=f"r0 signed a {kind.upper()}"):
+    with pytest.warns(ScenarioWarning, match=f"r0 signed a {kind.upper()}"):
         c.check()
     c.change_view()
     pay(c, "b")
@@ -308,7 +308,7 @@ def test_discarded_status_is_advice_until_lagging_validators_ask_in_vain(monkeyp
     monkeypatch.setattr(Overriding, "PLAN", (discards, "status", "r3"))
     c = cluster(7, protocol=protocol)
     pay(c, "a")
-    with pytest.warns(Inconclusive, match="r3 held back or discarded a STATUS"):
+    with pytest.warns(ScenarioWarning, match="r3 held back or discarded a STATUS"):
         c.check()
     for label, node in (("b", "r5"), ("c", "r6")):
         with c.isolate(node):
@@ -340,7 +340,7 @@ def test_harmless_habit_passes_with_a_warning(monkeypatch, protocol, plan):
         c.check("safety")
         assert caught == []
         c.check()
-    assert [(each.category, each.filename) for each in caught] == [(Inconclusive, __file__)]
+    assert [(each.category, each.filename) for each in caught] == [(ScenarioWarning, __file__)]
 
 
 def test_blocks_that_a_validator_misses_because_of_a_fault_are_no_harm(monkeypatch):
@@ -350,7 +350,7 @@ def test_blocks_that_a_validator_misses_because_of_a_fault_are_no_harm(monkeypat
         for label in "abc":
             pay(c, label)
     c.run_for("3s")
-    with pytest.warns(Inconclusive, match="r3 held back or discarded a COMMIT"):
+    with pytest.warns(ScenarioWarning, match="r3 held back or discarded a COMMIT"):
         c.check("liveness")
 
 
@@ -400,7 +400,7 @@ def test_state_proof_that_one_validator_withholds_is_only_advice(monkeypatch, pr
 
     c = lagging_cluster("r1")
     assert c.replica("r3").executed == c.replica("r0").executed
-    with pytest.warns(Inconclusive, match="r1 signed a STATE-PROOF"):
+    with pytest.warns(ScenarioWarning, match="r1 signed a STATE-PROOF"):
         c.check()
     findings = [each for check in lagging_cluster("").result().checks for each in check.findings]
     assert ("r3", Failure.LAGGARD) in {(each.node, each.category) for each in findings}

@@ -10,7 +10,7 @@ import pytest
 import chainsim
 from chainsim.explore.generate.budget import Usage
 from chainsim.results.figures.validators.coalitions import sittings
-from chainsim.testing import Untested, WrongUse, cluster
+from chainsim.testing import WrongUse, cluster
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text
 from scenarios.plan.owners import owners
@@ -274,7 +274,7 @@ def test_later_expulsion_of_the_file_is_signed_by_a_typed_newcomer():
 @pytest.mark.slow
 def test_fault_of_membership_means_its_verb_in_a_running_network():
     net = cluster(n=5)
-    with pytest.warns(Untested, match="can't undo"):
+    with pytest.raises(WrongUse, match="can't undo"):
         net.fault("remove-validator", node="r4", proposer="r1").heal()
     net.settle()
     net.crash("r3", "r4")

@@ -40,10 +40,7 @@ def without_faults(*settings):
 
 # Some faults of the disk have an effect only at a crash.
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 @pytest.mark.parametrize("kind", [kind for kind in FAULTS if kind not in VERB_OF])
-# Alone, these three have no effect, because they need a crash.
-@pytest.mark.filterwarnings("ignore:the fault (lost-fsync|torn-write|bit-rot) did nothing")
 def test_example_of_the_help_gives_the_same_run_everywhere(kind):
     _, line, *size = shlex.split(example(kind))
     settings = [*QUICK, *(["=".join(size)] if size else [])]
@@ -61,7 +58,8 @@ def test_example_of_the_help_gives_the_same_run_everywhere(kind):
         kit.run_for("1s")
     execute(prompt, line, "ministry")
     until(prompt, END_US)
-    kit.fault(**table)
+    # Alone, these three have no effect, because they need a crash.
+    kit.fault(**table, optional=kind in ("lost-fsync", "torn-write", "bit-rot"))
     kit.run_for(END_US - kit.now_us)
 
     assert prompt.simulation.recorder.digest() == kit.digest == digest_of(in_file)
@@ -168,14 +166,13 @@ def test_quorum_of_a_cluster_follows_its_protocol_its_setting_and_its_members():
         "link to=v1 loss=50% at=00:00:30 until=00:01",
     ],
 )
-@pytest.mark.filterwarnings("ignore:the fault .* did nothing")  # the clusters are only read
 def test_python_takes_the_text_of_the_option(line):
     expected = load("sandbox", [f"--fault={line}"]).faults
     assert api.load("sandbox", {"faults": line}).faults == expected
     assert api.load({"extends": "sandbox", "name": "text", "faults": [line]}).faults == expected
     for method in ("fault", "schedule"):
         kit = cluster(scenario="sandbox")
-        getattr(kit, method)(line)
+        getattr(kit, method)(line, optional=True)  # the cluster is only read
         assert kit.scenario.faults == expected
 
 

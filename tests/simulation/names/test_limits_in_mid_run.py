@@ -3,6 +3,7 @@
 import pytest
 
 import chainsim
+from chainsim.results.judging.named_checks import named_complaints
 from chainsim.testing import CheckFailed, cluster
 from chainsim.testing.failure_reports import kept_runs
 from chainsim.testing.trio_tests.network import make_network
@@ -33,17 +34,18 @@ def test_uptime_in_mid_run_is_a_share_of_the_time_so_far():
     assert figures["uptime_ppm"].value == pytest.approx(1_000_000 - down_us / 30, abs=1)
 
 
-@pytest.mark.filterwarnings("ignore::chainsim.testing.Inconclusive")  # it judges in mid-run
 def test_an_open_outage_has_lasted_until_now():
     kit = with_outage()
     kit.run_for("12s")
-    kit.check("longest outage >= 2s")
-    unknown = "got at least 2 s; an outage is still going on, so the figure is not yet known$"
+
+    def complaints(limit):
+        return "".join(named_complaints(kit.result(), kit.scenario, [limit]))
+
+    assert complaints("longest outage >= 2s") == ""
+    unknown = "got at least 2 s; an outage is still going on, so the figure is not yet known"
     for limit in ("longest outage > 3s", "longest outage <= 11s", "time down <= 2s"):
-        with pytest.raises(CheckFailed, match=unknown):
-            kit.check(limit)
-    with pytest.raises(CheckFailed, match=r"got at least 2 s, which is at least 1 s too long$"):
-        kit.check("longest outage <= 1s")
+        assert complaints(limit).endswith(unknown)
+    assert complaints("longest outage <= 1s").endswith("2 s, which is at least 1 s too long")
 
 
 def test_a_limit_from_the_file_is_named_by_its_label():

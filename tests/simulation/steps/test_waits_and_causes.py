@@ -136,8 +136,7 @@ def test_running_table_counts_the_same_delays_as_the_final_one():
 
 
 @pytest.mark.parametrize("fault", ["", '{ kind = "crash", node = "v3", at = "1s" }'])
-@pytest.mark.filterwarnings("ignore::chainsim.testing.Inconclusive")  # it judges in mid-run
-def test_check_passes_at_every_moment_of_a_list_that_is_under_way(fault):
+def test_the_result_is_ok_at_every_moment_of_a_list_that_is_under_way(fault):
     text = f"""
         steps = [{PAY}, {PAY}, {PAY}]
         faults = [{fault}]
@@ -148,7 +147,9 @@ def test_check_passes_at_every_moment_of_a_list_that_is_under_way(fault):
     seen = set()
     for _ in range(20):
         c.run_for("30ms")
-        lines = c.check().expectations
+        result = c.result()
+        assert result.ok
+        lines = result.expectations
         seen.update(line.got for line in lines if line.subject == "verb")
     assert seen == {"not due yet", "under way", "OK"}
     assert all(line.applicable for line in lines)
@@ -187,9 +188,11 @@ def test_check_fails_for_a_step_that_was_due_and_has_no_result():
     c.crash("exchange-a")
     c.crash("exchange-b")
     c.run_for("1500ms")
-    with pytest.raises(CheckFailed, match="issue 60000 oz GOLD") as failure:
+    missed = [line.title for line in c.result().expectations if not line.ok]
+    assert any("issue 60000 oz GOLD" in title for title in missed)
+    assert not any("WHEAT" in title for title in missed)  # it is not due yet
+    with pytest.raises(CheckFailed, match="issue 60000 oz GOLD"):
         c.check()
-    assert "WHEAT" not in str(failure.value)
 
 
 TRANSFER = (

@@ -75,7 +75,7 @@ UNWANTED_IN_PYTHON = (
 )
 CALLS = {
     "run": "import chainsim; chainsim.run('./small.toml').check()",
-    "cluster": "from chainsim.testing import cluster; c = cluster(4); c.run_for('1s'); c.check()",
+    "cluster": "from chainsim.testing import cluster; c = cluster(4); c.submit('a'); c.check()",
 }
 UNWANTED_IN_CALL = {
     "run": (*UNWANTED_IN_PYTHON, "chainsim.studies", "chainsim.processes", "chainsim.testing"),

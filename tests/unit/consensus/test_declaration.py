@@ -104,8 +104,7 @@ def test_byzantine_behaviours_use_declared_messages_or_are_refused() -> None:
     c.run_for("1s")
     digests = {r.digest for r in c.records if isinstance(r, Signed) and r.type == "offer"}
     assert len(digests) == 2, "two groups, two offers"
-    with pytest.warns(UserWarning, match="no block was executed"):
-        c.check("agreement")
+    c.check("safety")
     with pytest.raises(WrongUse, match="bogus-new-view needs new-view, which this protocol lacks"):
         c.byzantine("r1", "bogus-new-view")
 

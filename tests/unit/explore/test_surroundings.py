@@ -14,7 +14,7 @@ from chainsim.explore.sweep.report import report
 from chainsim.explore.sweep.runner import sweep
 from chainsim.explore.sweep.terminal import caveats
 from chainsim.support.system import own_python
-from chainsim.support.user_warnings import Untested
+from chainsim.support.user_warnings import ScenarioWarning
 from chainsim.users_protocols.external import session
 from tests.unit.explore.support import a_job, job
 
@@ -107,7 +107,7 @@ def unchecked_node(monkeypatch):
 
 def test_a_sweep_gives_the_reason_why_no_new_process_repeated_its_node(monkeypatch, unchecked_node):
     monkeypatch.setattr(own_python, "PYTHON", ("no-such-python",))
-    with pytest.warns(Untested):
+    with pytest.warns(ScenarioWarning):
         result = reported(unchecked_node)
     assert result.determinism_not_tested.startswith("Python did not start")
     assert any(line.endswith(result.determinism_not_tested) for line in caveats(result))

@@ -58,7 +58,7 @@ def let_outdated_r2_stand() -> Cluster:
     c.run_for("150ms")
     c.crash("r0")
     c.drop("request-vote", from_="r1")
-    c.drop("append-entries")
+    c.drop("append-entries", optional=True)  # under correct code, nobody becomes leader
     c.run_for("1s")
     return c
 
@@ -98,8 +98,6 @@ def violations(c: Cluster) -> set[tuple[str, str]]:
     return {(check.name, finding.category) for check in safety for finding in check.findings}
 
 
-# Under correct code, the outdated candidate never leads, and so sends nothing that could be lost.
-@pytest.mark.filterwarnings("ignore:the fault drop did nothing")
 @pytest.mark.filterwarnings("ignore:`drop` can't lose single messages")
 @pytest.mark.parametrize("name", MISTAKES)
 def test_rule_19_claims_check_fails_for_each_raft_mutant_and_passes_for_correct_code(

@@ -15,7 +15,6 @@ from chainsim.runs.build import build
 from chainsim.testing import (
     CheckFailed,
     Cluster,
-    Inconclusive,
     NotReached,
     Order,
     WrongUse,
@@ -201,8 +200,9 @@ def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
     c.run_for("60s")
     with pytest.raises(CheckFailed, match=r"liveness: .*request 1.*that a quorum needs"):
         c.check()
-    with pytest.warns(Inconclusive, match='"agreement" has no verdict'):
-        c.check("agreement", "durability")
+    before_us = c.now_us
+    c.check("agreement", "durability")  # the validators were asked, and rightly decided nothing
+    assert c.now_us == before_us
 
 
 @pytest.mark.slow
@@ -275,7 +275,7 @@ def busy(c: Cluster) -> None:
     c.heal()
     c.byzantine("r3", "stale-replay")
     c.fault("link", from_="r0", to="r2", latency="50ms", at="9s")
-    c.fault("isolate", node="r2", at="30s", until="40s")
+    c.fault("isolate", node="r2", at="30s", until="40s", optional=True)
     c.submit(Order("sbp", Transaction(CashMint(account="dealer-a/cash", amount=Money("PKR", 5)))))
     c.run_for("6s")
     c.submit("d")
@@ -283,7 +283,6 @@ def busy(c: Cluster) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore:.*the run ended before it began")
 def test_saved_scenario_reproduces_the_digest_of_the_cluster(tmp_path: Path) -> None:
     c = cluster(n=4, seed=3)
     busy(c)

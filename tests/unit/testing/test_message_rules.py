@@ -16,8 +16,6 @@ from consensus.messages import Message
 
 pytestmark = pytest.mark.slow
 
-has_idle_fault = pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
-
 
 @pytest.fixture(params=["datagram", "ordered", "tcp"])
 def kit(request) -> Cluster:
@@ -59,7 +57,6 @@ def test_only_an_ordered_link_keeps_later_messages_behind_a_held_one(kit: Cluste
 
 
 @pytest.mark.parametrize("first", [0, 1])
-@has_idle_fault
 def test_a_message_waits_for_both_of_its_holds(kit: Cluster, first: int) -> None:
     holds = [kit.hold("commit"), kit.hold("commit", to="r3", nth=2)]
     kit.submit("a")
@@ -84,7 +81,6 @@ def test_a_later_hold_takes_over_the_messages_that_it_selects(kit: Cluster) -> N
 
 
 @pytest.mark.parametrize("first", [{"kind": "clog"}, {"kind": "mangle", "hold_until": "new-view"}])
-@has_idle_fault
 def test_a_released_message_stays_held_by_a_rule_with_hold_until(first) -> None:
     kit = Cluster(cluster().scenario, messages=True)
     fault = kit.fault(to="r3", **first)
@@ -96,7 +92,7 @@ def test_a_released_message_stays_held_by_a_rule_with_hold_until(first) -> None:
     assert fates(kit)[:2] == ["sent", "sent"]
 
 
-@has_idle_fault
+@pytest.mark.filterwarnings("ignore:`drop` can't lose")
 def test_a_function_is_asked_once_despite_retransmissions_and_replays(kit: Cluster) -> None:
     asked = []
 
@@ -107,7 +103,7 @@ def test_a_function_is_asked_once_despite_retransmissions_and_replays(kit: Clust
     kit.drop(note, from_="r1", to="r3")
     kit.submit("a")
     kit.run_for("450ms")
-    kit.byzantine("r2", "silent")
+    kit.byzantine("r2", "silent", optional=True)  # makes the cluster replay its run
     assert asked == [row.message for row in kit.messages if (row.from_, row.to) == ("r1", "r3")]
     assert fates(kit).count("delivered") == 2
 
@@ -126,11 +122,10 @@ def test_the_choices_of_a_function_with_state_are_saved(kit: Cluster, tmp_path) 
     ("function", "error"),
     [(lambda row: row.typo, AttributeError), (lambda row: (field for field in row), WrongUse)],
 )
-@has_idle_fault
 def test_an_error_in_a_function_stops_the_run_at_its_message(function, error) -> None:
     kit = cluster()
     kit.submit("a")
-    kit.drop(lambda row: is_commit(row) and function(row))
+    kit.drop(lambda row: is_commit(row) and function(row), optional=True)
     with pytest.raises(error):
         kit.run_for("10s")
     assert kit.now_us < 100_000

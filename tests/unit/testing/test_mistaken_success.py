@@ -1,8 +1,8 @@
-"""A failure is false, and a variant that changes nothing warns."""
+"""A failure is false, and a variant that changes nothing is refused."""
 
 import pytest
 
-from chainsim.testing import Untested, cluster
+from chainsim.testing import WrongUse, cluster
 from consensus.pbft.replica import Replica
 
 
@@ -15,13 +15,13 @@ class Small(Replica):
     quorum = 2
 
 
-def test_a_quorum_on_the_class_warns():
-    with pytest.warns(Untested, match=r"nothing reads Small\.quorum"):
+def test_a_quorum_on_the_class_is_refused():
+    with pytest.raises(WrongUse, match=r"nothing reads Small\.quorum"):
         cluster(protocol=Small)
 
 
-def test_a_misspelt_hook_warns():
-    with pytest.warns(Untested, match='did you mean "counts_vote"'):
+def test_a_misspelt_hook_is_refused():
+    with pytest.raises(WrongUse, match='did you mean "counts_vote"'):
         cluster(protocol=Misspelt)
 
 

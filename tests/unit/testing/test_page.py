@@ -52,14 +52,14 @@ def test_guide_pytest_example_fails_with_the_documented_output(pytester: pytest.
     result.stdout.fnmatch_lines(patterns(RELEASED["pytest_output"]))
 
 
-@pytest.mark.filterwarnings("ignore:the check .* has no verdict")
 def test_guide_hypothesis_example_finds_the_fork(
     pytester: pytest.Pytester, no_shrinking: None
 ) -> None:
     pytester.makepyfile(RELEASED["hypothesis"])
     result = pytester.runpytest_inprocess("-p", "chainsim.pytest_plugin")
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["E *CheckFailed: agreement: *", "*python -m chainsim replay *"])
+    # The first failing example may end just before the fork, which its replay then shows.
+    result.stdout.fnmatch_lines(["*python -m chainsim replay *", "Seed *: breaks agreement*"])
 
 
 @pytest.mark.acceptance

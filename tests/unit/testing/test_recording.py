@@ -63,11 +63,10 @@ def test_each_cluster_operation_takes_one_microsecond() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore:the fault isolate did nothing")
 def test_fault_times_after_the_end_are_removed_from_the_recorded_scenario() -> None:
     c = cluster()
     c.fault("isolate", node="r1", until="1h")
-    c.fault("isolate", node="r2", at="30m", for_="1s")
+    c.fault("isolate", node="r2", at="30m", for_="1s", optional=True)
     c.fault("isolate", node="r3", at="10ms", every="20ms", until="1h", for_="5ms")
     c.submit("a")
     c.run_for("1s")

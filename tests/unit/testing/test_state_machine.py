@@ -35,6 +35,10 @@ class SplitNetwork(RuleBasedStateMachine):
         if self.c.final:  # Before the first block, the check would have nothing to judge.
             self.c.check("agreement")
 
+    def teardown(self):
+        # A small quorum also breaks other checks. Reading them keeps the search on forks.
+        assert self.c.result().checks
+
 
 def search(quorum):
     phases = sized([Phase.generate], [Phase.generate, Phase.shrink])
@@ -51,6 +55,5 @@ def test_the_state_machine_finds_the_fork_of_a_small_quorum():
 
 
 @pytest.mark.acceptance
-@pytest.mark.filterwarnings("ignore:the fault partition did nothing")  # an example may end on it
 def test_the_state_machine_passes_with_a_safe_quorum():
     search(quorum=None)

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import warnings
-
 import pytest
 
 from chainsim import ScenarioWarning
-from chainsim.testing import CheckFailed, NotReached, Untested, WrongUse, cluster
+from chainsim.testing import CheckFailed, NotReached, WrongUse, cluster
 from consensus.effects import SetTimer
 from consensus.errors import ConfigurationError
 from consensus.events import Boot, TimerFired
@@ -25,18 +23,28 @@ def on_links(protocol, transport):
     return cluster(protocol=protocol, settings={"network.transport": transport})
 
 
-@pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 @pytest.mark.parametrize(("protocol", "transport"), RESENDING)
-def test_drop_and_corrupt_warn_on_links_that_resend(protocol, transport):
+def test_links_that_resend_refuse_a_fault_for_single_messages(protocol, transport):
     c = on_links(protocol, transport)
     remedy = "isolate the receiver" if protocol == "raft" else 'transport = "datagram"'
-    with pytest.warns(Untested, match=f"`drop` can't lose.*{remedy}") as warned:
+    with pytest.raises(WrongUse, match=f"`drop` can't lose.*{remedy}"):
+        c.drop("request", nth=1)
+    with pytest.raises(WrongUse, match="`corrupt` delivers no damaged message"):
+        c.mangle("request", corrupt="number")
+    with pytest.raises(WrongUse, match="`corrupt` delivers no damaged message"):
+        c.schedule("link to=r1 corrupt=10%")
+    assert c.scenario.faults == ()
+
+
+@pytest.mark.parametrize(("protocol", "transport"), RESENDING)
+def test_a_lasting_drop_blocks_a_link_that_resends_and_gets_advice(protocol, transport):
+    c = on_links(protocol, transport)
+    with pytest.warns(ScenarioWarning, match="`drop` can't lose") as warned:
         c.drop("request")
     assert warned[0].filename == __file__
-    with pytest.warns(Untested, match="`corrupt` delivers no damaged message"):
-        c.mangle("request", corrupt="number")
-    with pytest.warns(Untested, match="`corrupt` delivers no damaged message"):
-        c.schedule("link to=r1 corrupt=10%")
+    c.submit("a")
+    c.run_for("1s")
+    assert c.final == ()
 
 
 @pytest.mark.parametrize(("protocol", "transport"), RESENDING)
@@ -50,17 +58,14 @@ def test_a_long_isolation_loses_messages_as_the_advice_says(protocol, transport)
     assert c.dropped["reset"]
 
 
-@pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 def test_faults_that_do_what_they_say_give_no_advice():
-    with warnings.catch_warnings():
-        warnings.simplefilter("error", Untested)
-        on_links("pbft", "datagram").drop("commit")
-        c = on_links("pbft", "tcp")
-        c.hold("commit")
-        c.fault("link", to="r1", loss=0.01)
+    datagrams, tcp = on_links("pbft", "datagram"), on_links("pbft", "tcp")
+    datagrams.drop("commit", nth=1, optional=True)  # this suite makes a warning an error
+    tcp.hold("commit", optional=True)
+    tcp.fault("link", to="r1", loss=0.01)
+    assert (len(datagrams.scenario.faults), len(tcp.scenario.faults)) == (1, 2)
 
 
-@pytest.mark.filterwarnings("ignore::chainsim.testing.Untested")
 def test_a_scenario_file_gets_the_advice_on_drop(tmp_path):
     path = tmp_path / "lossy.toml"
     path.write_text(

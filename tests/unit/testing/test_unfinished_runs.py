@@ -19,8 +19,6 @@ STEPS = 80
 """The number of 100 us steps within which the first batch is accepted and synced."""
 
 
-@pytest.mark.filterwarnings("ignore:.*no block was decided")
-@pytest.mark.filterwarnings("ignore::chainsim.testing.Inconclusive")  # it judges in mid-run
 def test_check_during_an_fsync_does_not_change_the_digest() -> None:
     judged, left_alone = cluster(n=4), cluster(n=4)
     for kit in (judged, left_alone):
@@ -28,7 +26,7 @@ def test_check_during_an_fsync_does_not_change_the_digest() -> None:
     for _ in range(STEPS):
         for kit in (judged, left_alone):
             kit.run_for("100us")
-        judged.check()
+        judged.check("safety")
         assert judged.digest == left_alone.digest
     assert judged.reproduces()
 

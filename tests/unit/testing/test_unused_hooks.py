@@ -1,10 +1,8 @@
-"""A mixin's hook that is never called warns, and a mixin that works does not."""
-
-import warnings
+"""A mixin's hook that is never called is refused, and a mixin that works is not."""
 
 import pytest
 
-from chainsim.testing import Untested, cluster
+from chainsim.testing import WrongUse, cluster
 from consensus.pbft.replica import Replica
 
 
@@ -50,6 +48,15 @@ class Delegating(Replica, Switches):
         return Switches.counts_vote(self, vote)
 
 
+class OwnHelper(Replica):
+    def count_vote(self, vote):
+        return False
+
+    def handle(self, event):
+        self.count_vote(event)
+        return super().handle(event)
+
+
 class Calling(Typo, Replica):
     def handle(self, event):
         self.count_vote(event)
@@ -60,14 +67,11 @@ class Calling(Typo, Replica):
     ("variant", "advice"),
     [(Misspelt, 'did you mean "counts_vote"'), (Hidden, "list Switches before Replica")],
 )
-def test_a_hook_of_a_mixin_that_is_never_called_warns(variant, advice):
-    with pytest.warns(Untested, match=advice):
+def test_a_hook_of_a_mixin_that_is_never_called_is_refused(variant, advice):
+    with pytest.raises(WrongUse, match=advice):
         cluster(protocol=variant)
 
 
-@pytest.mark.parametrize("variant", [Reordered, Helped, Delegating, Calling])
-def test_a_mixin_that_works_does_not_warn(variant):
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        cluster(protocol=variant)
-    assert not caught
+@pytest.mark.parametrize("variant", [Reordered, Helped, Delegating, Calling, OwnHelper])
+def test_a_mixin_or_helper_that_works_is_accepted(variant):
+    assert cluster(protocol=variant).scenario.consensus.protocol.endswith(variant.__name__)

@@ -7,7 +7,7 @@ from chainsim.explore.generate.model import resized
 from chainsim.processes.local.feasibility import Impossible, possible
 from chainsim.studies.stress.outages.targets import used_entry_nodes
 from chainsim.studies.stress.screening.refusals import screening_obstacle
-from chainsim.testing import Inconclusive, WrongUse, cluster
+from chainsim.testing import CheckFailed, WrongUse, cluster
 from chainsim.trace.records import Final
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
@@ -62,8 +62,10 @@ def test_request_waits_for_its_node_without_blaming_the_protocol(protocol):
     c.submit("a", via=node)
     c.run_for("90s")
     assert answering_nodes(c) == []
-    with pytest.warns(Inconclusive):
-        result = c.check("liveness", "longest outage <= 5s")
+    result = c.result()
+    assert result.ok
+    with pytest.raises(CheckFailed, match="a request of dealer-a is still open"):
+        c.check("liveness", "longest outage <= 5s")
     assert any(f"behind the entry node {node}" in check.detail for check in result.checks)
     c.restart(node)
     c.settle()

@@ -6,7 +6,7 @@ import ast
 
 import pytest
 
-from chainsim.testing import Inconclusive, NotReached, Untested, cluster
+from chainsim.testing import NotReached, cluster
 from chainsim.testing.arguments.events import EVENTS, occurrence_of
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.stepping import messages
@@ -149,7 +149,7 @@ def test_height_is_the_block_of_an_event(event):
 
 def test_a_time_out_for_a_request_number_points_to_height():
     c = two_blocks_of_two_clients()
-    with pytest.warns(Untested, match="write height=2"), pytest.raises(NotReached):
+    with pytest.raises(WrongUse, match="write height=2"):
         c.run_until("final", sequence=2, within="1s")
 
 
@@ -190,8 +190,6 @@ def test_waiting_lists_a_pool_until_its_requests_are_executed():
         c.submit("a", "b")
         c.run_for("100ms")
         assert sorted(c.waiting("r0")) == ["a", "b"]
-        with c.crash("r3"), pytest.warns(Inconclusive):
-            assert c.waiting("r3") == ()
     c.settle()
     assert c.waiting("r0") == ()
 

@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
-from chainsim import Refused
+from chainsim import Refused, ScenarioWarning
 from chainsim.support.system.timers import GUARD_TIMER
-from chainsim.testing import CheckFailed, Cluster, Untested, WrongUse, cluster
+from chainsim.testing import CheckFailed, Cluster, WrongUse, cluster
 from chainsim.users_protocols.external import ChildFailure
 from chainsim.users_protocols.external.commands import require_internal
 from tests.unit.protocols.external import node_classes
@@ -127,7 +127,7 @@ def test_a_class_that_no_new_process_can_load_is_reported_as_untested(
     module = ModuleType(module_name)
     module.Hidden = type("Hidden", (node_classes.OrdersBySet,), {"__module__": module_name})
     monkeypatch.setitem(sys.modules, module_name, module)
-    with pytest.warns(Untested, match="Hidden was not tested for determinism.*module of its own"):
+    with pytest.warns(ScenarioWarning, match="Hidden was not tested for determinism.*of its own"):
         after_one_request(module.Hidden).check()
 
 
@@ -136,7 +136,7 @@ def test_a_patched_class_is_reported_as_untested(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(node_classes.NeedsSetUp, "is_set_up", True)
-    with pytest.warns(Untested, match="it acts differently there"):
+    with pytest.warns(ScenarioWarning, match="it acts differently there"):
         after_one_request(node_classes.NeedsSetUp).check()
 
 

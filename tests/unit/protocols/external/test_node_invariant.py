@@ -53,12 +53,10 @@ def test_a_class_without_an_invariant_does_not_list_the_check() -> None:
     assert "invariant" not in [check.name for check in c.result().checks]
 
 
-# The twins need only exist.
-@pytest.mark.filterwarnings("ignore:the fault byzantine did nothing")
 def test_crashed_nodes_and_twins_are_absent(monkeypatch: pytest.MonkeyPatch) -> None:
     seen = []
     c = stating(lambda nodes: seen.append([(node.id, node.starts) for node in nodes]), monkeypatch)
-    c.byzantine("r1", "twins")
+    c.byzantine("r1", "twins", optional=True)  # the twins need only exist
     c.run_for("1s")
     c.crash("r0", for_="2s")
     c.run_for("1s")

@@ -28,7 +28,6 @@ for number, line in enumerate(sys.stdin):
     print(json.dumps(hello if kind == "hello" else answer), flush=True)
 """
 
-ONLY_MARKED_BYZANTINE = pytest.mark.filterwarnings("ignore:the fault byzantine did nothing")
 """For tests in which the protocol itself misbehaves, and the fault only excuses the node."""
 
 
@@ -46,7 +45,7 @@ def run_in_full(protocol, until_us, byzantine):
     """Return the violated rules, and the object of ``r0`` if it still runs."""
     c = cluster(protocol=protocol)
     for name in byzantine:
-        c.byzantine(name, "alter-messages")
+        c.byzantine(name, "alter-messages", optional=True)  # it need only count as Byzantine
     c.run_for(f"{until_us}us")
     violated = {check.name for check in c.result().checks if not check.ok}
     is_silent = c._simulation.world.validators[0].node.halted
@@ -150,7 +149,6 @@ def test_what_a_node_no_longer_has_does_not_count(host, act, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("act", [lambda n: n.store(1), lambda n: n.send(["r1"] * 30, 1)])
-@ONLY_MARKED_BYZANTINE
 def test_a_byzantine_node_over_a_limit_only_falls_silent(host, act, monkeypatch):
     assert host(ticking(monkeypatch, act), 50_000, ("r0",)) == (set(), None)
 
@@ -165,7 +163,6 @@ def test_a_byzantine_node_over_a_limit_only_falls_silent(host, act, monkeypatch)
         (lambda n: 1 / 0, "panic", "ZeroDivisionError at node r0"),
     ],
 )
-@ONLY_MARKED_BYZANTINE
 def test_a_misuse_fails_an_honest_node_and_silences_a_byzantine_one(
     host, act, kind, text, monkeypatch
 ):
@@ -210,7 +207,6 @@ def snapshot_then_decision(node):
         (lambda n: n.set_leader(1, n.id), {"one-leader-per-term"}),
     ],
 )
-@ONLY_MARKED_BYZANTINE
 def test_reports_violate_a_rule_only_at_honest_nodes(host, act, violated, monkeypatch):
     protocol = ticking(monkeypatch, act, every_us=20_000, nodes=("r0", "r1"))
     assert host(protocol, 50_000, ())[0] == violated

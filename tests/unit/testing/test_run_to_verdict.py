@@ -1,11 +1,10 @@
-"""A test that is unfinished, or whose wait proves nothing, doesn't pass in silence."""
-
-import warnings
+"""A test that is unfinished is run to its verdict, and a wait that proves nothing is refused."""
 
 import pytest
 
 import chainsim
-from chainsim.testing import CheckFailed, Inconclusive, NotReached
+from chainsim.testing import CheckFailed, NotReached, WrongUse
+from chainsim.testing.false_passes import unfinished
 
 PAXOS = "chainsim.examples.paxos:Paxos"
 TWO_PHASE = "chainsim.examples.two_phase:TwoPhase"
@@ -22,30 +21,81 @@ def after_one_request(cluster, **options):
 
 
 @pytest.mark.parametrize("names", [(), ("liveness",), ("safety", "view changes <= 5")])
-@pytest.mark.filterwarnings("ignore:the check .* has no verdict")
-def test_a_claim_of_progress_warns_while_a_request_is_open(cluster, names):
-    c = after_one_request(cluster)
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+def test_a_claim_of_progress_fails_if_a_request_has_no_quorum(cluster, protocol, names):
+    c = after_one_request(cluster, protocol=protocol)
     crash = c.crash("r0", "r1")
     c.submit("b", client="dealer-b")
-    c.run_for("3s")
-    with pytest.warns(Inconclusive, match=r"open at dealer-b\. Call settle"):
-        c.check(*names)
+    before_us = c.now_us
     c.check("safety")
+    assert c.now_us == before_us
+    with pytest.raises(CheckFailed, match=r"(?s)liveness: .*dealer-b.*check\(\) ran on for"):
+        c.check(*names)
     crash.heal()
-    c.settle()
+    c.settle("600s")
+    assert c.final == ("a", "b")
+
+
+@pytest.mark.parametrize("names", [(), ("liveness",), ("agreement",), ("longest outage <= 3s",)])
+def test_check_runs_on_until_an_open_request_gives_it_a_verdict(cluster, names):
+    c = cluster()
+    c.submit("a")
     c.check(*names)
+    assert c.history("r0") == c.final == ("a",)
+    assert c.reproduces()
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+def test_check_after_a_payment_waits_for_the_last_validator(cluster, protocol):
+    c = cluster(protocol=protocol)
+    assert c.party("dealer-a").pay("1 PKR", to="dealer-b")
+    c.check()
+    assert len(set(c.heights.values())) == 1
+
+
+def test_check_leaves_the_clock_of_a_finished_run_alone(cluster):
+    c = after_one_request(cluster)
+    c.run_for("1s")
+    before_us = c.now_us
+    c.check()
+    assert c.now_us == before_us
+
+
+def test_an_unknown_name_is_refused_before_time_passes(cluster):
+    c = cluster()
+    c.submit("a")
+    before_us = c.now_us
+    with pytest.raises(WrongUse, match="unknown check"):
+        c.check("liveness", "agrement")
+    assert c.now_us == before_us
 
 
 @pytest.mark.parametrize("fault", ["crash nodes=r0 at=5s for=1s", "isolate nodes=r3 at=0s for=6s"])
-def test_a_claim_of_progress_warns_until_the_last_fault_has_begun_and_ended(cluster, fault):
+def test_a_claim_of_progress_waits_until_the_last_fault_has_begun_and_ended(cluster, fault):
     c = cluster()
     c.schedule(fault)
     c.submit("a")
-    c.run_until("final")
-    with pytest.warns(Inconclusive, match="a fault has yet to begin or end"):
-        c.check()
-    c.settle()
     c.check()
+    assert c.now_us >= 6_000_000
+    assert set(c.heights.values()) == {1}
+
+
+def test_under_load_check_waits_only_for_what_was_open_at_the_call(cluster):
+    c = cluster(settings={"workload": [{"kind": "transfers", "rate": "50/s", "stop": "60s"}]})
+    c.run_for("1s")
+    c.crash("r0")
+    sent = c.submit("a")
+    c.check()
+    assert sent.done
+    assert c.now_us < 10_000_000
+
+
+def test_a_backlog_that_is_being_served_outlasts_the_patience(cluster, monkeypatch):
+    monkeypatch.setattr(unfinished, "_MIN_DOUBLINGS", 0)  # leaves 2^(f+2) time-outs, or 4 s
+    c = cluster(settings={"consensus.block_max_txs": 1, "network.latency": "50ms"})
+    c.submit([str(number) for number in range(200)])
+    c.check()
+    assert (len(c.final), c.now_us > 4_000_000) == (200, True)
 
 
 def test_a_limit_fails_if_a_fault_met_no_request(cluster):
@@ -74,24 +124,13 @@ def test_a_limit_passes_in_silence_once_each_fault_has_met_a_request(cluster):
     c.check("longest outage <= 3s")
 
 
-def test_a_request_that_is_open_after_the_end_of_the_run_still_warns(cluster):
+def test_a_request_that_is_open_after_the_end_of_the_run_fails(cluster):
     c = after_one_request(cluster, settings={"duration": "2s"})
     c.crash("r1")
     c.submit("b", via="r1")
     c.run()
-    with pytest.warns(Inconclusive, match="open at dealer-a"):
+    with pytest.raises(CheckFailed, match="dealer-a is still open"):
         c.check()
-
-
-def test_the_warning_names_the_line_of_the_test_and_an_error_filter_raises_it(cluster):
-    c = after_one_request(cluster)
-    c.submit("b")
-    with warnings.catch_warnings(record=True, action="always") as caught:
-        c.check()
-        assert [(each.category, each.filename) for each in caught] == [(Inconclusive, __file__)]
-        warnings.simplefilter("error")
-        with pytest.raises(Inconclusive):
-            c.check()
 
 
 # -- waits --------------------------------------------------------------------------------
@@ -136,9 +175,9 @@ def test_a_step_that_a_boot_takes_for_the_first_time_meets_a_wait(cluster):
         (TWO_PHASE, "checkpoint-stable"),
     ],
 )
-def test_a_wait_for_a_milestone_that_the_protocol_lacks_warns(cluster, protocol, event):
+def test_a_wait_for_a_milestone_that_the_protocol_lacks_is_refused(cluster, protocol, event):
     c = after_one_request(cluster, protocol=protocol)
-    with pytest.warns(Inconclusive, match=event), pytest.raises(NotReached):
+    with pytest.raises(WrongUse, match=event):
         c.run_until(event, within="1s")
 
 
@@ -146,44 +185,42 @@ def test_a_wait_for_a_milestone_that_the_protocol_lacks_warns(cluster, protocol,
     ("protocol", "event"),
     [("pbft", "view-change-started"), ("raft", "leader-elected"), (PAXOS, "committed")],
 )
-def test_a_wait_for_a_milestone_of_the_protocol_times_out_in_silence(cluster, protocol, event):
+def test_a_wait_for_a_milestone_of_the_protocol_times_out(cluster, protocol, event):
     c = after_one_request(cluster, protocol=protocol)
     c.run_for("1s")
     with pytest.raises(NotReached):
         c.run_until(event, within="1s")
 
 
-def test_the_pool_of_a_validator_that_is_down_warns_once(cluster):
+def test_the_pool_of_a_validator_that_is_down_is_refused(cluster):
     c = cluster()
     assert c.waiting("r0") == ()
     c.hold("commit")
     c.submit("a")
     c.run_until(lambda c: "a" in c.waiting("r0"))
     c.crash("r0", at="100ms")
-    with pytest.warns(Inconclusive, match="r0 is down") as caught:
+    with pytest.raises(WrongUse, match="r0 is down"):
         c.run_until(lambda c: not c.waiting("r0"), within="1s")
-    assert (c.waiting("r0"), len(caught)) == ((), 1)
 
 
-def test_a_count_of_all_validators_warns_if_one_is_counted_twice(cluster):
+def test_a_count_of_all_validators_is_refused_if_one_is_counted_twice(cluster):
     c = cluster()
     c.crash("r3")
     c.submit(*"abcdefgh")
-    with pytest.warns(Inconclusive, match='no "executed" came from r3'):
+    with pytest.raises(WrongUse, match='no "executed" came from r3'):
         c.run_until("executed", count=4)
 
 
 @pytest.mark.parametrize(
     ("event", "filters"), [("executed", {"height": 1}), ("final", {}), ("signed", {"node": "r0"})]
 )
-def test_a_count_is_silent_if_it_covers_all_validators_or_is_not_about_them(
+def test_a_count_is_accepted_if_it_covers_all_validators_or_is_not_about_them(
     cluster, event, filters
 ):
     c = cluster()
     c.submit(*"abcdefgh")
-    with warnings.catch_warnings(record=True, action="always") as caught:
-        c.run_until(event, count=4, **filters)
-    assert caught == []
+    c.run_until(event, count=4, **filters)
+    assert len(c.final) < 8
 
 
 # -- labels, saved runs and stalls --------------------------------------------------------
@@ -197,7 +234,6 @@ def test_final_has_the_label_of_a_request_with_a_forged_result(cluster):
     assert (c.final, c.history("r0")) == (("a",), ())
     c.settle()
     assert c.final == ("a",)
-    c.result()
 
 
 def test_a_saved_run_names_the_predicate_of_always_that_failed(cluster, tmp_path):
@@ -212,7 +248,7 @@ def test_a_saved_run_names_the_predicate_of_always_that_failed(cluster, tmp_path
     c.save(tmp_path / "saved.toml")
     run = chainsim.run(tmp_path / "saved.toml")
     [line] = [line for line in run.summary.expectations if line.subject == "failed_invariants"]
-    assert line.wanted.startswith("stays_empty (test_inconclusive.py:")
+    assert line.wanted.startswith("stays_empty (test_run_to_verdict.py:")
     assert not line.applicable
     assert run.summary.outcome.concerns == ("doubt",)
     assert run.digest == c.digest

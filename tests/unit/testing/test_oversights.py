@@ -1,0 +1,256 @@
+"""A test fails at its end for a violation that it has not seen, and for a fault without effect."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+import trio
+
+from chainsim.testing import Cluster, WrongUse, cluster
+from chainsim.testing.false_passes import used_clusters
+from tests.sources import ROOT
+
+pytestmark = pytest.mark.slow
+
+ENDINGS = """
+import pytest
+import trio
+from hypothesis import Phase, assume, given, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, rule
+from chainsim import testing
+from chainsim.testing.strategies import schedules
+
+few = settings(max_examples=4, deadline=None, database=None, phases=[Phase.generate])
+
+def split(c):
+    c.partition(["r0", "r1", "dealer-a"], ["r2", "r3", "dealer-b"])
+    c.submit("x", client="dealer-a")
+    c.submit("y", client="dealer-b")
+    c.run_for("5s")
+    return c
+
+def test_passes_with_a_seen_fork(cluster):
+    c = split(cluster(quorum=2))
+    with pytest.raises(testing.CheckFailed):
+        c.check("agreement")
+    c.run_for("1ms")
+
+def test_fails_with_an_unseen_fork(cluster):
+    split(cluster(quorum=2))
+
+def test_fails_after_another_check(cluster):
+    split(cluster(quorum=2)).check("validity")
+
+def test_fails_with_a_late_drop_and_no_fixture():
+    c = testing.cluster()
+    c.submit("a")
+    c.run_until("prepared", count=4)
+    c.drop("commit")
+    c.settle()
+    c.check()
+    assert c.reproduces()
+
+def test_fails_if_always_never_runs(cluster):
+    cluster().always(lambda c: False)
+
+@pytest.mark.trio
+async def test_fails_with_an_idle_fault_in_an_async_test(network):
+    async with network() as net:
+        net.drop("new-view")
+
+@pytest.mark.trio
+async def test_fails_with_an_open_request_in_an_async_test(network):
+    async with network(protocol="raft") as net:
+        net.crash("r0", "r1")
+        net.party("dealer-a").send.pay("1 PKR", to="dealer-b")
+
+@few
+@given(st.sampled_from([2, 3]))
+def test_fails_with_a_fork_in_one_example(quorum):
+    split(testing.cluster(quorum=quorum))
+
+@few
+@given(st.sampled_from([2, 3]))
+def test_passes_with_a_fork_in_a_rejected_example(quorum):
+    split(testing.cluster(quorum=quorum))
+    assume(quorum == 3)
+
+class Forking(RuleBasedStateMachine):
+    @rule()
+    def fork(self):
+        split(testing.cluster(quorum=2))
+
+def test_fails_with_a_fork_in_a_state_machine():
+    from hypothesis.stateful import run_state_machine_as_test
+    run_state_machine_as_test(Forking, settings=settings(few, stateful_step_count=1))
+
+def pay_despite(type_):
+    c = testing.cluster()
+    c.drop(type_, to="r3")
+    c.submit("a")
+    c.check()
+
+@few
+@given(st.sampled_from(["view-change", "new-view"]))
+def test_fails_with_a_fault_that_is_idle_in_every_example(type_):
+    pay_despite(type_)
+
+@few
+@given(st.sampled_from(["prepare", "new-view"]))
+def test_passes_with_a_fault_that_acts_in_some_examples(type_):
+    pay_despite(type_)
+
+@few
+@given(schedules(kinds=("isolate",), hostile=False).filter(bool))
+def test_passes_with_drawn_faults_that_never_begin(schedule):
+    testing.cluster().schedule(*schedule)
+"""
+
+
+def test_the_plugin_fails_a_test_for_its_oversights(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    pytester.makepyfile(ENDINGS)
+    plugins = "-p", "chainsim.pytest_plugin", "-p", "pytest_trio.plugin"
+    result = pytester.runpytest_subprocess(*plugins, "--tb=line", "-v")
+    result.assert_outcomes(passed=ENDINGS.count("test_passes"), failed=ENDINGS.count("test_fails"))
+    result.stdout.no_fnmatch_line("*test_passes* FAILED*")
+    texts = (
+        "safety (agreement",
+        "drop did nothing",
+        "never evaluated",
+        "still open",
+        "AssertionError*safety (agreement",
+        "in every example, the fault drop",
+    )
+    result.stdout.fnmatch_lines([f"*{text}*" for text in texts])
+
+
+def overlooked(c: Cluster) -> list[str]:
+    """The reasons for which the end of the test would fail it; it then doesn't."""
+    used_clusters.forget(c)
+    review = c._review()
+    return [text for _, text in (*review.flaws, *review.idle)]
+
+
+def forked() -> Cluster:
+    c = cluster(quorum=2)
+    c.partition(["r0", "r1", "dealer-a"], ["r2", "r3", "dealer-b"])
+    c.submit("x", client="dealer-a")
+    c.submit("y", client="dealer-b")
+    c.run_for("5s")
+    return c
+
+
+@pytest.mark.parametrize("call", ["result", "run"])
+@pytest.mark.parametrize(
+    ("read", "is_seen"), [("ok", True), ("fork", True), ("checks", True), ("metrics", False)]
+)
+def test_a_violation_is_seen_only_by_reading_a_verdict(call: str, read: str, is_seen: bool) -> None:
+    c = forked()
+    getattr(getattr(c, call)(), read)
+    assert len(overlooked(c)) == (0 if is_seen else 1)
+
+
+@pytest.mark.parametrize(
+    ("inject", "is_idle"),
+    [
+        (lambda c: c.drop("new-view"), True),
+        (lambda c: c.drop("new-view", optional=True), False),
+        (lambda c: c.drop("new-view", probability=0.5), False),
+        (lambda c: c.fault("link", to="r3", loss=0.000001), False),
+        (lambda c: (c.isolate("r3"), c.isolate("r3")), False),  # one covers the other
+        (lambda c: c.byzantine("r3", "censor"), True),
+        (lambda c: c.schedule("mangle type=new-view drop=true", "crash node=r3"), True),
+        (lambda c: c.schedule("mangle type=new-view drop=true", optional=True), False),
+        (lambda c: c.fault("remove-validator", node="r3"), True),  # four is the minimum
+        (lambda c: c.fault("remove-validator", node="r3", optional=True), False),
+    ],
+)
+def test_a_fault_must_act_unless_it_has_an_excuse(inject: Any, is_idle: bool) -> None:
+    c = cluster()
+    inject(c)
+    c.submit("a")
+    c.run_for("1s")
+    assert len(overlooked(c)) == (1 if is_idle else 0)
+
+
+def test_a_change_of_validators_is_idle_until_check_has_awaited_it() -> None:
+    c = cluster(5)
+    c.fault("remove-validator", node="r4")
+    assert "has not come into force" in overlooked(c)[0]
+    c.check()
+    assert (len(c.members), overlooked(c)) == (4, [])
+
+
+def test_in_a_script_a_claim_of_progress_raises_for_an_idle_fault(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with monkeypatch.context() as patch:
+        patch.setattr(used_clusters, "_test", None)
+        c = cluster()
+        c.drop("new-view")
+        c.submit("a")
+        c.check("safety")
+        with pytest.raises(WrongUse, match="drop did nothing"):
+            c.check()
+
+
+def test_check_waits_for_the_first_delayed_message() -> None:
+    c = cluster()
+    c.delay("commit", from_="r3", by="2s")
+    c.submit("a")
+    c.check()
+    assert (c.now_us > 2_000_000, overlooked(c)) == (True, [])
+
+
+@pytest.mark.parametrize("transport", ["datagram", "tcp"])
+@pytest.mark.parametrize(
+    "fault",
+    ["mangle type=commit from=r3 delay=2s", "link from=r3 latency=2s", "mangle replay=2s"],
+)
+def test_late_messages_count_as_idle_until_one_has_arrived(fault: str, transport: str) -> None:
+    c = cluster(settings={"network.transport": transport})
+    c.run_for("100ms")
+    c.fault(fault)
+    c.submit("a")
+    c.run_until("final")
+    if "replay" in fault and transport == "tcp":  # a connection discards copies
+        assert "did nothing" in overlooked(c)[0]
+        return
+    assert "has arrived: the first is due" in overlooked(c)[0]
+    c.run_for("3s")
+    assert overlooked(c) == []
+
+
+@pytest.mark.parametrize("is_healed", [False, True])
+async def test_a_fault_that_a_cancellation_leaves_is_an_oversight(
+    network: Any, is_healed: bool
+) -> None:
+    async with network() as net:
+        with trio.move_on_after(0.1), net.crash("r3"):
+            await trio.sleep_forever()
+        if is_healed:
+            net.heal()
+    assert ["a cancellation" in text for text in overlooked(net)] == ([] if is_healed else [True])
+
+
+@pytest.mark.parametrize("later_clusters", [1, 3])
+@pytest.mark.parametrize("runs_later", [False, True])
+def test_an_earlier_cluster_is_judged_as_it_was_last_used(
+    monkeypatch: pytest.MonkeyPatch, later_clusters: int, runs_later: bool
+) -> None:
+    monkeypatch.setattr(used_clusters, "MAX_KEPT", 2)
+    first = cluster()
+    first.drop("commit")
+    for _ in range(later_clusters):
+        cluster()
+    if runs_later:
+        first.submit("a")
+        first.run_for("100ms")
+    assert len(used_clusters.oversights()) == (0 if runs_later else 1)
+    used_clusters.forget(first)
