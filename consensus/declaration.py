@@ -61,6 +61,9 @@ from consensus.types import (
 LEADER_ELECTED = "leader-elected"
 """The milestone of a validator that has won an election; its ``view`` is the term."""
 
+WAIVABLE_RULES = (3, 4, 5, 6, 7, *range(9, 23), 24, 27, 30, 31, 32, 33)
+"""The rules of PBFT that its executable specification judges."""
+
 Place = tuple[View, Sequence, Digest]
 """The view, sequence and digest of a vote."""
 
@@ -148,10 +151,13 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     ``spend-twice`` and ``fake-payment`` need this."""
     specified: bool = False
     """Whether the protocol has PBFT's messages and rules, so that checks can judge each step, and
-    sweeps compare it with ``chainsim/checks/pbft_specification``. A subclass doesn't inherit it
-    unless it repeats ``DECLARATION``. Some bugs, such as counting a signer twice, may be found only
-    by these checks. Without them, agreement and the other general properties are still checked, and
-    the command line lists the missing checks."""
+    sweeps and the test kit run the check ``specification``. A subclass doesn't inherit it unless it
+    repeats ``DECLARATION``. Some bugs, such as counting a signer twice, may be found only by these
+    checks. Without them, agreement and the other general properties are still checked, and the
+    command line lists the missing checks."""
+    waives: tuple[int, ...] = ()
+    """The numbers of the rules in ``consensus/pbft/README.md`` that a variant leaves on purpose.
+    The check ``specification`` skips these rules; all other rules and checks still apply."""
     qbft_rules: bool = False
     """Whether the protocol has QBFT's messages and rules, so that checks can judge each step."""
     buffered: int = 0

@@ -33,6 +33,13 @@ def protocol_declaration(scenario: Scenario) -> Declaration:
     return known(scenario.consensus.protocol)
 
 
+def has_specification(scenario: Scenario) -> bool:
+    """Whether PBFT's executable specification can judge the scenario, as it then does in sweeps and
+    in the test kit. It has PBFT's own quorum built in, and must be able to read all votes."""
+    protocol = protocol_declaration(scenario)
+    return protocol.specified and not protocol.opaque and scenario.consensus.quorum is None
+
+
 def configured_fault_bound(scenario: Scenario) -> FaultBound:
     """The protocol's rule for f and the quorum size, as changed by ``consensus.quorum``.
 

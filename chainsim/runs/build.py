@@ -23,7 +23,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult
 from chainsim.checks.context import RunEnd
-from chainsim.checks.suite import CheckSuite, default_check_names
+from chainsim.checks.suite import SPECIFICATION, CheckSuite, default_check_names
 from chainsim.results.figures.downtime.yearly import Downtime
 from chainsim.results.figures.reference import Reference, baseline_reference
 from chainsim.results.figures.run_result import RunResult
@@ -52,7 +52,7 @@ from consensus.support.cycles import break_cycles
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.memo import ExecutionMemo, GuardedMemo, Memo
-from scenarios.derived_facts import seats
+from scenarios.derived_facts import has_specification, seats
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ALTER, ByzantineFault
 from scenarios.faults.client import ClientFault
@@ -141,6 +141,9 @@ class Simulation(Setup):
         # its own genesis, which may hold assets that the scenario doesn't mention.
         audited = genesis is not None or has_assets(scenario)
         usual = default_check_names(self.context.protocol, has_assets=audited) if has_checks else ()
+        wants_specification = scenario.expect.specification and has_checks and is_simulated
+        if wants_specification and has_specification(scenario):
+            further = (*further, SPECIFICATION)
         users_checks = scenario.expect.checks or ()
         self.suite: Final = CheckSuite(self.context, (*usual, *further, *users_checks))
         self.measurement: Final = Measurement(

@@ -20,7 +20,6 @@ from msgspec.structs import replace
 
 from chainsim.api.loading import Source
 from chainsim.checks.base import format_exact_time
-from chainsim.checks.suite import SPECIFICATION
 from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.request_log import Ticket
@@ -434,8 +433,7 @@ class Cluster(MessageRules):
         limits = dict.fromkeys((*scenario.expect.metric, *self.unmet_limits))
         expect = replace(scenario.expect, metric=tuple(limits))
         if self._stepper.has_left_specification():  # ``chainsim run`` checks it only on request
-            checks = dict.fromkeys((*(expect.checks or ()), SPECIFICATION))
-            expect = replace(expect, checks=tuple(checks))
+            expect = replace(expect, specification=True)
         if self._failures_of_invariants:
             expect = replace(expect, failed_invariants=tuple(self._failures_of_invariants))
         return replace(scenario, expect=expect)

@@ -6,6 +6,7 @@ next committee.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 from consensus.types import Committee, Member, Sequence
@@ -14,11 +15,20 @@ from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import EPOCH_END, VALIDATOR_REMOVAL, Receipt
 
 
+def later_committee(first: Committee, epoch: int, members: Iterable[Member]) -> Committee:
+    """The committee of ``epoch``, with the chain's settings as its ``first`` committee has them.
+
+    This repeats ``Committee.successor`` on purpose. The replicas use that method, so a bug in it
+    would otherwise make the checks expect the same wrong leaders and quorums.
+    """
+    return Committee(epoch, members, first.fault_bound, first.listed_leaders, first.leader_rule)
+
+
 def committee_after(committee: Committee, epoch_end: Receipt) -> Committee:
     """The committee that follows ``committee``, as listed in the receipt that ends its epoch."""
     (_, epoch), *members = epoch_end.data
     named = (Member(id_, bytes.fromhex(key)) for id_, key in members)
-    return committee.successor(int(epoch), named)
+    return later_committee(committee, int(epoch), named)
 
 
 class Epochs:

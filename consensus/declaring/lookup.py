@@ -22,7 +22,7 @@ from typing import Any, Final, cast
 
 import msgspec
 
-from consensus.declaration import Declaration
+from consensus.declaration import WAIVABLE_RULES, Declaration
 from consensus.declaring.external import DiskRecord, command_of, declaration_in
 from consensus.errors import ConfigurationError
 from consensus.protocol import ConsensusProtocol, Environment
@@ -100,6 +100,8 @@ def declaration_of(name: str) -> Declaration:
         return stored
     factory: Any = find_protocol(name)
     declared: Declaration = getattr(factory, "DECLARATION", None) or _default_declaration()
+    if declared.waives:
+        _require_valid_waivers(name, declared)
     if declared.specified and "DECLARATION" not in getattr(factory, "__dict__", ()):
         # ``specified`` means that each step is checked against PBFT's specification. A subclass
         # that merely inherits the flag may have changed the rules.
@@ -121,6 +123,21 @@ def declaration_of(name: str) -> Declaration:
     if log_record is declared.log_record:
         return declared
     return msgspec.structs.replace(declared, log_record=log_record)
+
+
+def _require_valid_waivers(name: str, declared: Declaration) -> None:
+    """Raise ``ConfigurationError`` if ``declared.waives`` would not do what it says."""
+    waives: object = declared.waives
+    stated = f"{name} declares waives={waives!r}"
+    if not declared.specified or declared.opaque:
+        raise ConfigurationError(
+            f"{stated}, but PBFT's specification doesn't judge it; remove that"
+        )
+    if not isinstance(waives, tuple | list | set) or any(n not in WAIVABLE_RULES for n in waives):
+        raise ConfigurationError(
+            f"{stated}; write a tuple such as (18,), with numbers of the rules that the "
+            f"specification judges: {', '.join(map(str, WAIVABLE_RULES))}"
+        )
 
 
 def has_own_leader_rule(declared: Declaration) -> bool:

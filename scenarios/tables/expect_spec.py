@@ -139,6 +139,9 @@ class Expect(Table, frozen=True, kw_only=True):
     """Limits on figures, each as a table or as text like ``"longest outage <= 3s"``."""
     checks: tuple[str, ...] | None = None
     """Your own checks, as ``module:Class``. A failure of one is a violation of safety."""
+    specification: bool | None = None
+    """Whether a simulated run is also checked against PBFT's specification, as with ``--spec``. The
+    test kit writes it into a saved run in which that check failed."""
     refusals: Literal["named", "scripts", "report", "ignore"] = "scripts"
     """Refused transactions that neither ``expect_code`` nor ``expect.receipts`` expects. ``named``:
     each fails the run, and so does a script's step that gets no receipt. ``scripts``: likewise, but

@@ -23,6 +23,7 @@ def files_with(pattern, *, outside=()):
 def test_committees_come_only_from_a_genesis_or_their_predecessor():
     assert files_with(r"(?<![\w\"])Committee\((?!\))") == {
         "consensus/types.py",  # the successors
+        "chainsim/trace/epochs.py",  # the checks' own successors
         "nodes/ledger/genesis.py",
         "scenarios/market/committee.py",  # the genesis, without its keys
         "consensus/declaring/own_leaders.py",  # a sample, of no chain

@@ -92,6 +92,8 @@ class Reminders:
         facts, message = self._facts, record.message
         if record.clock_us > self._clocks_us[node.name]:
             self._clocks_us[node.name] = record.clock_us
+        if type(message) is Status and message.active and not node.owes:
+            return ""  # most messages are such heartbeats, which neither begin nor end a duty
         now = Moment(self._clocks_us[node.name], record.written, record.durable)
         if isinstance(message, Request):
             valid = self._keys.get(message.sender) == message.public_key

@@ -40,6 +40,8 @@ from chainsim.checks.pbft_specification.facts import (
 from chainsim.checks.pbft_specification.signatures import Signatures
 from chainsim.checks.pbft_specification.steps import GUARDED
 from chainsim.checks.pbft_specification.votes import buffer_size_violation
+from chainsim.checks.pbft_specification.waivers import rule_name, rule_numbers, unless_waived
+from chainsim.trace.epochs import later_committee
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import (
     VIEW_CHANGE_REQUESTED,
@@ -61,6 +63,7 @@ from chainsim.trace.records import Final as Confirmed
 from consensus.causes import Cause, parse_cause
 from consensus.declaring.lookup import has_own_leader_rule
 from consensus.messages import NULL_DIGEST
+from consensus.types import Member
 
 _VOTES: Final = frozenset((PROPOSAL, PREPARE, COMMIT))
 _TYPE_FILTERS: Final[dict[type[Record], Iterable[str]]] = {
@@ -68,11 +71,6 @@ _TYPE_FILTERS: Final[dict[type[Record], Iterable[str]]] = {
     # For other types of message, the ``Signed`` record says all that the specification needs.
     Sent: (COMMIT, *SENT_TYPES),
 }
-
-
-def _rule_named_in(fault: str) -> str:
-    """The PBFT rule that a violation's message names, used as the finding's category."""
-    return fault.partition(": ")[0]
 
 
 class _Tracked(msgspec.Struct, frozen=True):
@@ -102,8 +100,9 @@ class FollowsSpecification(Check):
             NULL_DIGEST,
             self._signatures.verifies,
             context.parameters.status_interval_us,
-            context.committee.listed_leaders,
+            context.listed_leaders,
             self._declared_primary if has_own_leader_rule(context.protocol) else None,
+            context.protocol.waives,
         )
         self._specification: Final = Specification(self._facts)
         self._validators: Final = self._facts.validators
@@ -123,7 +122,9 @@ class FollowsSpecification(Check):
 
     def _declared_primary(self, epoch: int, members: tuple[str, ...], view: int) -> str:
         """Returns the primary of ``view`` in a user's protocol that has its own rule for that."""
-        committee = self.context.committee.keyless_successor(epoch, members)
+        committee = later_committee(
+            self.context.committee, epoch, (Member(m, b"") for m in members)
+        )
         return self.context.protocol.leader_of(committee, view)
 
     def _track_validator(self, name: str) -> None:
@@ -162,7 +163,16 @@ class FollowsSpecification(Check):
     def _reject(self, at_us: int, node: str, sequence: int, fault: str) -> None:
         self._rejected = True
         self._tracked.clear()
-        self.fail(at_us, node, sequence, fault, _rule_named_in(fault))
+        self._report(at_us, node, sequence, fault)
+
+    def _report(self, at_us: int, node: str, sequence: int, fault: str) -> None:
+        """Record a broken rule. A variant's author also learns how to waive it."""
+        what = fault
+        if self.context.is_users_protocol:
+            waives = tuple(sorted({*self._facts.waived, rule_numbers(fault)[0]}))
+            what += f"; if your variant leaves this rule on purpose, declare waives={waives}"
+            what += " in its DECLARATION"
+        self.fail(at_us, node, sequence, what, rule_name(fault))
 
     def result(self) -> CheckResult:
         """A forbidden step is a safety failure; an omitted action alone, a liveness failure."""
@@ -351,8 +361,9 @@ class FollowsSpecification(Check):
             rules.receives_new_view(node, self._translated.new_view(message))
         elif kind == VIEW_CHANGE:
             rules.receives_view_change(node, self._translated.view_change(message))
-        if not self.findings and (missed := self._reminders.processed(node, record)):
-            self.fail(record.at_us, record.node, 0, missed, _rule_named_in(missed))
+        missed = "" if self.findings else self._reminders.processed(node, record)
+        if missed and unless_waived(self._facts, missed):
+            self._report(record.at_us, record.node, 0, missed)
 
     def at_end(self, end: RunEnd) -> None:
         for name, status in sorted(end.nodes.items()):
@@ -367,4 +378,6 @@ class FollowsSpecification(Check):
         return "" if self._steps else "no step was taken"
 
     def held(self) -> str:
-        return f"{self._steps:,} steps of {len(self._validators)} honest validators are allowed"
+        text = f"{self._steps:,} steps of {len(self._validators)} honest validators are allowed"
+        waived = ", ".join(map(str, sorted(self._facts.waived)))
+        return f"{text}; waived rules: {waived}" if waived else text

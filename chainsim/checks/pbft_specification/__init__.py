@@ -7,7 +7,8 @@ no rule allows. It shares no code with ``consensus/``, so a mistake there isn't 
 - ``votes``, ``views``, ``chain``: safety rules, as functions without side effects;
 - ``steps``: validates a step, then adds it to the facts;
 - ``signatures``: the bytes that a vote's signature covers;
-- ``duties``: liveness rules.
+- ``duties``: liveness rules;
+- ``waivers``: the rules that a user's variant leaves on purpose.
 
 Two assumptions keep the safety rules small:
 

@@ -222,6 +222,7 @@ class Facts:
         status_us: int = 0,
         listed_leaders: tuple[str, ...] = (),
         own_order: OwnOrder | None = None,
+        waived: Iterable[int] = (),
     ) -> None:
         """``interval`` is the checkpoint interval K, ``window`` the log window L, ``null`` the null
         batch's digest, ``status_us`` the status interval; ``signed`` verifies Byzantine votes."""
@@ -230,6 +231,8 @@ class Facts:
         self.null: Final = null
         self.signed: Final = signed
         self.status_us: Final = status_us
+        self.waived: Final = frozenset(waived)
+        """The numbers of the rules that a user's variant of PBFT leaves on purpose."""
         self.validators: Final = {name: Validator(name) for name in honest}
         self.justified: Final[dict[str, set[Statement]]] = {name: set() for name in self.validators}
         """Honest signer -> the statements that its steps so far justify."""

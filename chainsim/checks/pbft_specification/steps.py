@@ -50,6 +50,7 @@ from chainsim.checks.pbft_specification.views import (
     check_view_entry,
     leave_view_violation,
     new_view_violation,
+    prescribed_by,
     send_view_change_violation,
     view_change_violation,
 )
@@ -60,6 +61,7 @@ from chainsim.checks.pbft_specification.votes import (
     send_vote_violation,
     signing_slot,
 )
+from chainsim.checks.pbft_specification.waivers import unless_waived
 
 GUARDED: Final = frozenset((PROPOSAL, PREPARE, COMMIT, CHECKPOINT, VIEW_CHANGE, NEW_VIEW))
 """Message types of which an honest validator signs one digest per slot (rule 24)."""
@@ -213,8 +215,9 @@ class Specification:
 
     def accuses(self, culprit: str) -> str:
         """Rule 33: an honest validator must never be accused of misbehaviour."""
-        honest = culprit in self.facts.validators
-        return f"rule 33: accused {culprit}, which is honest" if honest else ""
+        if culprit not in self.facts.validators:
+            return ""
+        return unless_waived(self.facts, f"rule 33: accused {culprit}, which is honest")
 
     def halts(self, node: Validator, cause: str, *, amnesia: bool = False) -> str:
         """Rules 11 and 33: a validator may halt only after losing its disk (rule 25), or if more
@@ -222,7 +225,8 @@ class Specification:
         node.stopped = True
         if self.facts.beyond_f or amnesia:
             return ""
-        return f"rules 11 and 33: halted with at most f Byzantine validators: {cause}"
+        fault = f"rules 11 and 33: halted with at most f Byzantine validators: {cause}"
+        return unless_waived(self.facts, fault)
 
     def confirms(self, client: str, number: int, result: bytes) -> str:
         """Validate that a client accepts a result as final."""
@@ -246,6 +250,8 @@ class Specification:
             return fault
         if known is None:
             node.signed_digests[key] = digest
+        if facts.waived:  # the vote may be allowed only by a waiver, and others will count it
+            facts.justified[node.name].add((kind, epoch, view, sequence, digest))
         if kind == CHECKPOINT:
             facts.checkpoints.setdefault(sequence, digest)
             facts.justified[node.name].add((kind, epoch, 0, sequence, digest))
@@ -275,7 +281,8 @@ class Specification:
             return ""
         own = next((entry for entry in message.named if entry[0] == node.name), None)
         if own is None or own in node.view_changes:
-            fault, order = new_view_violation(self.facts, message, node.view_changes)
+            order = prescribed_by(message)
+            fault = new_view_violation(self.facts, message, node.view_changes)
             fault = fault or self._new_view_order_fault(node, message, order)
             if fault:
                 return fault
@@ -294,7 +301,8 @@ class Specification:
         for sequence, digests in order.items():
             accepted = node.accepted.get((message.epoch, message.view, sequence))
             if accepted is not None and accepted not in digests:
-                return f"rule 14: accepted a digest at {sequence} that differs from its NEW-VIEW"
+                fault = f"rule 14: accepted a digest at {sequence} that differs from its NEW-VIEW"
+                return unless_waived(self.facts, fault)
         return ""
 
     # Received messages

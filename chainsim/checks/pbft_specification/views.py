@@ -1,7 +1,8 @@
 """The PBFT specification's rules for view changes (rules 12 to 20 of consensus/pbft/README.md).
 
 Each ``…_violation`` function judges a step or a message against ``Facts``, the known state
-of the run. It returns the reason why that is forbidden, or "" if it is allowed.
+of the run. It returns the reason why that is forbidden, or "" if it is allowed. Most yield each
+reason, and ``first_unwaived`` picks one.
 
 Q is the size of a quorum, and an ``era`` describes one epoch's validator set. ``facts.real`` says
 whether a node can have signed a statement. A validator's ``place`` is the tuple (epoch, view,
@@ -11,7 +12,7 @@ whether the view is active). It is None after a restart, and then every epoch is
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from chainsim.checks.pbft_specification.facts import (
@@ -25,22 +26,24 @@ from chainsim.checks.pbft_specification.facts import (
     Validator,
     ViewChange,
 )
+from chainsim.checks.pbft_specification.waivers import first_unwaived, unless_waived
 
 
-def leave_view_violation(facts: Facts, node: Validator, view: int) -> str:
+@first_unwaived
+def leave_view_violation(facts: Facts, node: Validator, view: int) -> Iterator[str]:
     """Rules 15 and 18 to 20: a validator may leave for the next view after a time-out or an invalid
     NEW-VIEW, and for any higher view that f+1 others request or exceed."""
     place = node.place
     if place is not None and view <= place[1]:
-        return f"rule 12: sent a VIEW-CHANGE for view {view} while in view {place[1]}"
+        yield f"rule 12: sent a VIEW-CHANGE for view {view} while in view {place[1]}"
     if node.timer and (place is None or view == place[1] + 1):
-        return ""
+        return
     eras = facts.eras if place is None else facts.eras[place[0] : place[0] + 1]
     for era in eras:
         epoch, wanted = era.epoch, node.wanted.get(era.epoch, {})
         others = [v for name, v in wanted.items() if name != node.name and name in era.members]
         if sum(v >= view for v in others) >= era.weak_quorum:
-            return ""
+            return
         # A validator that awaits a view may move on if that view's primary is Byzantine (not among
         # the honest ``facts.validators``) and has sent a NEW-VIEW, which may have been invalid.
         pending = place is None or (not place[2] and view == place[1] + 1)
@@ -48,8 +51,8 @@ def leave_view_violation(facts: Facts, node: Validator, view: int) -> str:
             era.primary(view - 1) not in facts.validators and (epoch, view - 1) in node.new_views
         )
         if pending and invalid:
-            return ""
-    return (
+            return
+    yield (
         f"rules 18 to 20: left for view {view}, though no timer ran out, fewer than f+1 others "
         "want it, and no NEW-VIEW was invalid"
     )
@@ -72,30 +75,34 @@ def certificate_violation(facts: Facts, era: Era, entry: Certificate) -> str:
     return ""
 
 
-def view_change_violation(facts: Facts, message: ViewChange) -> str:
+@first_unwaived
+def view_change_violation(facts: Facts, message: ViewChange) -> Iterator[str]:
     """Rule 13: a VIEW-CHANGE must come from a member, with valid certificates and checkpoint."""
     if message.name in facts.validated:
-        return ""
+        return
     era = facts.era(message.epoch)
     if era is None or message.sender not in era.members:
-        return f"rule 13: {message.sender} is not a member in epoch {message.epoch}"
+        yield f"rule 13: {message.sender} is not a member in epoch {message.epoch}"
+        return
     last = message.stable
     for entry in message.prepared:
         if not last < entry.sequence <= message.stable + facts.window:
-            return f"rule 13: prepared entry {entry.sequence} is out of order or out of range"
+            yield f"rule 13: prepared entry {entry.sequence} is out of order or out of range"
         last = entry.sequence
         if not 0 <= entry.view < message.view:
-            return f"rule 13: a prepared certificate has the invalid view {entry.view}"
+            yield f"rule 13: a prepared certificate has the invalid view {entry.view}"
         fault = certificate_violation(facts, era, entry)
         if fault:
-            return f"rule 13: invalid prepared certificate at sequence {entry.sequence}: {fault}"
-    return _stable_proof_fault(facts, message)
+            yield f"rule 13: invalid prepared certificate at sequence {entry.sequence}: {fault}"
+    yield from _stable_proof_faults(facts, message)
 
 
-def _stable_proof_fault(facts: Facts, message: ViewChange) -> str:
+def _stable_proof_faults(facts: Facts, message: ViewChange) -> Iterator[str]:
     """Rule 13: a VIEW-CHANGE must prove its stable checkpoint with a quorum of CHECKPOINTs."""
     if message.stable == 0:
-        return "rule 13: a CHECKPOINT is listed for the genesis" if message.proof else ""
+        if message.proof:
+            yield "rule 13: a CHECKPOINT is listed for the genesis"
+        return
     # The checkpoint that began this epoch was signed by the committee before (rule 27).
     era = facts.era_at(message.stable)
     signers = {
@@ -107,29 +114,27 @@ def _stable_proof_fault(facts: Facts, message: ViewChange) -> str:
         and facts.real(signer, (CHECKPOINT, era.epoch, 0, sequence, digest))
     }
     if len(signers) < era.quorum:
-        return (
+        yield (
             f"rule 13: the VIEW-CHANGE has {len(signers)} CHECKPOINTs for {message.stable}, "
             f"{era.quorum} are needed"
         )
-    return ""
 
 
-def send_view_change_violation(facts: Facts, node: Validator, message: ViewChange) -> str:
+@first_unwaived
+def send_view_change_violation(facts: Facts, node: Validator, message: ViewChange) -> Iterator[str]:
     """Rules 13 and 23: a VIEW-CHANGE must hold a certificate for each COMMIT that its sender sent
     above the stable checkpoint."""
-    fault = view_change_violation(facts, message)
-    if fault:
-        return fault
+    if fault := view_change_violation(facts, message):
+        yield fault
     shown = {entry.sequence: entry for entry in message.prepared}
     for sequence, (epoch, view, digest) in node.committed_out.items():
         if epoch != message.epoch or sequence <= message.stable:
             continue
         entry = shown.get(sequence)
         if entry is None or entry.view < view:
-            return f"rule 13: its VIEW-CHANGE omits {sequence}, which it committed in view {view}"
-        if entry.view == view and entry.digest != digest:
-            return f"rule 13: its VIEW-CHANGE contradicts its COMMIT at sequence {sequence}"
-    return ""
+            yield f"rule 13: its VIEW-CHANGE omits {sequence}, which it committed in view {view}"
+        elif entry.view == view and entry.digest != digest:
+            yield f"rule 13: its VIEW-CHANGE contradicts its COMMIT at sequence {sequence}"
 
 
 def reproposable_digests(
@@ -138,7 +143,7 @@ def reproposable_digests(
     """Rule 14: map each sequence number to the digests that a NEW-VIEW may re-propose for it: those
     of the certificates with the highest view, or else the null digest."""
     messages = tuple(view_changes)
-    low = max(message.stable for message in messages)
+    low = max((message.stable for message in messages), default=0)
     entries = [e for message in messages for e in message.prepared if e.sequence > low]
     high = max((entry.sequence for entry in entries), default=low)
     order = {}
@@ -150,42 +155,39 @@ def reproposable_digests(
     return order
 
 
+@first_unwaived
 def new_view_violation(
     facts: Facts, message: NewView, known: Mapping[tuple[str, bytes], ViewChange]
-) -> tuple[str, dict[int, frozenset[bytes]]]:
-    """Validate a NEW-VIEW against the received VIEW-CHANGEs in ``known`` (PBFT rule 15).
-
-    It must come from the primary, cite a quorum of valid VIEW-CHANGEs and propose the batches that
-    they determine. Return an error message (empty if it is valid) and the batch digests by sequence
-    number.
-    """
+) -> Iterator[str]:
+    """Rules 14 and 15: a NEW-VIEW must come from the primary, cite a quorum of valid VIEW-CHANGEs
+    among those in ``known``, and propose the batches that they determine."""
     era = facts.era(message.epoch)
     if era is None or message.sender != era.primary(message.view):
-        return f"rule 15: NEW-VIEW {message.view} is from {message.sender}, not its primary", {}
+        yield f"rule 15: NEW-VIEW {message.view} is from {message.sender}, not its primary"
     voters: dict[str, ViewChange] = {}
     for sender, name in message.named:
         view_change = known.get((sender, name))
         if view_change is None:
-            return f"rule 15: the NEW-VIEW names a VIEW-CHANGE of {sender} that never arrived", {}
+            yield f"rule 15: the NEW-VIEW names a VIEW-CHANGE of {sender} that never arrived"
+            return  # the right batches are unknown without it
         if (view_change.epoch, view_change.view) != (message.epoch, message.view):
-            return (
-                f"rule 15: the NEW-VIEW has a VIEW-CHANGE of {sender} for view {view_change.view}",
-                {},
-            )
-        fault = view_change_violation(facts, view_change)
-        if fault:
-            return f"rule 15: the VIEW-CHANGE of {sender} is invalid: {fault}", {}
+            yield f"rule 15: the NEW-VIEW has a VIEW-CHANGE of {sender} for view {view_change.view}"
+        if fault := view_change_violation(facts, view_change):
+            yield f"rule 15: the VIEW-CHANGE of {sender} is invalid: {fault}"
         voters[sender] = view_change
-    if len(voters) < era.quorum:
-        return f"rule 15: the NEW-VIEW has {len(voters)} of {era.quorum} needed VIEW-CHANGEs", {}
+    if era is not None and len(voters) < era.quorum:
+        yield f"rule 15: the NEW-VIEW has {len(voters)} of {era.quorum} needed VIEW-CHANGEs"
     order = reproposable_digests(facts, voters.values())
-    offered = [(sequence, digest) for _, _, sequence, digest in message.proposals]
-    if [sequence for sequence, _ in offered] != list(order):
-        return "rule 14: the NEW-VIEW's sequence numbers don't follow from its VIEW-CHANGEs", {}
-    for sequence, digest in offered:
-        if digest not in order[sequence]:
-            return f"rule 14: the NEW-VIEW has a wrong digest at slot {sequence}", {}
-    return "", {sequence: frozenset((digest,)) for sequence, digest in offered}
+    if [sequence for _, _, sequence, _ in message.proposals] != list(order):
+        yield "rule 14: the NEW-VIEW's sequence numbers don't follow from its VIEW-CHANGEs"
+    for _, _, sequence, digest in message.proposals:
+        if digest not in order.get(sequence, ()):
+            yield f"rule 14: the NEW-VIEW has a wrong digest at slot {sequence}"
+
+
+def prescribed_by(message: NewView) -> dict[int, frozenset[bytes]]:
+    """The digest that a valid NEW-VIEW proposes again at each sequence number."""
+    return {sequence: frozenset((digest,)) for _, _, sequence, digest in message.proposals}
 
 
 class ViewEntry(NamedTuple):
@@ -195,7 +197,7 @@ class ViewEntry(NamedTuple):
     view: int
     order: dict[int, frozenset[bytes]] | None
     """Sequence number -> the allowed digests. None if the validator is the view's primary, whose
-    NEW-VIEW is validated when it is sent."""
+    NEW-VIEW is validated when it is sent, or if only a waiver allows the step."""
 
 
 def check_view_entry(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewEntry]]:
@@ -205,13 +207,15 @@ def check_view_entry(facts: Facts, node: Validator, view: int) -> tuple[str, lis
     """
     place = node.place
     entered = place is not None and view == place[1] and place[2] and not node.resuming
-    if place is not None and (view < place[1] or entered):
+    if place is not None and (view < place[1] or entered) and 15 not in facts.waived:
         return f"rule 15: entered view {view} while in view {place[1]}", []
     entries: list[ViewEntry] = []
     why = f"rule 15: entered view {view} without a NEW-VIEW for it"
-    for era in facts.eras if place is None else facts.eras[place[0] : place[0] + 1]:
+    eras = facts.eras if place is None else facts.eras[place[0] : place[0] + 1]
+    for era in eras:
         here = (era.epoch, view)
-        if here < node.left:  # the (epoch, view) of its latest VIEW-CHANGE
+        # ``node.left`` is the (epoch, view) of its latest VIEW-CHANGE.
+        if here < node.left and 15 not in facts.waived:
             why = f"rule 15: entered view {view} after its VIEW-CHANGE for {node.left[1]}"
         elif era.primary(view) == node.name:
             wanted = node.wanted.get(era.epoch, {})
@@ -222,8 +226,12 @@ def check_view_entry(facts: Facts, node: Validator, view: int) -> tuple[str, lis
                 why = f"rule 14: opened view {view} on {len(others | {node.name})} VIEW-CHANGEs"
         else:
             for message in node.new_views.get(here, {}).values():
-                fault, order = new_view_violation(facts, message, node.view_changes)
+                fault = new_view_violation(facts, message, node.view_changes)
                 why = fault or why
                 if not fault:
-                    entries.append(ViewEntry(*here, order))
-    return ("" if entries else why), entries
+                    entries.append(ViewEntry(*here, prescribed_by(message)))
+    if entries:
+        return "", entries
+    if unless_waived(facts, why):
+        return why, []
+    return "", [ViewEntry(era.epoch, view, None) for era in eras]

@@ -1,8 +1,8 @@
 """The PBFT specification's rules for accepting, preparing, committing and buffering messages.
 
 Each ``…_violation`` function judges one step of an honest validator against ``Facts``, the known
-state of the run. It returns the reason why the step is forbidden, or "" if it is allowed. The rule
-numbers refer to consensus/pbft/README.md.
+state of the run. It yields each reason why the step is forbidden, and ``first_unwaived`` makes it
+return the first, or "" if the step is allowed. The rule numbers refer to consensus/pbft/README.md.
 
 Q is the size of a quorum, h the last stable checkpoint, and L the window of sequence numbers above
 it. An *epoch* lasts until the validator set changes, and an ``era`` describes its validators. A
@@ -14,7 +14,7 @@ permits it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from chainsim.checks.pbft_specification.facts import (
@@ -28,6 +28,7 @@ from chainsim.checks.pbft_specification.facts import (
     Statement,
     Validator,
 )
+from chainsim.checks.pbft_specification.waivers import first_unwaived
 
 MESSAGES_PER_SLOT: Final = 3
 """Messages per sender and sequence number: a proposal, a PREPARE and a COMMIT (rule 32)."""
@@ -47,7 +48,10 @@ _BUFFERS: Final[dict[str, tuple[str, Callable[[int], int]]]] = {
 """Buffer name -> (description, capacity as a function of the window L)."""
 
 
-def accept_violation(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+@first_unwaived
+def accept_violation(
+    facts: Facts, node: Validator, view: int, sequence: int, digest: bytes
+) -> Iterator[str]:
     """Rules 3 and 14: an accepted proposal must come from the active view's primary, lie in the
     window, be the only one for its slot, and agree with the NEW-VIEW."""
     era = facts.era_at(sequence)
@@ -55,36 +59,34 @@ def accept_violation(facts: Facts, node: Validator, view: int, sequence: int, di
     if node.place is not None and node.place != (*here, True):
         epoch, current, active = node.place
         how = "in" if active else "changing to"
-        return (
+        yield (
             f"rule 3: accepted a proposal in view {view} while {how} view {current} of epoch "
             f"{epoch}"
         )
     if here not in node.entered:
-        return f"rule 3: accepted a proposal in view {view}, which it never entered"
+        yield f"rule 3: accepted a proposal in view {view}, which it never entered"
     if here < node.left:
-        return (
+        yield (
             f"rule 12: accepted a proposal in view {view} after its VIEW-CHANGE for {node.left[1]}"
         )
     if sequence > node.max_stable + facts.window:
-        return (
+        yield (
             f"rule 3: accepted a proposal above the high watermark {node.max_stable + facts.window}"
         )
     if facts.scheduled is not None and sequence > facts.scheduled:
-        return f"rule 27: accepted a proposal after the epoch's last block, {facts.scheduled}"
+        yield f"rule 27: accepted a proposal after the epoch's last block, {facts.scheduled}"
     if node.stable is not None and sequence <= node.stable:
-        return f"rule 3: accepted a proposal at or below the stable checkpoint {node.stable}"
+        yield f"rule 3: accepted a proposal at or below the stable checkpoint {node.stable}"
     known = node.accepted.get((era.epoch, view, sequence))
     if known is not None and known != digest:
-        return f"rule 3: accepted a second digest at ({view}, {sequence})"
+        yield f"rule 3: accepted a second digest at ({view}, {sequence})"
     reproposals = node.prescribed.get(here, ())
     if reproposals and not any(_follows(digests, sequence, digest) for digests in reproposals):
-        return f"rule 15: accepted a digest at {sequence} that NEW-VIEW {view} lacks"
+        yield f"rule 15: accepted a digest at {sequence} that NEW-VIEW {view} lacks"
     primary = era.primary(view)
-    if node.name == primary:
-        return ""
-    if primary not in node.heard.get((PROPOSAL, era.epoch, view, sequence, digest), ()):
-        return f"rule 3: accepted a batch that {primary}, primary of view {view}, never gave it"
-    return ""
+    proposal = (PROPOSAL, era.epoch, view, sequence, digest)
+    if node.name != primary and primary not in node.heard.get(proposal, ()):
+        yield f"rule 3: accepted a batch that {primary}, primary of view {view}, never gave it"
 
 
 def _follows(digests: Mapping[int, frozenset[bytes]], sequence: int, digest: bytes) -> bool:
@@ -92,58 +94,61 @@ def _follows(digests: Mapping[int, frozenset[bytes]], sequence: int, digest: byt
     return sequence > max(digests, default=0) or digest in digests.get(sequence, ())
 
 
+@first_unwaived
 def prepare_violation(
     facts: Facts, node: Validator, view: int, sequence: int, digest: bytes
-) -> str:
+) -> Iterator[str]:
     """Rule 4: preparing needs the accepted proposal and Q-1 PREPAREs of distinct backups."""
     era = facts.era_at(sequence)
     if node.accepted.get((era.epoch, view, sequence)) != digest:
-        return f"rule 4: prepared a digest at ({view}, {sequence}) that it had not accepted"
+        yield f"rule 4: prepared a digest at ({view}, {sequence}) that it had not accepted"
     voters = facts.backers(node, (PREPARE, era.epoch, view, sequence, digest))
     voters.discard(era.primary(view))
     if len(voters) < era.quorum - 1:
-        return (
+        yield (
             f"rule 4: prepared at ({view}, {sequence}) with {len(voters)} PREPAREs of distinct "
             f"backups, {era.quorum - 1} are needed"
         )
-    return ""
 
 
-def commit_violation(facts: Facts, node: Validator, view: int, sequence: int, digest: bytes) -> str:
+@first_unwaived
+def commit_violation(
+    facts: Facts, node: Validator, view: int, sequence: int, digest: bytes
+) -> Iterator[str]:
     """Rule 5: committing needs a prepared batch and Q COMMITs of distinct members."""
     era = facts.era_at(sequence)
     statement = (COMMIT, era.epoch, view, sequence, digest)
     if statement not in facts.justified[node.name]:
-        return f"rule 5: committed a digest at ({view}, {sequence}) that it had not prepared"
+        yield f"rule 5: committed a digest at ({view}, {sequence}) that it had not prepared"
     voters = facts.backers(node, statement)
     if len(voters) < era.quorum:
-        return (
+        yield (
             f"rule 5: committed at ({view}, {sequence}) with {len(voters)} COMMITs of distinct "
             f"members, {era.quorum} are needed"
         )
-    return ""
 
 
+@first_unwaived
 def send_vote_violation(
     facts: Facts, node: Validator, statement: Statement, known: bytes | None
-) -> str:
+) -> Iterator[str]:
     """Rules 4, 5, 9, 12 and 24: a vote must be justified, and not be for a view that its signer has
     left. It must also match ``known``, the digest that was signed earlier for that slot."""
     kind, epoch, view, sequence, digest = statement
     if known is not None and known != digest:
-        return f"rule 24: signed a second {kind} at ({view}, {sequence})"
+        yield f"rule 24: signed a second {kind} at ({view}, {sequence})"
     if kind in (VIEW_CHANGE, NEW_VIEW):
-        return ""
+        return
     if epoch != facts.era_at(sequence).epoch:
-        return f"rule 27: {kind} at {sequence} under epoch {epoch}"
+        yield f"rule 27: {kind} at {sequence} under epoch {epoch}"
     if kind == CHECKPOINT:
-        return _send_checkpoint_fault(facts, node, sequence, digest)
+        yield from _send_checkpoint_faults(facts, node, sequence, digest)
+        return
     if (epoch, view) < node.left:
-        return f"rule 12: {kind} at ({view}, {sequence}) after its VIEW-CHANGE for {node.left[1]}"
+        yield f"rule 12: {kind} at ({view}, {sequence}) after its VIEW-CHANGE for {node.left[1]}"
     if statement not in facts.justified[node.name]:
         verb = {PROPOSAL: "propose", PREPARE: "accept", COMMIT: "prepare"}[kind]
-        return f"rules 4 and 5: {kind} at ({view}, {sequence}) for a batch that it didn't {verb}"
-    return ""
+        yield f"rules 4 and 5: {kind} at ({view}, {sequence}) for a batch that it didn't {verb}"
 
 
 def signing_slot(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, int, int, int]:
@@ -155,17 +160,19 @@ def signing_slot(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, 
     return kind, epoch, view, sequence
 
 
-def _send_checkpoint_fault(facts: Facts, node: Validator, sequence: int, digest: bytes) -> str:
+def _send_checkpoint_faults(
+    facts: Facts, node: Validator, sequence: int, digest: bytes
+) -> Iterator[str]:
     if sequence % facts.interval:
-        return f"rule 9: signed a CHECKPOINT at {sequence}, not a multiple of {facts.interval}"
+        yield f"rule 9: signed a CHECKPOINT at {sequence}, not a multiple of {facts.interval}"
     if sequence > node.max_executed:
-        return f"rule 9: signed a CHECKPOINT at {sequence}, but executed only {node.max_executed}"
+        yield f"rule 9: signed a CHECKPOINT at {sequence}, but executed only {node.max_executed}"
     if not facts.beyond_f and facts.checkpoints.get(sequence, digest) != digest:
-        return f"rule 9: its CHECKPOINT at {sequence} differs from another honest validator's"
-    return ""
+        yield f"rule 9: its CHECKPOINT at {sequence} differs from another honest validator's"
 
 
-def buffer_size_violation(facts: Facts, table: str, peak: int) -> str:
+@first_unwaived
+def buffer_size_violation(facts: Facts, table: str, peak: int) -> Iterator[str]:
     """Rules 3, 10 and 32: a buffer's peak size must not exceed its capacity.
 
     The log covers the L sequence numbers above h. Early messages are capped per sender, so that a
@@ -173,6 +180,5 @@ def buffer_size_violation(facts: Facts, table: str, peak: int) -> str:
     """
     what, capacity = _BUFFERS[table]
     limit = capacity(facts.window)
-    if peak <= limit:
-        return ""
-    return f"rule 32: kept {peak} {what}; {limit} are allowed"
+    if peak > limit:
+        yield f"rule 32: kept {peak} {what}; {limit} are allowed"

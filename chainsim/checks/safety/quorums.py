@@ -15,7 +15,17 @@ from chainsim.checks.safety.rules import SafetyRules
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Reached, Signed
 from consensus.messages import Checkpoint
-from consensus.types import Digest, NodeId, Sequence, View
+from consensus.types import Committee, Digest, NodeId, Sequence, View
+
+
+def votes_needed(committee: Committee) -> int:
+    """The fewest votes such that any two quorums share an honest validator: more than (n + f) / 2.
+
+    QBFT's checks repeat the replicas' arithmetic on purpose, so that a bug in it shows.
+    """
+    n, bound = len(committee.ids), committee.fault_bound
+    byzantine = 0 if bound.fault_model == "crash" else max(0, n - bound.extra) // bound.step
+    return (n + byzantine) // 2 + 1
 
 
 class Quorums(SafetyRules):
@@ -83,9 +93,13 @@ class Quorums(SafetyRules):
             id_ in voters or id_ == record.node or id_ in assumed or id_ not in honest
             for id_ in committee.ids
         )
-        if count < committee.safe_quorum:
+        needed = self._quorum(committee)
+        if count < needed:
             what = Text("{} with at most {} {}s; ", step, count, vote.upper())
-            self._check.fail_at(record, what + f"{committee.safe_quorum} are needed", "no-quorum")
+            self._check.fail_at(record, what + f"{needed} are needed", "no-quorum")
+
+    def _quorum(self, committee: Committee) -> int:
+        return committee.safe_quorum  # PBFT's specification has the second opinion on this number
 
 
 class CommitQuorums(Quorums):
@@ -96,6 +110,9 @@ class CommitQuorums(Quorums):
         votes = self._context.protocol.votes
         recorder.subscribe(Signed, self._on_vote, (votes[0].TYPE,))
         recorder.subscribe(Signed, self._on_commit, (votes[-1].TYPE,))
+
+    def _quorum(self, committee: Committee) -> int:
+        return votes_needed(committee)
 
     def _on_commit(self, record: Signed) -> None:
         first = self._context.protocol.votes[0].TYPE

@@ -51,6 +51,7 @@ from chainsim.users_protocols.protocol_run.kernel import Kernel
 from chainsim.users_protocols.protocol_run.run import Finished, run_steps
 from consensus.declaring.lookup import declaration_of
 from consensus.errors import ReturnedValue
+from scenarios.derived_facts import has_specification
 from scenarios.loader import resolved_toml
 from scenarios.market.genesis import has_assets
 from scenarios.schema import Scenario
@@ -453,12 +454,13 @@ def property_kinds(scenario: Scenario) -> tuple[str, ...]:
 
 def why_unspecified(scenario: Scenario) -> Unspecified | None:
     """Why the specification can't judge a scenario; None if it can."""
+    if has_specification(scenario):
+        return None
     protocol = scenario.consensus.protocol
-    if not declaration_of(protocol).specified:
-        return "subclass" if lost_checks_note(protocol) else "protocol"
-    if scenario.consensus.quorum is not None:  # the specification has PBFT's own quorum built in
+    declared = declaration_of(protocol)
+    if declared.specified and not declared.opaque:
         return "quorum"
-    return None
+    return "subclass" if lost_checks_note(protocol) else "protocol"
 
 
 def judges(scenario: Scenario) -> tuple[str, ...]:

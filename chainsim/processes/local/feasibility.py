@@ -50,6 +50,8 @@ def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     ``Impossible``, or are removed if ``skip_faults`` is set."""
     if obstacle := site_obstacle(scenario) or real_node_quorum_error(scenario):
         raise Impossible(obstacle)
+    if scenario.expect.specification:
+        raise Impossible("expect.specification needs a simulation: remove it, or leave out --real")
     consensus = msgspec.structs.replace(scenario.consensus, signatures="ed25519")
     scenario = msgspec.structs.replace(scenario, consensus=consensus)
     count = len(all_ledger_nodes(scenario))

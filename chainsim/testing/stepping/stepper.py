@@ -24,6 +24,7 @@ from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MILESTONES, MessageMoved, Record
 from nodes.validator import Validator
+from scenarios.derived_facts import has_specification
 
 
 class Stepper:
@@ -127,7 +128,9 @@ class Stepper:
             recorder.subscribe(kind, self._on_record)
         for kind in (records.Final, records.Refused, records.Dropped, records.SeatDecided):
             recorder.subscribe(kind, self._on_answer)
-        self.simulation = build(self.recording.whole(), recorder, memoise=self._memoise)
+        scenario = self.recording.whole()
+        further = (SPECIFICATION,) if has_specification(scenario) else ()
+        self.simulation = build(scenario, recorder, memoise=self._memoise, further=further)
         self.simulation.measurement.forks.logs.expect_faults()
         self.simulation.world.faults.choosers = self.choosers
         self.recording.attach(self.simulation)

@@ -134,5 +134,5 @@ def test_view_changes_without_prepared_certificates_fail_the_remembered_commits_
     # all of them executed, and they stop rather than fork (rule 33). That VIEW-CHANGEs leave out
     # what their senders committed to is seen at once.
     c = cluster(n=4)
-    assert lone_decision(c) == {"liveness", "participation", "remembered-commits"}
+    assert lone_decision(c) == {"liveness", "participation", "remembered-commits", "specification"}
     assert "halted" in c.transcript()

@@ -24,11 +24,17 @@ Kind = str
 class Scene:
     """Feeds scripted steps to the specification and returns its verdicts."""
 
-    def __init__(self, n: int = 4, byzantine: Iterable[str] = (), status_us: int = 0) -> None:
+    def __init__(
+        self,
+        n: int = 4,
+        byzantine: Iterable[str] = (),
+        status_us: int = 0,
+        waived: Iterable[int] = (),
+    ) -> None:
         self.names = tuple(f"r{i}" for i in range(n))
         bad = set(byzantine)
         self.honest = tuple(name for name in self.names if name not in bad)
-        self.facts = Facts(self.names, self.honest, K, L, NULL, status_us=status_us)
+        self.facts = Facts(self.names, self.honest, K, L, NULL, status_us=status_us, waived=waived)
         self.rules = Specification(self.facts)
 
     def __getitem__(self, name: str) -> Validator:
