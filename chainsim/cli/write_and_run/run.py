@@ -138,7 +138,7 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
     metavar="LIMIT",
     multiple=True,
     help='Fail unless a limit like "longest outage <= 3s" holds. Repeatable. With --vary '
-    "PATH=LOW..HIGH: find the highest value at which they all hold without a growing backlog.",
+    "PATH=LOW..HIGH, only find the highest value at which all hold without a growing backlog.",
 )
 @click.option(
     "--burst",

@@ -182,6 +182,7 @@ def model(monkeypatch: pytest.MonkeyPatch, template: RunRow) -> Callable[[Model]
             offered_per_hour=offered,
             served_per_hour=offered - excess if is_growing else offered,
             keeps_up=not is_growing,
+            needs_us=None,
         )
         if is_growing and load.length_us < 60 * SECOND_US:
             outcome = replace(outcome, keeps_up=None, needs_us=60 * SECOND_US)

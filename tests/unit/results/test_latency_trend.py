@@ -4,7 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from chainsim.results.tables.requests.latency_trend import LONG_US, RequestWait, trend_of
+from chainsim.results.tables.requests.latency_trend import (
+    LONG_US,
+    RequestWait,
+    long_load_us,
+    trend_of,
+)
 from chainsim.results.values.spans import NEVER_US
 
 SECOND = 1_000_000
@@ -51,14 +56,22 @@ def test_growth_is_the_slope_of_the_latency():
     assert trend(lambda at: 0.2 + 0.25 * at, 60).growth == pytest.approx(0.25, rel=0.01)
 
 
-def test_load_must_last_three_block_intervals():
-    assert trend(lambda at: 0.2, 10, block_interval=4).keeps_up is None
+@pytest.mark.parametrize(("seconds", "keeps_up"), [(10, None), (31, None), (32, True)])
+def test_load_must_last_eight_block_intervals_to_pass(seconds, keeps_up):
+    assert trend(lambda at: 0.2, seconds, block_interval=4).keeps_up is keeps_up
 
 
 @pytest.mark.parametrize(("block_interval", "keeps_up"), [(1, False), (15, None)])
 def test_rise_within_a_block_interval_is_no_overload(block_interval, keeps_up):
     found = trend(lambda at: 4 + 0.06 * at, 120, block_interval=block_interval)
     assert found.keeps_up is keeps_up
+
+
+def test_minute_of_steady_growth_is_an_overload_also_with_rare_blocks():
+    waits = [RequestWait(at * SECOND, (3 + at // 4) * SECOND) for at in range(100)]
+    times = {"long_us": long_load_us(3600, 5 * SECOND), "block_interval_us": 5 * SECOND}
+    found = trend_of(waits, (0, 100 * SECOND), changes_us=(), end_us=150 * SECOND, **times)
+    assert found.keeps_up is False
 
 
 def test_only_the_time_since_the_last_change_of_a_fault_counts():

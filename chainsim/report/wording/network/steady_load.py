@@ -110,7 +110,8 @@ def load_text(
 
 def brief_load_text(load: ServedLoad) -> str:
     """Returns the shorter text for a run that is no load test: the rates, and any limit."""
-    return "\n".join(filter(None, (_rates(load), _falls_behind_text(load))))
+    doubt = f"{TOO_SHORT} whether it keeps up" if load.was_served_slowly and load.needs_us else ""
+    return "\n".join(filter(None, (_rates(load), _falls_behind_text(load), doubt)))
 
 
 def offer(load: ServedLoad) -> str:

@@ -43,8 +43,8 @@ GROWN: Final = Fraction(3, 2)
 NEGLIGIBLE: Final = Fraction(1, 100)
 """Latency grew if it rose by the factor ``GROWN``, and by this share of the time observed."""
 LATENCIES: Final = 8
-"""To pass, a load must last this many times its latency. An overload of 15 % then can't be mistaken
-for a steady state."""
+"""To pass, a load must last this many times its latency, and this many block intervals. An overload
+of 15 % then can't be mistaken for a steady state."""
 STEEP: Final = Fraction(1, 2)
 """The growth of latency, in seconds per second, that shows an overload in a short load."""
 MILD: Final = Fraction(1, 50)
@@ -54,8 +54,7 @@ LONG_REQUESTS: Final = 10_000
 """A load that lasts this long, or has this many requests, counts as *long*: warming up can't
 explain a growth of its latency."""
 LONG_BLOCKS: Final = 30
-"""Between rare blocks, a queue grows slowly in relation to the wait for the next one. So a load
-with few requests is long only after this many block intervals."""
+"""If blocks are rare, a mild overload needs this many block intervals to show."""
 
 
 class RequestWait(NamedTuple):
@@ -84,7 +83,7 @@ class Trend(NamedTuple):
 
 
 def long_load_us(requests_per_hour: int, block_interval_us: int) -> int:
-    """The duration from which a load at this rate counts as long; see ``LONG_US``."""
+    """The duration that a load at this rate needs to show a mild overload; see ``LONG_US``."""
     wanted_us = max(LONG_US, LONG_BLOCKS * block_interval_us)
     return min(wanted_us, LONG_REQUESTS * HOUR_US // requests_per_hour)
 
@@ -102,8 +101,8 @@ def trend_of(
     """Judges the ``waits`` of a ``period``, which are in order of due time.
 
     ``changes_us`` are the times at which faults began or ended, and ``end_us`` is the end of the
-    run. A load of ``long_us`` or more counts as long. ``block_gap_us`` is the measured time
-    between blocks, which exceeds the setting ``block_interval_us`` if blocks take long to make.
+    run. ``long_us`` is from ``long_load_us``. ``block_gap_us`` is the measured time between blocks,
+    which exceeds the setting ``block_interval_us`` if blocks take long to make.
     """
     start_us, stop_us = period
     has_waited = end_us >= stop_us + drain_us(block_interval_us)
@@ -116,6 +115,7 @@ def trend_of(
         (at_us for at_us in changes_us if start_us < at_us < drained_us), default=start_us
     )
     span_us = stop_us - since_us
+    is_long = span_us >= min(long_us, LONG_US)
     judged_us = (since_us, stop_us) if span_us > 0 else period
 
     def undecided(wanted_us: int, growth: Fraction | None = None) -> Trend:
@@ -140,7 +140,7 @@ def trend_of(
             end_us=open_us,
             # If the whole load was long, its unanswered requests rule out mere warming up. So the
             # shorter part is judged as a long load too.
-            long_us=0 if span_us >= long_us else long_us,
+            long_us=0 if is_long else long_us,
             block_interval_us=block_interval_us,
             block_gap_us=block_gap_us,
         )
@@ -152,14 +152,14 @@ def trend_of(
     if last_us > max(GROWN * lower_us, lower_us + NEGLIGIBLE * span_us):
         third_us = Fraction(span_us, 3)
         growth = max(0, last_us - first_us) / (2 * third_us)
-        least_rise_us = (MILD if span_us >= long_us else STEEP) * third_us
+        least_rise_us = (MILD if is_long else STEEP) * third_us
         is_rising = min(second_us - first_us, last_us - second_us) >= least_rise_us
         if is_rising and last_us - first_us > 2 * max(block_interval_us, block_gap_us):
             return Trend(False, judged_us, growth)
         return undecided(long_us, growth)
     if _lacks_result(waits):
         return undecided(0)
-    if span_us < LATENCIES * last_us:
+    if span_us < LATENCIES * max(last_us, block_interval_us):
         # Suggest a load that is two latencies longer than needed, in case latency still rises.
         return undecided(min((LATENCIES + 2) * last_us, max(LONG_US, long_us)), Fraction(0))
     cleared_us = _backlog_cleared_us(waits, since_us, stop_us) if since_us > start_us else None
