@@ -234,3 +234,17 @@ def test_an_order_that_is_only_declared_changes_no_leader_and_gets_advice(base, 
 def test_an_order_that_cannot_work_is_refused(base, rule, settings, reason):
     protocol = variant(base, "Unworkable", leader=rule, follows_leader=True)
     assert reason in refusal(BASE, protocol=protocol, **settings)
+
+
+def test_qbft_does_not_skip_the_last_running_leader_while_an_epoch_ends() -> None:
+    """v1 misses its turns and so counts as absent. It is back when the other leader crashes."""
+    faults = (
+        "pause node=v1 at=1ms for=1400ms",
+        "add-validator node=new at=700ms proposer=v2",
+        "crash node=v0 at=1400ms",
+    )
+    settings = ["consensus.protocol=qbft", "validators=5", 'consensus.leaders=["v0", "v1"]']
+    scenario = load("explore-base", [*settings, *(f"--fault={fault}" for fault in faults)])
+    simulation = build(scenario)
+    assert [check.name for check in simulation.run().checks if not check.ok] == []
+    assert simulation.world.validators[2].node.committee.epoch == 1
