@@ -10,9 +10,7 @@ itself to, such as its votes, so that a check can tell whether a restart has for
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable
-from functools import partial
 from typing import ClassVar, Final
 
 from chainsim.simulation.devices.clock import Clock
@@ -24,9 +22,9 @@ from chainsim.simulation.processor import Processor, dead_handler, no_fast_path
 from chainsim.simulation.scheduler import NEVER_US
 from chainsim.simulation.user import Order, User
 from chainsim.trace.records import KeyReplaced, NodeChanged, Reached, Rebooted, Recovered, VotesLost
-from chainsim.trace.records.transient import VariantHandled
+from chainsim.trace.records.transient import MessageRefused, VariantHandled
 from consensus import effects as do
-from consensus.accountability.rejections import DAMAGED, Rejection
+from consensus.accountability.rejections import DAMAGED, Refusal, Rejection
 from consensus.causes import Cause
 from consensus.common.replica import Replica
 from consensus.effects import TimerKey
@@ -104,6 +102,18 @@ class SimHost(Processor):
         self._start(now_us, contents)
         self._world.faults.freeze(now_us, self)  # pauses the new process if a fault demands that
 
+    def _on_forgery(self, message: Message, reason: Rejection) -> None:
+        """Count a rejected message as a forgery, unless a fault of the network damaged it."""
+        if DAMAGED not in message.__dict__:
+            self._world.rejected[reason] += 1
+        self._on_refused(message, reason)
+
+    def _on_refused(self, message: Message, reason: Refusal) -> None:
+        """Record a refused message, unless a fault of the network damaged it."""
+        recorder, now_us = self._world.recorder, self._world.scheduler.now_us
+        if recorder.has_subscribers(MessageRefused) and DAMAGED not in message.__dict__:
+            recorder.detail(MessageRefused(now_us, self.id, message.sender, message.TYPE, reason))
+
     def _start(self, now_us: int, contents: Found) -> None:
         record = self._world.recorder.record
         record(NodeChanged(now_us, self.id, "up"))
@@ -112,7 +122,10 @@ class SimHost(Processor):
         self.node = self.factory()
         if isinstance(self.node, Validator):
             self.promised.follow(self.node.replica)
-            self.node.on_rejected = partial(_count_forgery, self._world.rejected)
+            self.node.on_rejected = self._on_forgery
+            is_wanted = self._world.recorder.has_subscribers(MessageRefused)
+            if is_wanted and isinstance(self.node.replica, Replica):
+                self.node.replica.core.on_refused = self._on_refused
             if self._world.recorder.inspects:
                 self.violations = getattr(self.node.replica, "violations", None)
         self.work_watched = self._world.recorder.work
@@ -300,12 +313,6 @@ class SimHost(Processor):
             self._work(now_us, Submit(self.local(now_us), *event))
         elif self.node is not None:
             self._queue_own(now_us, (Submit, event_id, event))
-
-
-def _count_forgery(counts: Counter[Rejection], message: Message, reason: Rejection) -> None:
-    """Count a rejected message as a forgery, unless a fault of the network damaged it."""
-    if DAMAGED not in message.__dict__:
-        counts[reason] += 1
 
 
 def _recovered_record(now_us: int, validator: Validator) -> Recovered:

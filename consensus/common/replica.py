@@ -75,8 +75,10 @@ class Replica(ABC):
         core.transfer = StateTransfer(core)
         core.route = self._route
         core.before_signing = self.before_signing
-        core.counts_vote = self.counts_vote
-        core.accepts_certificate = self.accepts_certificate
+        core.counts_vote = self._ask_counts_vote
+        core.accepts_certificate = self._ask_accepts_certificate
+        self._routed: Message | None = None
+        """The message whose handler is running."""
         self._messages: Final[dict[type[Message], Callable[[Any], None]]] = {
             Checkpoint: core.checkpoints.on_checkpoint,
             Status: core.catch_up.on_status,
@@ -289,4 +291,25 @@ class Replica(ABC):
     def _route(self, message: Message) -> None:
         handler = self._messages.get(type(message))
         if handler is not None:
+            self._routed = message
             handler(message)
+            self._routed = None
+
+    def _ask_counts_vote(self, vote: Message) -> bool:
+        """Call the hook ``counts_vote``, and report if it refuses a current member's vote."""
+        if self.counts_vote(vote):
+            return True
+        committee = self.core.committee
+        if vote.epoch == committee.epoch and vote.sender in committee:
+            self.core.refuse(vote, "uncounted-vote")
+        return False
+
+    def _ask_accepts_certificate(
+        self, kind: str, votes: tuple[Message, ...], is_valid: bool
+    ) -> bool:
+        """Call the hook ``accepts_certificate``, and report the message whose proof it refuses."""
+        is_accepted = self.accepts_certificate(kind, votes, is_valid)
+        # A new view's proof may be completed by another message, so the protocol reports that one.
+        if not is_accepted and self._routed is not None and kind != "new-view":
+            self.core.refuse(self._routed, "invalid-certificate")
+        return is_accepted

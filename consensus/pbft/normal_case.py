@@ -48,6 +48,7 @@ class NormalCase:
         """Accept the primary's proposal if it is valid and the first one for its slot."""
         core = self.core
         if message.sender != core.committee.primary(message.view) or message.sender == core.id:
+            core.refuse(message, "not-the-leader")
             return
         in_active_view = core.active and message.view == core.view
         slot = core.slot(message.sequence) if in_active_view else None

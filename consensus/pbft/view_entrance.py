@@ -266,6 +266,7 @@ class Entrance:
             wrong_view = any(vc.view != entry.new_view.view for vc in voters)
             is_bogus = wrong_view or offered != selection.proposals
             if not core.accepts_certificate("new-view", voters, not is_bogus):
+                core.refuse(entry.new_view, "invalid-certificate")
                 self._refuse(entry.new_view, voters)
                 return
             # Use the offered proposals. They differ from the computed ones only if a subclass has

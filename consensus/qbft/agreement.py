@@ -69,6 +69,7 @@ class Agreement:
         if not self.is_due(message) or message.view < core.view:
             return
         if message.sender != core.proposer_in(message.view):
+            core.refuse(message, "not-the-leader")
             return
         known = self.current.proposal
         if known is not None and message.view == core.view:
@@ -89,6 +90,8 @@ class Agreement:
         is_valid = is_justified(message, core.committee, core.authentic)
         if message.view > 0:
             is_valid = core.accepts_certificate("new-view", message.changes, is_valid)
+        if not is_valid:
+            core.refuse(message, "invalid-certificate")
         if not is_valid or core.schedule.rejects(batch):
             return
         is_ahead = batch.time_us > core.clock_us + core.parameters.clock_drift_us

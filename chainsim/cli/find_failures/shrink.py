@@ -143,8 +143,9 @@ def _show(small: Shrunk, target: Path, before: tuple[int, int], *, as_json: bool
         sizes = f"faults {before[0]} -> {faults}, {sizes}, size"
     else:
         sizes += ", steps"
+    background = "".join(f"{line}\n" for line in small.outcome.failure(small.check).background)
     output.write(
-        f"{small.check} stays violated: {_violation_detail(small)}\n"
+        f"{small.check} stays violated: {_violation_detail(small)}\n{background}"
         f"{sizes} {small.size_before} -> {small.size_after} "
         f"({small.runs} runs in {small.wall_s:.1f} s{ended})\n"
         f"{remaining}Run it: {output.invocation()} run {shown}\n"

@@ -60,6 +60,9 @@ class Group(msgspec.Struct, kw_only=True):
     recorded_by: str = ""
     """The chainsim version that found the first failure, if a resumed sweep could not reproduce it.
     The failure is then reported from the saved record, without a run folder."""
+    background: tuple[str, ...] = ()
+    """Sentences on what preceded its first failure: the epoch, if the validator set or a key has
+    changed; a recent state transfer; and a message that an honest validator refused."""
 
     @property
     def title(self) -> str:
@@ -125,6 +128,7 @@ def _new_group(outcome: Outcome) -> Group:
         category=first.category,
         ledger_only=outcome.ledger_only,
         stall=first.stall,
+        background=first.background,
         exception=first.exception,
         seems_diskless=first.seems_diskless,
         needs_hash_seed=first.needs_hash_seed,

@@ -24,11 +24,12 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim._packages import PACKAGES
-from chainsim.checks.base import Check, CheckResult, Stall
+from chainsim.checks.base import Check, CheckResult, Finding, Stall
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.checks.safety.claims import Claims
 from chainsim.checks.suite import SPECIFICATION
 from chainsim.explore.generate.strategies.censorship import plans_authority_orders
+from chainsim.explore.sweep.background import Background
 from chainsim.explore.sweep.coverage import Coverage, own_verdicts
 from chainsim.explore.sweep.effect import Effect, effect_of
 from chainsim.explore.sweep.reach import Reach
@@ -105,6 +106,8 @@ class Found(msgspec.Struct, frozen=True):
     """A hint at the cause: an honest node restarted, but no node had saved anything to its disk."""
     needs_hash_seed: bool = False
     """Whether the remedy is a fixed ``PYTHONHASHSEED``, so that shrinking is of no use."""
+    background: tuple[str, ...] = ()
+    """Sentences on the epoch, a recent state transfer and a refused message; see ``Background``."""
 
     @property
     def is_late(self) -> bool:
@@ -207,6 +210,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
 Runner = Callable[[Scenario], Outcome]
 Listen = Callable[[Recorder], None]
+Describe = Callable[[Finding], tuple[str, ...]]
 Unspecified = Literal["protocol", "subclass", "quorum", "disabled"]
 """The reasons why a run can't be compared with the specification: the protocol isn't PBFT, is a
 subclass that doesn't declare PBFT's rules, or has another quorum; or the user disabled the
@@ -245,6 +249,12 @@ def run_scenario(
         listen(recorder)
     simulation: Simulation | None = None
     coverage: Coverage | None = None
+    background = Background(scenario, recorder)
+
+    def violations(verdicts: Iterable[CheckResult]) -> tuple[Found, ...]:
+        honest = simulation.suite.cluster.context.honest if simulation else set()
+        return unexpected_violations(scenario, verdicts, partial(background.of, honest=honest))
+
     # The baseline is the same run without faults. It is needed for a metric that compares the two,
     # and to report payments that slipped past an authority's order, such as a freeze, due to a
     # fault.
@@ -284,14 +294,14 @@ def run_scenario(
             assert simulation is not None
             so_far = list(_checks_judged_so_far(simulation))
             return outcome(
-                found=unexpected_violations(scenario, before),
+                found=violations(before),
                 undecided=True,
                 unjudged=_unjudged_kinds(scenario, so_far),
                 coverage=seen + own_verdicts(scenario, so_far),
             )
-        found = broken(error, scenario), *unexpected_violations(scenario, before)
+        found = broken(error, scenario), *violations(before)
         return outcome(found=_with_disk_use(found, simulation.session if simulation else None))
-    found = _with_disk_use(unexpected_violations(scenario, result.checks), simulation.session)
+    found = _with_disk_use(violations(result.checks), simulation.session)
     outcome = partial(outcome, events=simulation.world.events)
     simulation.discard()
     if result.nondeterminism:
@@ -390,29 +400,34 @@ def broken(error: Exception, scenario: Scenario) -> Found:
     return Found(BROKEN, "error", f"{place}: {error}"[:DETAIL], category=place)
 
 
-def unexpected_violations(scenario: Scenario, verdicts: Iterable[CheckResult]) -> tuple[Found, ...]:
+def unexpected_violations(
+    scenario: Scenario, verdicts: Iterable[CheckResult], background_of: Describe = lambda _: ()
+) -> tuple[Found, ...]:
     """Return the violations that the scenario doesn't expect, with missed deadlines last."""
     found = (
         violation
         for check in verdicts
         if not check.ok and check.kind != "coverage" and not tolerated(check, scenario.expect)
-        for violation in _violations(check)
+        for violation in _violations(check, background_of)
     )
     return tuple(sorted(found, key=lambda violation: violation.is_late))
 
 
-def _violations(check: CheckResult) -> Iterator[Found]:
+def _violations(check: CheckResult, background_of: Describe) -> Iterator[Found]:
     """Yield at most two violations of a failed check: one missed deadline, one of another kind."""
     category = check.findings[0].category if check.findings else ""
     stall = check.findings[0].stall if check.findings else None
     # After a lack of progress (``stall``), more findings of the same category add nothing.
     distinct = [f for f in check.findings[1:] if not (stall and f.category == category)]
     others = tuple(str(finding)[:DETAIL] for finding in distinct[:OTHERS])
-    yield Found(check.name, check.kind, check.detail[:DETAIL], category, others, stall)
+    background = background_of(check.findings[0]) if check.findings else ()
+    detail = check.detail[:DETAIL]
+    yield Found(check.name, check.kind, detail, category, others, stall, background=background)
     for finding in check.findings:
         if (finding.category == LATE) != (category == LATE):
-            detail = str(finding)[:DETAIL]
-            yield Found(check.name, check.kind, detail, finding.category, stall=finding.stall)
+            found = Found(check.name, check.kind, str(finding)[:DETAIL], finding.category)
+            background = background_of(finding)
+            yield msgspec.structs.replace(found, stall=finding.stall, background=background)
             return
 
 

@@ -416,6 +416,8 @@ def _failure_lines(group: Group) -> Iterator[RenderableType]:
     shown = group.shrunk_failure or group
     label = "After shrinking: " if group.shrunk_failure else ""
     yield Padding(Text(label + shown.detail), (0, 0, 0, 2))
+    for sentence in shown.background:
+        yield Padding(Text(sentence), (0, 0, 0, 2))
     if group.also:  # the other checks that the first failing seed violates
         yield Padding(Text(f"Seed {group.seed} also fails {', '.join(group.also)}."), (0, 0, 0, 2))
     if shown.seems_diskless:  # a node restarted, but the protocol had written nothing to disk

@@ -13,6 +13,7 @@ import msgspec
 
 from chainsim.trace.inability import Inability
 from chainsim.trace.records.stored import MessageMoved, Record
+from consensus.accountability.rejections import Refusal
 from consensus.effects import Claim, Effect
 from consensus.events import Event
 from consensus.messages import CertifiedState, Message, Proposal
@@ -163,6 +164,14 @@ class Arrived(Record, frozen=True, tag="arrived"):
     """Disk writes that the node has started so far."""
     durable: int = 0
     """Disk writes that an fsync has covered so far."""
+
+
+class MessageRefused(Record, frozen=True, tag="message-refused"):
+    """A validator has refused a message that names ``sender``, and that no link has damaged."""
+
+    sender: NodeId
+    type: str
+    reason: Refusal
 
 
 class Handled(Record, frozen=True, tag="handled"):
