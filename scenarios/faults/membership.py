@@ -63,7 +63,7 @@ class MembershipFault(CommitteeChange, frozen=True, kw_only=True):
 
 
 class AddValidator(MembershipFault, frozen=True, kw_only=True, tag="add-validator"):
-    """An observer becomes a validator, last in the order of primaries.
+    """An observer or a removed validator joins the validators, last in the order of primaries.
 
     It follows the chain before, so that it can vote from its first slot on (PBFT rule 28).
     """

@@ -15,7 +15,7 @@ import msgspec
 
 from chainsim.explore.generate.budget import Budget, Usage
 from chainsim.explore.generate.delays import with_relative_fsync, with_slow_network
-from chainsim.explore.generate.leaders import with_drawn_leaders
+from chainsim.explore.generate.leaders import why_no_list, with_drawn_leaders
 from chainsim.explore.generate.limits import with_small_limits
 from chainsim.explore.generate.model import (
     FaultModel,
@@ -81,10 +81,7 @@ def draw_environment(base: Scenario, model: FaultModel, seed: int, stream: Strea
         changes["disk"] = msgspec.structs.replace(base.disk, fsync=stream.pick(model.fsyncs))
     scenario = with_relative_fsync(msgspec.structs.replace(base, **changes), model)
     scenario = with_drawn_policies(scenario)
-    # The order of leaders is drawn only if the base has an [explore] table, and not in two cases:
-    # its faults or its time limit were chosen for its present leaders; or it sets QBFT options,
-    # perhaps to imitate Besu (a QBFT implementation), where leaders can't be listed.
-    if base.explore and not (base.faults or base.expect.within or base.consensus.qbft):
+    if not why_no_list(base):
         scenario = with_drawn_leaders(scenario)
     return with_small_limits(with_slow_network(scenario, model.slow_network), model)
 
@@ -161,13 +158,20 @@ def with_steady_traffic(scenario: Scenario, model: FaultModel) -> Scenario:
         scenario, uncensored = _censor_one_client(scenario, stream)
     begin_us = last_beginning_us(participants, model)
     timeout_us = max(participants.timeout_us, LATENCIES_PER_TIMEOUT * high_us)
-    # The rate is per hour, and comes to three requests for every two time-outs.
-    rate, start = HOUR_US * 3 // (2 * timeout_us), begin_us // 2
-    stop = min(scenario.duration, begin_us + STEADY * timeout_us)
+    stop_us = min(scenario.duration, begin_us + STEADY * timeout_us)
+    return with_traffic(scenario, timeout_us, begin_us // 2, stop_us, uncensored)
+
+
+def with_traffic(
+    scenario: Scenario, timeout_us: int, start_us: int, stop_us: int, senders: tuple[str, ...] = ()
+) -> Scenario:
+    """Add three requests for every two time-outs, from the accounts or clients ``senders``, or else
+    from all. Returns ``scenario`` itself if it can't have such traffic."""
+    rate = HOUR_US * 3 // (2 * timeout_us)  # per hour
     steady = (
-        Transfers(rate=rate, start=start, stop=stop, between=uncensored)
+        Transfers(rate=rate, start=start_us, stop=stop_us, between=senders)
         if has_assets(scenario)
-        else Requests(rate=rate, start=start, stop=stop, senders=uncensored)
+        else Requests(rate=rate, start=start_us, stop=stop_us, senders=senders)
     )
     busier = msgspec.structs.replace(scenario, workload=(*scenario.workload, steady))
     return scenario if problems(msgspec.structs.replace(busier, faults=())) else busier

@@ -56,6 +56,8 @@ ATTACK: Final = "attack:"
 """The prefix for a Byzantine behaviour that really carried out its attack."""
 OPTION: Final = "option:"
 """Prefix of an option of QBFT that differed from its default."""
+LEADERS: Final = OPTION + "leaders"
+"""The coverage name of a run with ``consensus.leaders``."""
 
 
 class Coverage:
@@ -105,7 +107,10 @@ class Coverage:
 
 
 def changed_options(scenario: Scenario) -> Iterator[str]:
-    """The coverage names of the options in ``[consensus.qbft]`` that differ from their defaults."""
+    """The coverage names of a list of leaders, and of the options in ``[consensus.qbft]`` that
+    differ from their defaults."""
+    if scenario.consensus.leaders:
+        yield LEADERS
     defaults = asdict(Qbft())
     for name, value in asdict(scenario.consensus.qbft or Qbft()).items():
         if value != defaults[name]:

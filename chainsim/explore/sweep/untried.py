@@ -16,12 +16,14 @@ from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.declared import excluded_kinds, kinds_excluded_in, sweep_declaration
 from chainsim.explore.generate.faults.other_nodes import FAULT_ON, node_kinds_drawn
 from chainsim.explore.generate.fixed_set import has_fixed_set
+from chainsim.explore.generate.leaders import is_variant, why_no_list
 from chainsim.explore.generate.market.ledger import has_market
 from chainsim.explore.generate.model import BYZANTINE, behaviours_of, possible
 from chainsim.explore.generate.options import why_options_are_fixed
 from chainsim.explore.sweep.coverage import (
     ATTACK,
     IMMUTABLE,
+    LEADERS,
     MUTABLE,
     OPTION,
     WANTED,
@@ -142,6 +144,8 @@ def faults_not_drawn(job: Job) -> dict[str, str]:
         missing["other behaviours"] = f"the sweep is limited to {', '.join(model.behaviours)}"
     if protocol.qbft_rules and (reason := why_options_are_fixed(base)):
         missing["other options of QBFT"] = reason
+    if is_variant(base) and not base.consensus.leaders and (reason := why_no_list(base)):
+        missing["lists of leaders"] = reason
     return missing
 
 
@@ -188,7 +192,10 @@ def _wanted_attacks(job: Job) -> Iterator[str]:
 
 
 def _wanted_options(job: Job) -> Iterator[str]:
-    """Yield the coverage names of QBFT's options, if the sweep is allowed to vary them."""
+    """Yield the coverage names of QBFT's options and of a variant's list of leaders, if the sweep
+    is allowed to vary them."""
+    if is_variant(job.base) and not why_no_list(job.base):
+        yield LEADERS
     if protocol_declaration(job.base).qbft_rules and not why_options_are_fixed(job.base):
         yield from (OPTION + name for name in Qbft.__struct_fields__)
 

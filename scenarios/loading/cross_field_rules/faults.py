@@ -173,7 +173,7 @@ def _non_member(
 
 def _membership_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Replay the planned changes of the validator set, and report faults that add a node other than
-    a full observer, or that remove a non-member or rotate its key."""
+    a full observer or a former validator, or that remove a non-member or rotate its key."""
     register, changes = register_for_faults(scenario)
     removed_by: dict[str, str] = {}
     for change in changes:
@@ -196,7 +196,8 @@ def _addition_problem(scenario: Scenario, node: str, members: list[str]) -> str:
         return f'"{node}" is already a validator'
     if any(observer.id == node for observer in light_observers(scenario)):
         return f'"{node}" is a light observer: it has no ledger to vote on'
-    if node not in observers:
+    # A validator that has been removed follows the chain as an observer.
+    if node not in observers and all(seat.id != node for seat in seats(scenario)):
         hint = did_you_mean(node, observers) or "; the verb `admit` needs no observer"
         return f'"{node}" is not in [[observers]], so it cannot be added{hint}'
     return ""

@@ -78,9 +78,8 @@ def test_sweep_draws_the_same_faults_for_a_subclass(name, subclass):
     for seed in range(sized(40, 300)):
         for_own = drawn(own, "random", model_of(own), seed)
         for_shipped = drawn(shipped, "random", model_of(shipped), seed)
-        # A subclass may compute its leaders itself, so it gets no list, and no attack on a list.
-        assert for_own.consensus.leaders is None
-        assert for_shipped.consensus.leaders or for_own.faults == for_shipped.faults
+        assert for_own.consensus.leaders == for_shipped.consensus.leaders
+        assert for_own.faults == for_shipped.faults
         kinds.update(fault.kind for fault in for_own.faults)
     assert ({"outsider", "diverge"} <= kinds) == (name != "raft")
 

@@ -150,7 +150,7 @@ def test_mutated_scenarios_load_and_keep_the_fault_budget() -> None:
         different += changed.faults != scenario.faults
         leaving += any(isinstance(fault, RemoveValidator) for fault in changed.faults)
         for fault in changed.faults:
-            if fault.kind == "crash" and fault.when and not (fault.length_us() or fault.until):
+            if fault.kind == "crash" and not (fault.length_us() or fault.until):
                 assert Usage(changed).keeps_progress, f"seed {seed}: {fault} leaves no quorum"
             elif fault.kind not in (BYZANTINE, "late-start"):
                 assert fault.length_us() is not None or fault.until is not None or _ends(fault)

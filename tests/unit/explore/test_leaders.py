@@ -5,17 +5,22 @@ from __future__ import annotations
 import json
 
 import pytest
+from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import Usage, scenario_for_search
 from chainsim.explore.generate.environment import size_problem
 from chainsim.explore.generate.model import cast_of, hostile_in, model_of, resized
 from chainsim.explore.shrink.passes import default_protocol_options, fewer_validators
+from chainsim.explore.sweep.coverage import LEADERS
 from chainsim.explore.sweep.strategies import WITH_NETWORK, drawn
+from chainsim.explore.sweep.untried import faults_not_drawn, never_seen
 from chainsim.testing.random_scenarios.generator import generate
+from consensus.pbft.replica import Replica
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.committee import keyless_committee
+from tests.unit.explore.support import a_job
 
 pytestmark = pytest.mark.slow
 
@@ -99,13 +104,21 @@ def test_shrinking_can_drop_a_listed_validator_or_the_whole_list():
     assert [each.consensus.leaders for each in default_protocol_options(scenario)] == [None]
 
 
+def all_backwards(committee, view, _last):
+    return committee.ids[(-1 - view) % committee.n]
+
+
+class AllLeadBackwards(Replica):
+    DECLARATION = replace(Replica.DECLARATION, leader=all_backwards, follows_leader=True)
+
+
 def runs_with_list(*settings):
     base = load("explore-base", settings)
     runs = (drawn(base, "twins", model_of(base), seed) for seed in range(40))
     return [run for run in runs if run.consensus.leaders]
 
 
-@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "tests.mutants.variants:OmitsPrepared"])
 def test_some_seeds_draw_more_than_f_leaders_but_not_all_validators(protocol):
     runs = runs_with_list(f"consensus.protocol={protocol}")
     assert 0 < len(runs) < 20
@@ -116,7 +129,7 @@ def test_some_seeds_draw_more_than_f_leaders_but_not_all_validators(protocol):
 @pytest.mark.parametrize(
     "setting",
     [
-        "consensus.protocol=tests.mutants.variants:OmitsPrepared",
+        f"consensus.protocol={__name__}:AllLeadBackwards",
         "consensus.protocol=besu",
         'expect.checks=["tests.own_checks:Bookkeeper"]',
         "expect.within=10s",
@@ -125,6 +138,21 @@ def test_some_seeds_draw_more_than_f_leaders_but_not_all_validators(protocol):
 )
 def test_no_list_is_drawn_for_a_base_that_may_rely_on_its_leaders(setting):
     assert runs_with_list(setting) == []
+
+
+def test_a_sweep_of_a_variant_says_that_it_tried_no_list():
+    def job(protocol):
+        base = load("explore-base", [f"consensus.protocol={protocol}"])
+        return replace(a_job(), base=base)
+
+    following, ignoring = (
+        job("tests.mutants.membership:Variant"),
+        job(f"{__name__}:AllLeadBackwards"),
+    )
+    assert LEADERS in never_seen(following, {})
+    assert LEADERS not in never_seen(following, {LEADERS: 1})
+    assert "lists of leaders" not in faults_not_drawn(following)
+    assert "lists of leaders" in faults_not_drawn(ignoring)
 
 
 def test_generated_scenarios_with_a_list_keep_an_honest_leader():

@@ -7,7 +7,7 @@ from functools import cache
 import msgspec
 import pytest
 
-from chainsim.explore.generate.faults.reconfiguration import JOINER, LEAVING
+from chainsim.explore.generate.faults.reconfiguration import JOINERS, LEAVING
 from chainsim.explore.generate.model import FaultModel, hostile_in
 from chainsim.explore.shrink.passes import PASSES
 from chainsim.explore.sweep.strategies import STRATEGIES
@@ -38,10 +38,10 @@ def test_generated_reconfigurations_pass_scenario_validation() -> None:
         scenario = reconfigured(seed)
         assert not problems(scenario), seed
         kinds = [fault.kind for fault in scenario.faults]
-        assert kinds.count("add-validator") <= 1
         assert kinds.count("proactive-recovery") <= 1
         observers = [observer.id for observer in scenario.observers]
-        assert observers.count(JOINER) == kinds.count("add-validator")
+        added = [fault.about for fault in scenario.faults if fault.kind == "add-validator"]
+        assert [observers.count(id_) for id_ in JOINERS] == [added.count(id_) for id_ in JOINERS]
         together += len([kind for kind in kinds if kind in CHANGES]) > 1
     assert together > len(SEEDS) // 2
 
@@ -58,13 +58,14 @@ def test_the_byzantine_budget_holds_in_the_smallest_validator_set() -> None:
     assert spent, "the budget never matters"
 
 
-def test_a_removed_validator_has_no_other_membership_change() -> None:
+def test_a_removed_validator_has_no_other_membership_change_than_its_return() -> None:
     for seed in SEEDS:
         changes = [
             fault for fault in reconfigured(seed).faults if isinstance(fault, MembershipFault)
         ]
         for gone in (fault.about for fault in changes if fault.CHANGE == "remove"):
-            assert [fault.CHANGE for fault in changes if fault.about == gone] == ["remove"]
+            own = [fault.CHANGE for fault in changes if fault.about == gone]
+            assert own in (["remove"], ["remove", "add"])
 
 
 @pytest.mark.parametrize("kind", CHANGES)

@@ -54,8 +54,7 @@ def test_every_generated_scenario_stays_within_the_fault_budget(strategy: str) -
             only_shapes_crashes = (
                 strategy in ("stages", "aimed", "locks", "stale") and fault.kind == "torn-write"
             )
-            follows_laggard = fault.kind == "crash" and fault.when and not fault.length_us()
-            if follows_laggard:
+            if fault.kind == "crash" and not (fault.length_us() or fault.until):
                 assert Usage(scenario).keeps_progress, f"seed {seed}: {fault} leaves no quorum"
             elif fault.kind not in (BYZANTINE, "late-start", "diverge") and not only_shapes_crashes:
                 assert fault.length_us() or fault.until, f"seed {seed}: {fault} never ends"

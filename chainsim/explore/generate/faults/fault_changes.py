@@ -17,7 +17,12 @@ from msgspec.structs import replace
 from chainsim.explore.generate.budget import Budget
 from chainsim.explore.generate.faults.byzantine import draw_field_changes
 from chainsim.explore.generate.faults.draw import Draw
-from chainsim.explore.generate.faults.reconfiguration import JOINER, LEAVING, tolerated, with_joiner
+from chainsim.explore.generate.faults.reconfiguration import (
+    JOINERS,
+    LEAVING,
+    tolerated,
+    with_joiner,
+)
 from chainsim.explore.generate.faults.single_faults import (
     DRAWERS,
     draw_faults,
@@ -50,10 +55,10 @@ def mutated(
     ``donor``. The seed and the faults of ``base`` stay unchanged."""
     before, base_faults = scenario, scenario.faults[: len(base.faults)]
     budget = Budget(replace(scenario, faults=base_faults))
-    # A drawn `add-validator` fault needs an extra observer, JOINER, to promote. Remove that node
-    # here; `with_joiner` puts it back if the mutated faults still need it.
+    # A drawn `add-validator` fault needs an extra observer to promote. Remove those nodes here;
+    # `with_joiner` puts back the ones that the mutated faults still need.
     observers = tuple(
-        node for node in scenario.observers if node in base.observers or node.id != JOINER
+        node for node in scenario.observers if node in base.observers or node.id not in JOINERS
     )
     donor = replace(donor, faults=donor.faults[len(base_faults) :])
     for _ in range(stream.between(1, STEPS)):

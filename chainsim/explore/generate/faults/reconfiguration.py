@@ -26,7 +26,9 @@ from scenarios.schema import Observer, Scenario
 from scenarios.tables.genesis_spec import PARTY_ROLES, PartySpec
 
 JOINER: Final = "joiner"
-"""Id of the observer that a drawn ``add-validator`` promotes."""
+"""Id of the observer that a single drawn ``add-validator`` promotes."""
+JOINERS: Final = (JOINER, "joiner-2", "joiner-3")
+"""Ids of the observers that several admissions promote, in this order."""
 LEAVING: Final = ("remove-validator", "revoke-licence")
 """Fault kinds that remove a validator from the set."""
 _TURNS: Final = 3
@@ -111,12 +113,14 @@ def tolerated(n: int, leaving: int) -> int:
 
 
 def with_joiner(scenario: Scenario) -> Scenario:
-    """Add the observer that a drawn ``add-validator`` needs, in the last validator's city."""
-    joins = any(isinstance(f, AddValidator) and f.about == JOINER for f in scenario.faults)
-    if not joins or any(observer.id == JOINER for observer in scenario.observers):
+    """Add the observers that drawn ``add-validator`` faults need, in the last validator's city."""
+    missing = {fault.about for fault in scenario.faults if isinstance(fault, AddValidator)}
+    missing -= {node.id for node in (*scenario.validators, *scenario.observers)}
+    city = scenario.validators[-1].city
+    joiners = [Observer(id=id_, city=city) for id_ in JOINERS if id_ in missing]
+    if not joiners:
         return scenario
-    joiner = Observer(id=JOINER, city=scenario.validators[-1].city)
-    return msgspec.structs.replace(scenario, observers=(*scenario.observers, joiner))
+    return msgspec.structs.replace(scenario, observers=(*scenario.observers, *joiners))
 
 
 def without_idle_observers(scenario: Scenario) -> Scenario:

@@ -60,6 +60,7 @@ from chainsim.explore.generate.faults.reconfiguration import with_joiner, with_l
 from chainsim.explore.generate.faults.recovery import draw_recovery
 from chainsim.explore.generate.faults.rotation import Turn, turn_of
 from chainsim.explore.generate.faults.single_faults import draw_faults, drawn_kinds, weighted_kinds
+from chainsim.explore.generate.faults.succession import with_succession
 from chainsim.explore.generate.faults.view_changes import draw_view_changes
 from chainsim.explore.generate.limits import slows_transfers
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, drawn_as
@@ -164,7 +165,10 @@ def _add_faults(
     faults += _draw_benign_faults(draw)
     crashes: list[Fault] = []
     # ``earliest_us`` is set if the base's own faults need an undisturbed run until that time.
-    if not budget.earliest_us:  # ``draw_recovery`` changes settings that apply from the start
+    if not budget.earliest_us:  # these patterns change settings that apply from the start
+        succession = with_own_stream(draw, seed, "succession", full)
+        scenario, faults = with_succession(succession, scenario, faults)
+        draw.budget = succession.budget
         recovery = with_own_stream(draw, seed, "recovery", full)
         scenario, crashes = draw_recovery(recovery, scenario)
         draw.budget = recovery.budget

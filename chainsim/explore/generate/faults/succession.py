@@ -1,0 +1,140 @@
+"""Draws a *succession*: changes of the validator set that build on each other, for ``explore``.
+
+Changes at independent times mostly overlap, so that the ledger refuses all but the first. A
+succession leaves each one time to take effect. It admits several validators, admits a removed one
+again, or removes all listed leaders. Then it tests the last set with crashes and more requests.
+
+A ``Draw`` holds the random stream, the validators (``cast``) and the ``changes`` drawn so far.
+Probabilities are in parts per million (ppm).
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from chainsim.explore.generate.environment import with_traffic
+from chainsim.explore.generate.faults.draw import Draw
+from chainsim.explore.generate.faults.reconfiguration import JOINERS, LEAVING
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
+from chainsim.explore.generate.leaders import why_no_list, with_usable_leaders
+from chainsim.explore.generate.model import is_slow
+from consensus.types import quorum_size
+from nodes.ledger.governance.validators import FEWEST
+from scenarios.faults import FAULTS, Fault
+from scenarios.faults.membership import LASTING
+from scenarios.faults.process import Crash
+from scenarios.market.committee import listed_leaders
+from scenarios.schema import Scenario
+
+ADD: Final = "add-validator"
+REMOVE: Final = "remove-validator"
+CHANCE: Final = 800_000
+"""Probability (ppm) that a succession replaces the single admissions and removals of a suitable
+run. Other runs get none, because each change of the set makes a run a dozen blocks longer."""
+MAX_VALIDATORS: Final = 7
+"""Larger sets get no succession. They have many more messages, and no other cases."""
+LEADERS_CHANCE: Final = 400_000
+"""Probability (ppm) that the validators that leave are the listed leaders, if that is possible."""
+RETURN_CHANCE: Final = 300_000
+"""Probability (ppm) that a removed leader is admitted again. Any other validator always is."""
+VETERANS_CHANCE: Final = 750_000
+"""Probability (ppm) that only validators that never join, leave or crash may lead, if there is no
+other list. A newcomer whose votes are ignored could hide that bug by becoming the leader."""
+GAP: Final = (5, 8)
+"""Range of the time between two changes, in time-outs. A change takes up to five."""
+LAST_TIMEOUTS: Final = 3
+"""The number of time-outs for which clients send requests to the last validator set."""
+
+Change = tuple[str, str]
+"""(fault kind, validator)."""
+
+
+def with_succession(
+    draw: Draw, scenario: Scenario, faults: list[Fault]
+) -> tuple[Scenario, list[Fault]]:
+    """Sometimes replace the changes of validators and keys among ``faults`` by a succession.
+
+    Returns the scenario, which may get more traffic and a list of leaders, and all drawn faults.
+    """
+    stream, kinds = draw.stream, drawn_kinds(draw.model)
+    if not any(fault.kind in (ADD, *LEAVING) for fault in faults) or not stream.chance(CHANCE):
+        return scenario, faults
+    if draw.hostile or draw.budget < 1:  # the last crashes need the fault budget
+        return scenario, faults
+    if len(draw.cast.ids) > MAX_VALIDATORS or is_slow(scenario):
+        return scenario, faults
+    # Departures are tried first more often, because they test both returns and lists of leaders.
+    for pattern in (stream.pick((_admissions, _departures, _departures)), _departures, _admissions):
+        changed, changes = pattern(draw, scenario)
+        if all(kind in kinds for kind, _ in changes):
+            crashing, veterans = _crashing_and_veterans(draw, changes)
+            if veterans and stream.chance(VETERANS_CHANCE) and not why_no_list(changed):
+                changed = with_usable_leaders(changed, tuple(veterans))
+            extended, succession = _schedule(draw, changed, changes, crashing)
+            if extended is not changed:  # the scenario is long enough to test the last set
+                draw.changes[:] = changes
+                draw.budget = 0
+                others = [fault for fault in faults if fault.kind not in LASTING]
+                return extended, [*others, *succession]
+    return scenario, faults
+
+
+def _admissions(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Change]]:
+    """Admit two validators, or three. With three, f grows whatever the size of the set."""
+    count = draw.stream.between(2, len(JOINERS))
+    return scenario, [(ADD, joiner) for joiner in JOINERS[:count]]
+
+
+def _departures(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Change]]:
+    """Remove a validator and admit it again, or remove all listed leaders, after which every member
+    may lead. Admissions come first if the set would otherwise become too small."""
+    stream, ids = draw.stream, draw.cast.ids
+    leaving, returns = [stream.pick(ids)], True
+    if stream.chance(LEADERS_CHANCE):
+        if not why_no_list(scenario):
+            scenario = with_usable_leaders(scenario, tuple(leaving))
+        leaders = [id_ for id_ in listed_leaders(scenario) if id_ in ids]
+        if 0 < len(leaders) <= len(JOINERS):
+            leaving, returns = stream.sample(leaders, len(leaders)), stream.chance(RETURN_CHANCE)
+    missing = max(0, FEWEST + len(leaving) - len(ids))
+    changes: list[Change] = [(ADD, joiner) for joiner in JOINERS[:missing]]
+    changes += [(REMOVE, id_) for id_ in leaving]
+    if returns:
+        changes.append((ADD, leaving[0]))
+    return scenario, changes
+
+
+def _schedule(
+    draw: Draw, scenario: Scenario, changes: list[Change], crashing: list[str]
+) -> tuple[Scenario, list[Fault]]:
+    """Turn ``changes`` into timed faults, and add crashes and requests for the last validator set.
+    The scenario is returned unchanged if it has no room for these requests."""
+    stream, timeout_us = draw.stream, draw.cast.timeout_us
+    faults: list[Fault] = []
+    at_us = 1 + stream.below(draw.begin_us)
+    for kind, validator in changes:
+        fields: dict[str, Any] = {"node": validator, "at": at_us}
+        faults.append(FAULTS[kind](**fields))
+        # The first change meets the run's other faults, which may delay it.
+        at_us = max(at_us, draw.begin_us) + timeout_us * stream.between(*GAP)
+    if "crash" in drawn_kinds(draw.model):
+        faults += [Crash(node=id_, at=at_us) for id_ in crashing]
+    stop_us = at_us + LAST_TIMEOUTS * timeout_us
+    if stop_us > scenario.duration:
+        return scenario, faults
+    return with_traffic(scenario, timeout_us, at_us, stop_us), faults
+
+
+def _crashing_and_veterans(draw: Draw, changes: list[Change]) -> tuple[list[str], list[str]]:
+    """Split the validators that ``changes`` don't affect into those that crash, and the others.
+
+    The crashes leave a bare quorum of the last set, which so needs the vote of each validator that
+    has joined. The fault budget may later drop some of them.
+    """
+    kinds = [kind for kind, _ in changes]
+    n = len(draw.cast.ids) + kinds.count(ADD) - kinds.count(REMOVE)
+    changed = {validator for _, validator in changes}
+    staying = [id_ for id_ in draw.cast.ids if id_ not in changed]
+    draw.stream.shuffle(staying)
+    spare = n - quorum_size(n)
+    return staying[:spare], staying[spare:]
