@@ -44,7 +44,7 @@ from chainsim.testing.errors import WrongUse, as_wrong_use
 from chainsim.testing.failure_reports import black_box, verdict
 from chainsim.testing.false_passes import used_clusters
 from chainsim.testing.false_passes.oversights import Oversight, Oversights, Review
-from chainsim.testing.false_passes.unfinished import Wait, claims_progress
+from chainsim.testing.false_passes.unfinished import Wait, claims_progress, provisionally
 from chainsim.testing.operations.fault_operations import Injected
 from chainsim.testing.operations.message_rules import MessageRules
 from chainsim.testing.operations.queries import Readings
@@ -336,7 +336,8 @@ class Cluster(MessageRules):
         used_clusters.note(self)
         self._simulation.world.emit_fault_outcomes()
         try:
-            self._oversights.result = self._simulation.finish("duration")
+            with provisionally(self._simulation):
+                self._oversights.result = self._simulation.finish("duration")
         except Exception:  # of a user's check or protocol
             self._stepper.has_raised = True
             raise
@@ -354,7 +355,10 @@ class Cluster(MessageRules):
         with as_wrong_use():
             require_known(names, base)
         wait = Wait(names, self._simulation, self._recording, self._oversights.required)
-        result = self._judge_after(wait)
+        if claims_progress(names, base.expect):
+            result = self._judge_progress(wait)
+        else:
+            result = self._judge_with_verdicts(wait)
         for name in names or ("safety",):
             self._oversights.note_seen(
                 check for check in result.checks if name_selects_check(name, check.name, check.kind)
@@ -373,21 +377,26 @@ class Cluster(MessageRules):
         verdict.warn_of_advice(result, names)
         return self._oversights.watched(result)
 
-    def _judge_after(self, wait: Wait) -> RunResult:
-        """Run on until ``wait`` is over, and judge the run then."""
-        simulation, world = self._simulation, self._simulation.world
-        result = self._judge()
-        until_us = wait.next_stop_us(result.end, result.checks)
-        if until_us is None:
-            return result
-        while until_us is not None:
-            self._run(until_us, stop=None if world.settled() else world.settled)
-            world.emit_fault_outcomes()
-            end = simulation.read_end()  # the figures of a whole result would cost far more
-            until_us = wait.next_stop_us(end, simulation.suite.finish(end))
-        if world.settled():
-            self._wait_for_disks(self.now_us + wait.patience_us)  # ``history`` has stored blocks
+    def _judge_progress(self, wait: Wait) -> RunResult:
+        """Run on until nothing is outstanding, and judge the run then."""
+        while (until_us := wait.next_stop_us()) is not None:
+            self._run_on(until_us, wait)
         return self._judge()
+
+    def _judge_with_verdicts(self, wait: Wait) -> RunResult:
+        """Judge the run now, or as soon as the named checks have something to judge."""
+        result = self._judge()
+        while (until_us := wait.next_stop_for_verdict_us(result)) is not None:
+            self._run_on(until_us, wait)
+            result = self._judge()
+        return result
+
+    def _run_on(self, until_us: int, wait: Wait) -> None:
+        """Run to ``until_us``, or else to the moment at which ``settle`` would return."""
+        world = self._simulation.world
+        self._run(until_us, stop=None if world.settled() else world.settled)
+        if world.settled():
+            self._wait_for_disks(self.now_us + wait.patience_us)
 
     def _require_tested(self, names: Sequence[str], result: RunResult) -> None:
         """Raise if a ``check(*names)`` without a failure has proved less than it claims. The errors
@@ -416,7 +425,8 @@ class Cluster(MessageRules):
         never looked at, or a fault without effect. They fail the test when it ends."""
         if self._stepper.has_raised:
             return Review()  # the test has caught that error, and the run can't be judged
-        review = self._oversights.review(self._simulation, self._recording)
+        with provisionally(self._simulation):
+            review = self._oversights.review(self._simulation, self._recording)
         flaws = [*review.flaws, *self._faults_left_by_cancellation()]
         if self._invariants and self._stepper.now_us < 0:
             text = "always was never evaluated: let this cluster run"

@@ -9,6 +9,7 @@ from typing import Any, ClassVar, NamedTuple
 from chainsim.checks.base import Finding
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.testing import CheckFailed, Cluster, NotReached, cluster
+from chainsim.testing.false_passes.unfinished import _is_blocked
 from consensus.effects import Broadcast, Send
 from consensus.events import Receive
 from consensus.pbft.replica import Replica as Pbft
@@ -156,7 +157,7 @@ def examine(program: Program) -> str:
         assert program.flaw or not is_settled, words
         return "fails"
     assert not kit.result().transactions.open or ("fault", (CLIENT_CRASH,)) in program.calls
-    if kit.views and len(kit.views) < kit.quorum:
+    if _is_blocked(kit._simulation):
         return "passes"  # no request is open, but a whole run is also judged by its last quorum
     saved = cluster(scenario=kit.scenario).run()
     findings = [finding for check in saved.checks for finding in check.findings]

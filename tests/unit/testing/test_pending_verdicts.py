@@ -156,12 +156,11 @@ def test_a_flawed_laggard_is_to_blame_if_no_rule_stops_its_catching_up(rule):
     assert "node r3" in failure(c)
 
 
-def test_a_result_that_its_client_is_processing_after_settle_is_awaited_only_for_a_limit(cluster):
+def test_a_result_that_its_client_is_processing_after_settle_is_awaited(cluster):
     c = cluster()
     c.fault("slow node=dealer-a factor=1000")  # so that settle() looks while the client is busy
     c.submit("a", client="dealer-a")
     c.settle()
-    c.check()
     assert c.final == ()
-    c.check("longest outage <= 60s")
+    c.check()
     assert c.final == ("a",)

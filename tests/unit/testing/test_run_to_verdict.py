@@ -32,7 +32,7 @@ def test_a_claim_of_progress_fails_if_a_request_has_no_quorum(cluster, protocol,
     with pytest.raises(CheckFailed, match=r"(?s)liveness: .*dealer-b.*check\(\) ran on for"):
         c.check(*names)
     crash.heal()
-    c.settle("600s")
+    c.check(*names)
     assert c.final == ("a", "b")
 
 
@@ -78,6 +78,42 @@ def test_a_claim_of_progress_waits_until_the_last_fault_has_begun_and_ended(clus
     c.check()
     assert c.now_us >= 6_000_000
     assert set(c.heights.values()) == {1}
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+@pytest.mark.parametrize(
+    ("fault", "idle"),
+    [
+        ("crash nodes=r0,r1 for=200s", "1s"),
+        ("crash nodes=r0,r1 when=persisted for=20s", "0s"),
+        ("crash nodes=r0,r1 for=20s every=60s", "61s"),  # in its second period
+    ],
+)
+def test_check_waits_out_a_timed_loss_of_the_quorum(cluster, protocol, fault, idle):
+    c = cluster(protocol=protocol)
+    c.fault(fault)
+    c.run_for(idle)
+    sent = c.submit("a")
+    c.check()
+    assert sent.result.ok
+    assert c.now_us > 20_000_000
+
+
+def test_a_look_at_a_stalled_network_does_not_fail_the_check_after_its_recovery(cluster):
+    c = cluster(settings={"expect.sometimes": ["checkpoint"]})
+    with c.crash("r0", "r1"):
+        c.submit([str(number) for number in range(20)])
+        c.run_for("10s")
+        c.check("safety")
+        assert not c.result().ok
+    assert c.check().ok
+
+
+def test_check_does_not_judge_what_the_rest_of_a_scenario_is_to_show(cluster):
+    c = cluster(scenario="quick")
+    c.run_for("1500ms")
+    assert c.check().ok
+    assert c.run().ok
 
 
 def test_under_load_check_waits_only_for_what_was_open_at_the_call(cluster):
