@@ -206,7 +206,10 @@ def _describe_tuning(table: dict[str, Any]) -> None:
 
 
 def _allow_shorthands(scenario: dict[str, Any]) -> None:
-    """Let the schema accept a count, or parties' ids, in the place of ``validators`` tables."""
+    """Let the schema accept a count, or parties' ids, in the place of ``validators`` tables, and a
+    file without the fields that the loader implies."""
+    for implied in ("name", "validators"):
+        scenario["required"].remove(implied)
     number = {"type": "integer", "minimum": 1, "maximum": 1000}
     properties = scenario["properties"]
     validators = properties["validators"]

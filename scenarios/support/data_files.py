@@ -48,7 +48,7 @@ def headings() -> list[Heading]:
     for name in shipped():
         # The fields precede the first table, and parsing all tables would take most of the time.
         top = tomllib.loads(shipped_text(name).partition("\n[")[0])
-        rows.append(Heading(top["name"], top["title"], tuple(top.get("tags", ()))))
+        rows.append(Heading(name, top["title"], tuple(top.get("tags", ()))))
     return rows
 
 

@@ -8,12 +8,13 @@ import msgspec
 
 from consensus.parameters import Positive as Positive  # noqa: PLC0414
 
+MAX_NAME: Final = 64
 Name = Annotated[
     str,
     msgspec.Meta(
         pattern="^[a-z0-9]+(-[a-z0-9]+)*$",
-        max_length=64,
-        description="lower-case letters, digits and single hyphens (at most 64)",
+        max_length=MAX_NAME,
+        description=f"lower-case letters, digits and single hyphens (at most {MAX_NAME})",
     ),
 ]
 SELECTOR_WORDS: Final = ("primary", "random", "role", "city")

@@ -80,7 +80,7 @@ def field_row(cls: type, field: inspect.Field, prefix: str = "") -> tuple[str, .
     default, text = _default(field), meaning(cls, field.name)
     if latest := LATEST_DEFAULT.search(text):
         default, text = f"`{latest[1]}`", text[: latest.start()]
-    elif not default:
+    elif not default or (field.required and STATED_DEFAULT.search(text)):  # the loader implies it
         default, text = _stated_default(text)
     return f"`{prefix}{field.encode_name}`", _kind(field.type), default, _worded_plainly(text)
 

@@ -141,7 +141,7 @@ def test_schema_accepts_a_valid_variant(text: str) -> None:
 
 
 def test_schema_requires_complete_tables_only_without_a_base() -> None:
-    alone = {"name": "a", "duration": "1s", "validators": 4}
+    alone = {"duration": "1s"}
     assert accepts(SCHEMA, alone)
     for part in (
         {"network": {"latency": {"high": "1ms"}}},
