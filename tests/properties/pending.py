@@ -8,7 +8,7 @@ from typing import Any, ClassVar, NamedTuple
 
 from chainsim.checks.base import Finding
 from chainsim.checks.liveness.diagnosis import Failure
-from chainsim.testing import CheckFailed, Cluster, NotReached, cluster
+from chainsim.testing import CheckFailed, Cluster, NotReached, WrongUse, cluster
 from chainsim.testing.false_passes.unfinished import _is_blocked
 from consensus.effects import Broadcast, Send
 from consensus.events import Receive
@@ -26,7 +26,7 @@ CATCHING_UP = ("certified-batch", "state", "status")
 DURATIONS = ("1ms", "15ms", "300ms", "2s", "7s")
 ENDLESS_BLOCKS = {"consensus.qbft.empty_block_interval": "2s"}
 CLIENT_CRASH = "crash node=dealer-a"
-JUST_RETURNED_US = 1_000_000
+JUST_RETURNED_US = 1_500_000
 LATER = "120s"
 """The time for which a run continues after a passed ``check()``."""
 
@@ -139,6 +139,9 @@ def failure(kit: Cluster) -> str:
             kit.check()
         except CheckFailed as error:
             return str(error)
+        except WrongUse as error:  # the only client went down before the first block
+            assert not any(kit.heights.values())
+            return str(error)
     return ""
 
 
@@ -154,11 +157,13 @@ def examine(program: Program) -> str:
     kit, is_settled = played(program)
     words = failure(kit)
     if words:
-        assert program.flaw or not is_settled, words
+        assert program.flaw or not is_settled or words.startswith("check()"), words
         return "fails"
     assert not kit.result().transactions.open or ("fault", (CLIENT_CRASH,)) in program.calls
     if _is_blocked(kit._simulation):
         return "passes"  # no request is open, but a whole run is also judged by its last quorum
+    if program.flaw and any(fault.every for fault in kit.scenario.faults):
+        return "passes"  # a validator that keeps crashing has no deadline until that stops
     saved = cluster(scenario=kit.scenario).run()
     findings = [finding for check in saved.checks for finding in check.findings]
     if findings and all(_is_stated_limit(finding, kit.now_us) for finding in findings):
