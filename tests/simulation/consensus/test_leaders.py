@@ -152,6 +152,22 @@ def test_one_function_gives_a_variant_its_own_order(base, rule, expected):
     assert leaders_through_crashes(c) == expected
 
 
+@pytest.mark.parametrize("base", [Pbft, Qbft])
+def test_an_order_that_keeps_an_expelled_leader_fails(base):
+    founders = variant(
+        base, "Founders", leader=lambda _, view, __: f"r{view % 4}", follows_leader=True
+    )
+    c = cluster(5, protocol=founders)
+
+    def expel_and_go_on():
+        c.party("r1").expel("r0")
+        c.submit("payment")
+        c.check()
+
+    with pytest.raises(ValueError, match="names 'r0' for view 0 of epoch 1"):
+        expel_and_go_on()
+
+
 def test_the_dashboard_follows_a_variants_own_order():
     protocol = variant(Pbft, "Watched", leader=one_ahead, follows_leader=True)
     settings = {"consensus.protocol": protocol, "faults": ["crash node=v1 at=2s for=10s"]}
