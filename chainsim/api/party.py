@@ -66,7 +66,7 @@ class _DeployedParty(GivesHints):
         return Names(self._folder.spec.genesis)
 
     def _payment(self, amount: object, to: object, travel_data: object) -> dict[str, Any]:
-        """The body of the TRANSFER that pays ``amount``."""
+        """The body of the TRANSFER or PAYMENT_QUEUE that pays ``amount``."""
         if not (isinstance(amount, str) and isinstance(to, str)):
             raise Refused('pay: expected two texts, like pay("10.00 USD", to="alice")')
         otherwise = 'use submit("TRANSFER", ...)'
@@ -130,12 +130,20 @@ class Party(_DeployedParty):
     """
 
     def pay(
-        self, amount: str, *, to: str, reference: str | None = None, travel_data: str | None = None
+        self,
+        amount: str,
+        *,
+        to: str,
+        queue: bool = False,
+        reference: str | None = None,
+        travel_data: str | None = None,
     ) -> Result:
         """Transfers any asset to a party or an account, at most once for each ``reference``.
         The hash of ``travel_data``, the payer's and payee's details, meets the travel rule.
-        It knows the parties, accounts and assets of the genesis."""
-        return self.submit("TRANSFER", self._payment(amount, to, travel_data), reference=reference)
+        It knows the parties, accounts and assets of the genesis. With ``queue``, a payment of cash
+        waits in the ledger's queue until it is funded."""
+        body = self._payment(amount, to, travel_data)
+        return self.submit("PAYMENT_QUEUE" if queue else "TRANSFER", body, reference=reference)
 
     def submit(
         self,
@@ -237,11 +245,18 @@ class AsyncParty(_DeployedParty):
         await self._connection.__aexit__(*error)
 
     async def pay(
-        self, amount: str, *, to: str, reference: str | None = None, travel_data: str | None = None
+        self,
+        amount: str,
+        *,
+        to: str,
+        queue: bool = False,
+        reference: str | None = None,
+        travel_data: str | None = None,
     ) -> Result:
         """See ``Party.pay``."""
+        body = self._payment(amount, to, travel_data)
         return await self.submit(
-            "TRANSFER", self._payment(amount, to, travel_data), reference=reference
+            "PAYMENT_QUEUE" if queue else "TRANSFER", body, reference=reference
         )
 
     async def submit(

@@ -225,7 +225,8 @@ class Cluster(MessageRules):
         if verb.expel:
             verb = replace(verb, expel=self._id(verb.expel))
         other_side = None if VERBS[verb.kind].is_payment else verb.to  # A payee sends nothing.
-        senders = filter(None, (verb.from_, verb.by, other_side))
+        sides = () if verb.seize else (verb.from_, other_side)  # Only authorities sign a seizure.
+        senders = filter(None, (verb.by, *sides))
         self._check_not_attackers(set(map(self._recording.live.planner.names.id_of, senders)))
         at_us = self._stepper.now_us + 1
         if not self._recording.add_verb(at_us, verb):

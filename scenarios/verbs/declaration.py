@@ -23,6 +23,7 @@ from scenarios.verbs.spec import OWN_FIELDS, Verb, VerbError, placeholder_of
 
 if TYPE_CHECKING:
     from scenarios.verbs.cash_accounts import CashAccounts
+    from scenarios.verbs.credentials import Credentials
     from scenarios.verbs.governance import Governance
     from scenarios.verbs.issues import Issues
     from scenarios.verbs.names import Names
@@ -45,6 +46,7 @@ class Planning(NamedTuple):
     cash_accounts: CashAccounts
     issues: Issues
     governance: Governance
+    credentials: Credentials
 
 
 class Request(NamedTuple):
@@ -62,6 +64,8 @@ class Sent(NamedTuple):
     body: type[tx.Body]
     case: str = ""
     """The case in which the verb sends the transaction, such as "of cash"; empty for always."""
+    applies: Callable[[Verb], bool] = lambda _verb: True
+    """Tells whether a verb is in that case, as far as its own fields show."""
 
 
 class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
@@ -112,22 +116,6 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
         return (self.name, *others) if self.subject == "AMOUNT" else others
 
     @property
-    def rules_needed(self) -> int:
-        """The first version of the ledger's rules that has all of the verb's transactions."""
-        return max(sent.body.SINCE for sent in self.transactions)
-
-    @property
-    def oldest_rules(self) -> int:
-        """The first rules version under which the verb can do anything."""
-        return min(sent.body.SINCE for sent in self.transactions)
-
-    @property
-    def may_upgrade(self) -> bool:
-        """Whether a running chain may be too old for the verb, which then upgrades its rules
-        first."""
-        return self.oldest_rules > RULES_V1
-
-    @property
     def restrains_series(self) -> bool:
         """Whether the verb can affect which transfers of its series are allowed, as a trading halt
         does. The planner must not reorder such a verb with those transfers."""
@@ -142,14 +130,27 @@ class VerbKind(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_payment(self) -> bool:
-        """Whether the verb consists of a single transfer. The ledger itself detects a repetition of
-        such a verb, by the transfer's reference."""
-        return [tx.TYPES[sent.body] in tx.TRANSFERS for sent in self.transactions] == [True]
+        """Whether the verb consists of a single transfer or queued payment. The ledger itself
+        detects a repetition of such a verb, by its reference."""
+        deals = (sent.body.DEAL for sent in self.transactions)
+        return all(deal is not None and deal.kind in ("transfer", "payment") for deal in deals)
+
+    def rules_needed_for(self, verb: Verb) -> int:
+        """The first version of the ledger's rules that supports all that ``verb`` may send."""
+        return max(*self._first_versions(verb), self.oldest_rules_for(verb))
 
     def oldest_rules_for(self, verb: Verb) -> int:
-        """The first rules version that supports both this kind and the limits that ``verb``
-        sets."""
-        return max([self.oldest_rules, *(LIMITS_BY_NAME[name].since for name in verb.limits)])
+        """The first rules version under which ``verb`` can do anything, and set its limits."""
+        limits = (LIMITS_BY_NAME[name].since for name in verb.limits)
+        return max([min(self._first_versions(verb)), *limits])
+
+    def may_upgrade(self, verb: Verb) -> bool:
+        """Whether a running chain may be too old for ``verb``, which then upgrades its rules
+        first."""
+        return self.oldest_rules_for(verb) > RULES_V1
+
+    def _first_versions(self, verb: Verb) -> list[int]:
+        return [sent.body.SINCE for sent in self.transactions if sent.applies(verb)]
 
     def check_fields(self, verb: Verb) -> None:
         """Raise ``VerbError`` if a field is missing, or would be ignored."""

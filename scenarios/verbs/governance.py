@@ -166,6 +166,15 @@ class Governance:
             raise VerbError(verb.kind, problem + remedy)
         return firm
 
+    def may_act(self, party: str) -> bool:
+        """Whether a party is expected to be registered, and licensed if it is an exchange, at the
+        time of the verb that is being planned."""
+        names = self._names
+        if names.joins_us.get(party, 0) > names.at_us:
+            return False
+        is_exchange = names.roles[party] == "vasp"
+        return not is_exchange or self._predict(names.at_us).licence(party) == "LICENSED"
+
     # Rules
 
     def rules_before(self, at_us: int) -> int:

@@ -164,6 +164,14 @@ class Names:
                 self._accounts.setdefault(id_, Account(id=id_, owner=party, custodian=move.to))
         return custody
 
+    def custodian(self, party: str) -> str:
+        """The firm that has an investor as its customer at ``at_us``; empty for other parties."""
+        if home := self.home(party, self.at_us):
+            return self._accounts[home].custodian
+        accounts = (self._accounts[id_] for id_ in self._owned[party])
+        opener = next((account.custodian for account in accounts), "")
+        return self._first_custodians.get(party, opener)
+
     def keepers(self, account: Account) -> tuple[str, ...]:
         """An account's custodian, or else its owner. There are several if several parties try to
         open the account, since the plan can't know which one succeeds."""

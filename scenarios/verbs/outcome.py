@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Sequence
 from enum import Enum, auto
-from typing import Final
+from typing import Final, Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -29,6 +29,9 @@ MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")
 _SALE_TYPES: Final = types_of("trade", "auction", "bid", "offer", "order")
 _DEAL_ENDED: Final = (E_DEADLINE, E_LATE, E_STATE)
 """The codes with which the ledger refuses a step because its trade, auction or offer is over."""
+QueueFate = Literal["settled", "cancelled", "expired", "waiting"]
+_QUEUE_CODES: Final = {"cancelled": E_STATE, "expired": E_DEADLINE, "waiting": ""}
+"""The code of a verb whose queued deal has not settled."""
 
 
 class Remainder(Enum):
@@ -84,6 +87,8 @@ class VerbOutcome(msgspec.Struct, frozen=True):
     is_given_up: bool = False
     """Whether a sale was refused and then reached its deadline. ``code`` is that of the refusal,
     but a scenario may also expect E_DEADLINE."""
+    fate: QueueFate | None = None
+    """What became of a deal that the verb has queued; None if that was not looked up."""
 
     @property
     def ok(self) -> bool:
@@ -152,6 +157,14 @@ def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcom
     if seat is None and (verb.admit or verb.expel):  # The change is not yet in force.
         return replace(outcome, code="")
     return replace(outcome, seat=seat)
+
+
+def with_fate(outcome: VerbOutcome, fate: QueueFate) -> VerbOutcome:
+    """Complete the outcome of a verb that has queued a payment or a trade. Its receipt only says
+    that the deal has entered the queue, and ``fate`` says how it has left it, if it has."""
+    if fate == "settled":
+        return replace(outcome, fate=fate)
+    return VerbOutcome(_QUEUE_CODES[fate], outcome.position, fate=fate)
 
 
 def with_partial_changes(

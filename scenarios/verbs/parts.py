@@ -18,10 +18,10 @@ from nodes.ledger.values.records import Series
 from scenarios.errors import did_you_mean, quoted
 from scenarios.values.derived_ids import MAX_ID_LENGTH, opening_ids
 from scenarios.verbs.names import Names
-from scenarios.verbs.spec import Fallback, Lane, Need, Verb, VerbError
+from scenarios.verbs.spec import LEDGER, Fallback, Lane, Need, Verb, VerbError
 
 FREEZE_ORDER: Final = "freeze"
-"""The order reference of every freeze, by which ``unfreeze`` finds it."""
+"""The order reference of a freeze that states none, by which ``unfreeze`` finds it."""
 _AUTHORITIES: Final = ("pvara", "sbp", "mof")
 """The ledger roles of which two must sign a halt, in the order in which a co-signer is sought. The
 ministry comes last, because it trades, and a signer's own business waits for the order."""
@@ -54,25 +54,43 @@ def travel_hash(travel_data: str) -> bytes:
 
 
 def freeze_order(names: Names, verb: Verb, order: type[tx.FreezeOrder | tx.UnfreezeOrder]) -> Part:
-    """The order of a ``freeze`` or an ``unfreeze``, on a party or on an account."""
-    if names.owner(verb.subject, verb.kind) == verb.subject:
-        body = order(party=verb.subject, order=FREEZE_ORDER)
+    """The order of a ``freeze`` or an ``unfreeze``, on an amount, a party or an account."""
+    cited = verb.order or FREEZE_ORDER
+    if verb.amount is not None:
+        money = names.money(verb.amount, "amount")
+        account = names.account(verb.subject, money.asset, verb.kind)
+        body = order(account=account.id, amount=money, order=cited)
+    elif names.owner(verb.subject, verb.kind) == verb.subject:
+        body = order(party=verb.subject, order=cited)
     else:
-        body = order(account=verb.subject, order=FREEZE_ORDER)
+        body = order(account=verb.subject, order=cited)
     return Part(authority(names, verb), body)
 
 
-def named_series(names: Names, verb: Verb) -> Series:
-    """The series that follows a verb. Raises ``VerbError`` if there is no such series."""
+def named_series(names: Names, verb: Verb, *other_words: str) -> Series:
+    """The series that follows a verb. Raises ``VerbError`` if there is no such series; its hint may
+    also name the ``other_words`` that the verb takes."""
     if verb.subject not in names.series:
-        hint = did_you_mean(verb.subject, names.series)
+        hint = did_you_mean(verb.subject, [*names.series, *other_words])
         raise VerbError(verb.kind, f"unknown series {quoted(verb.subject)}{hint}")
     return names.series[verb.subject]
 
 
-def trading_order(names: Names, verb: Verb, order: type[tx.SeriesHalt | tx.SeriesResume]) -> Part:
+def trading_order(
+    names: Names,
+    verb: Verb,
+    on_series: type[tx.SeriesHalt | tx.SeriesResume],
+    on_ledger: type[tx.Pause | tx.Unpause],
+) -> Part:
     """The order of a ``halt`` or a ``resume``, which an authority of another role co-signs."""
-    body, sender = order(series=named_series(names, verb).id), authority(names, verb)
+    body: tx.AnyBody
+    if not verb.is_about_ledger:
+        body = on_series(series=named_series(names, verb, LEDGER).id)
+    elif LEDGER in names.series:
+        raise VerbError(verb.kind, f'"{LEDGER}" means the whole ledger here; rename that series')
+    else:
+        body = on_ledger()
+    sender = authority(names, verb)
     others = [role for role in _AUTHORITIES if role != names.roles[sender]]
     # If the market has no party with any of these roles, ``with_role`` raises for the first.
     role = next((role for role in others if role in names.roles.values()), others[0])

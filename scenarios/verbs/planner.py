@@ -17,8 +17,8 @@ arrives. The dispatcher therefore holds a verb back by these rules:
 - A verb with ``wait = false`` waits for no other verb. All others are called *ordered*.
 
 For these rules, a verb that acts on a whole series (``restrict``, ``halt``, ``resume``, ``attest``)
-counts as sharing a party with every verb that moves it. A *series* is a bond, a bill or a commodity
-token, and the verb ``issue`` creates new units of one.
+counts as sharing a party with every verb that moves it, and a halt of the ledger with all business.
+A *series* is a bond, a bill or a commodity token, and the verb ``issue`` creates new units of one.
 
 Under each rule, a verb also waits for the onboarding and licensing of its parties. Changes of one
 licence or of the validator set stay in order too (``chainsim.simulation.dispatch.verb_order``).
@@ -36,6 +36,7 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from scenarios.values.units import show_duration
 from scenarios.verbs.cash_accounts import CashAccounts
+from scenarios.verbs.credentials import Credentials
 from scenarios.verbs.declaration import Planning, Request
 from scenarios.verbs.governance import Governance
 from scenarios.verbs.issues import Issues
@@ -72,8 +73,9 @@ class Planner:
         self._issues: Final = Issues(
             surroundings, self.names, self.cash_accounts, self.reports, self.notes
         )
+        credentials = Credentials(surroundings.genesis, self.names, self.governance)
         self._planning: Final = Planning(
-            surroundings, self.names, self.cash_accounts, self._issues, self.governance
+            surroundings, self.names, self.cash_accounts, self._issues, self.governance, credentials
         )
         self._foreseen: Final[list[Verb]] = []
         """Governance verbs (changes of parties, licences or validators) that ``foresee`` has
@@ -192,7 +194,7 @@ class Planner:
         timed = self._timed(planned, untimed, at_us)
         # Who gets a bond's next coupon depends on the day of the sale, and so does its price. A
         # fault may delay the trade, so the proposal may have to state the day that was priced.
-        if isinstance(proposal := timed[0].body, tx.DvpPropose):
+        if isinstance(proposal := timed[0].body, tx.DvpPropose) and not proposal.settlement_date:
             # A price that the user stated (``for``) applies on the day for which the sale is
             # finally planned. A computed price is that of the day that was asked for.
             priced_us = at_us if verb.for_ is None else timed[0].at_us
@@ -203,7 +205,7 @@ class Planner:
             planned = replace(planned, newcomers=self._newcomers(verb, timed))
         # Later verbs are planned against the parties, licences, rules and accounts that this one is
         # expected to leave.
-        if planned.is_governance or VERBS[verb.kind].may_upgrade:
+        if planned.is_governance or VERBS[verb.kind].may_upgrade(verb):
             self.governance.on_planned(verb, timed, at_us)
         for part in timed:
             self.cash_accounts.note(PlannedChange(at_us, part.sender, part.body))
@@ -286,7 +288,7 @@ class Planner:
         joins_us = self.names.joins_us
         signers = [part.sender for part in expanded]
         # A vote on a validator or an upgrade lists all possible co-signers, but needs only some.
-        if not (verb.is_about_seat or VERBS[verb.kind].may_upgrade):
+        if not (verb.is_about_seat or VERBS[verb.kind].may_upgrade(verb)):
             signers += (party for part in expanded for party in part.cosigners)
         needed = dict.fromkeys(
             party for party in (*self._parties(verb), *signers) if party in joins_us
@@ -387,10 +389,11 @@ def _parts_until_binding(expanded: list[Part]) -> int:
     """The number of successful transactions after which a verb is binding.
 
     Until then, the dispatcher gives the verb up when its deadline passes. An issue of debt is
-    binding with the buyer's order. A trade is so only when it has settled, since the ledger itself
-    expires it. Any other verb is binding before its last transaction, which can't be recalled.
+    binding with the buyer's order. A trade is so only when it has settled or is queued, since the
+    ledger itself expires it. Any other verb is binding before its last transaction, which can't be
+    recalled.
     """
     for count, part in enumerate(expanded, 1):
-        if isinstance(part.body, tx.Bid | tx.Subscribe | tx.DvpSettle):
+        if isinstance(part.body, tx.Bid | tx.Subscribe | tx.DvpSettle | tx.DvpMatch):
             return count
     return len(expanded) - 1

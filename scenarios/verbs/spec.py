@@ -32,6 +32,9 @@ DEADLINE_US: Final = 24 * 3_600_000_000
 """The longest time that a verb waits for a party that can't send. It doesn't depend on the run's
 duration, because a run may be prolonged."""
 
+LEDGER: Final = "ledger"
+"""The word with which ``halt`` and ``resume`` name the whole ledger, in place of a series."""
+
 NEW_ROLES: Final[dict[str, Role]] = {
     "investor": "investor",
     "bank": "dealer",
@@ -63,13 +66,16 @@ Country = Annotated[
 
 class Placeholder(NamedTuple):
     """Annotates a field with the word that stands for its value in the prompt's help. The word also
-    selects the completions. A field without one is shown as its own name in capitals."""
+    selects the completions. A field without one is shown as its own name in capitals. An empty word
+    marks a flag, which the prompt takes without a value."""
 
     word: str
 
 
 _Party = Annotated[str, Placeholder("PARTY")]
 _Account = Annotated[str, Placeholder("ACCOUNT")]
+_Amount = Annotated[str, Placeholder("AMOUNT")]
+_Order = Annotated[str, msgspec.Meta(min_length=1, max_length=256), Placeholder("TEXT")]
 _Share = Annotated[ShareLimit, Placeholder("PERCENT|none")]
 _NUMBER_OR_NONE: Final = Placeholder("NUMBER|none")
 _Investors = Annotated[int, msgspec.Meta(ge=0, le=MAX_INVESTORS)]
@@ -100,7 +106,7 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     ``attest`` states them. Example: ``{ issue = "1000 USD BOND", to = "alice" }``,
     ``{ issue = "5 oz GOLD", to = "alice" }``"""
     pay: str | None = None
-    """The amount of any asset to transfer, without queueing. Example:
+    """The amount of any asset to transfer. Example:
     ``{ pay = "10 USD", from = "alice", to = "bob" }``"""
     sell: str | None = None
     """The amount of an asset to deliver against payment. Example:
@@ -113,10 +119,21 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     Later issues add nothing to it. The verb needs rules version 11. Example:
     ``{ attest = "4 oz GOLD" }``"""
     freeze: str | None = None
-    """The party or account to freeze, by order of the central bank. Example:
-    ``{ freeze = "bob" }``"""
+    """The party or account to freeze, wholly or for an ``amount``, by order of the central bank.
+    Example: ``{ freeze = "bob" }``, ``{ freeze = "bob", amount = "5 USD", order = "tax 8" }``"""
     unfreeze: str | None = None
-    """The party or account to release from a ``freeze``. Example: ``{ unfreeze = "bob" }``"""
+    """The party or account to release from a ``freeze`` with the same ``by`` and ``order``. A
+    frozen amount is released by an ``amount``. Example: ``{ unfreeze = "bob" }``"""
+    seize: str | None = None
+    """The amount that the licensor and the central bank transfer without its owner's consent. They
+    take the free balance first, then the frozen one, and then what trades have reserved. Example:
+    ``{ seize = "100 USD BOND", from = "bob", to = "alice", order = "court 7" }``"""
+    certify: str | None = None
+    """The party that gets the credential in ``as``, which a series may require of its holders.
+    Example: ``{ certify = "ann", as = "accredited" }``"""
+    decertify: str | None = None
+    """The party that loses the credential in ``as``. Example:
+    ``{ decertify = "ann", as = "accredited" }``"""
     restrict: str | None = None
     """The series whose limits on holders change. A limit that is left out stays, and ``"none"``
     lifts one. The verb needs rules version 10. A new ``hold_days`` binds only later purchases.
@@ -124,9 +141,10 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     halt: str | None = None
     """The series in which all transfers, trades, issues and buy-backs stop, by order of the central
     bank and a second authority. Coupons, repayment, a ``redeem``, a ``move`` and a seizure go on.
-    The verb needs rules version 11. Example: ``{ halt = "GOLD" }``"""
+    That needs rules version 11. ``"ledger"`` pauses all business
+    instead. Example: ``{ halt = "GOLD" }``, ``{ halt = "ledger" }``"""
     resume: str | None = None
-    """The series to release from a ``halt``. Example: ``{ resume = "GOLD" }``"""
+    """The series, or ``"ledger"``, to release from a ``halt``. Example: ``{ resume = "GOLD" }``"""
     onboard: Name | None = None
     """The id of the party to register. For an investor, the custodian in ``by`` does so, and opens
     ``ID/cash``. With ``as``, the party is an ``exchange``, ``bank`` or ``registrar``; a bank also
@@ -159,13 +177,24 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The party or account that gives the amount."""
     to: _Party | None = None
     """The party or account that gets the amount."""
-    for_: Annotated[str, Placeholder("AMOUNT")] | None = None
+    for_: _Amount | None = None
     """The cash that the buyer of a sale pays in all. Left out: the series' price, or else
     the face value of debt, with accrued interest."""
     pay_from: _Account | None = None
     """The buyer's account that pays for a sale, or for an issue of debt."""
     proceeds_to: _Account | None = None
     """The seller's account that gets the cash of a sale."""
+    settle_at: Annotated[Time, Placeholder("TIME")] | None = None
+    """When a sale settles, and the day for which it is priced. Until then, both sides are reserved,
+    unless it has ``queue``. The verb's 24 hours count from this time. Left out: at once."""
+    queue: Annotated[bool, Placeholder("")] | None = None
+    """With ``true``, a payment of cash or a sale waits in the ledger's queue until it is funded, a
+    sale for at most 24 hours. Later verbs go on meanwhile, but the run fails unless it settles."""
+    amount: _Amount | None = None
+    """The part of a holding to freeze or release. Left out: everything, including later income."""
+    order: _Order | None = None
+    """The authority's name for its order, such as ``"court 7"``. A seizure takes what is frozen
+    under its own order before other frozen amounts."""
     price: Price | None = None
     """The clean price per 100 at which debt is issued. For a commodity, the value of one unit in
     the home currency, which counts towards the cap; nothing is paid. Left out: the series' price,
@@ -187,9 +216,11 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
     """The authority, custodian or validator that acts. Left out: the first that may. For licences
     and registrations, that is the licensor. For ``admit`` and ``expel``, it is the first other
     validator; if that is cut off, repeat the verb with another ``by``. In a ``move``, it is the
-    licensor, who then orders the transfers; left out, the customers send them."""
+    licensor, who then orders the transfers; left out, the customers send them. A credential comes
+    from the party's custodian if that may give it, and is revoked by the party that gave it."""
     as_: str | None = None
-    """The role of a new party (left out: ``investor``), or a licence: ``noc`` or ``full``."""
+    """The role of a new party (left out: ``investor``), a licence (``noc`` or ``full``), or a
+    credential, such as ``accredited`` or ``identity``."""
     country: Country | None = None
     """The country of a new party. Left out: ``genesis.country``, or else unknown."""
     city: str | None = None
@@ -240,6 +271,11 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
         return bool(self.admit or self.expel)
 
     @property
+    def is_about_ledger(self) -> bool:
+        """Whether the verb pauses the whole ledger, or ends such a pause."""
+        return LEDGER in (self.halt, self.resume)
+
+    @property
     def limits(self) -> dict[str, str | int]:
         """The limits on holders that are given, with their values."""
         values = {field: getattr(self, field) for field in LIMITS_BY_NAME}
@@ -247,7 +283,7 @@ class Verb(Table, frozen=True, kw_only=True, rename={"from_": "from", "for_": "f
 
     def __str__(self) -> str:
         parts = {self.kind: self.subject, "from": self.from_, "to": self.to, "for": self.for_}
-        parts["as"] = self.as_
+        parts |= {"as": self.as_, "amount": self.amount}
         parts |= {field: str(value) for field, value in self.limits.items()}
         return " ".join(f"{word} {value}" for word, value in parts.items() if value)
 

@@ -10,6 +10,8 @@ from typing import Final
 from scenarios.verbs.declaration import VerbKind
 from scenarios.verbs.kinds.admit import ADMIT
 from scenarios.verbs.kinds.attest import ATTEST
+from scenarios.verbs.kinds.certify import CERTIFY
+from scenarios.verbs.kinds.decertify import DECERTIFY
 from scenarios.verbs.kinds.expel import EXPEL
 from scenarios.verbs.kinds.freeze import FREEZE
 from scenarios.verbs.kinds.halt import HALT
@@ -22,6 +24,7 @@ from scenarios.verbs.kinds.redeem import REDEEM
 from scenarios.verbs.kinds.restrict import RESTRICT
 from scenarios.verbs.kinds.resume import RESUME
 from scenarios.verbs.kinds.revoke import REVOKE
+from scenarios.verbs.kinds.seize import SEIZE
 from scenarios.verbs.kinds.sell import SELL
 from scenarios.verbs.kinds.suspend import SUSPEND
 from scenarios.verbs.kinds.unfreeze import UNFREEZE
@@ -34,6 +37,9 @@ _KINDS: Final[tuple[VerbKind, ...]] = (
     ATTEST,
     FREEZE,
     UNFREEZE,
+    SEIZE,
+    CERTIFY,
+    DECERTIFY,
     RESTRICT,
     HALT,
     RESUME,

@@ -22,6 +22,10 @@ STEPS = (
     {"redeem": "10 USD", "from": "bank-b"},
     {"freeze": "mallory"},
     {"unfreeze": "mallory"},
+    {"halt": "ledger"},
+    {"resume": "ledger"},
+    {"pay": "10 USD", "from": "bank-a", "to": "bank-b", "queue": True},
+    {"sell": "1 oz GOLD", "from": "bank-a", "to": "bank-b", "for": "99 USD", "queue": True},
     {"move": "gulf-fund", "to": "bank-a", "by": "regulator"},
     {"move": "asia-fund", "to": "bank-b"},
     {"onboard": "east", "as": "exchange"},
@@ -50,6 +54,6 @@ def test_every_verb_sends_the_transactions_that_it_declares() -> None:
             if request["code"] == "OK" and f"steps[{index}]" in request["source"]:
                 sent.add((next(iter(step)), request["type"]))
     for name, verb in VERBS.items():
-        for body, _ in verb.transactions:
+        for body, *_ in verb.transactions:
             problem = f"no step of `{name}` sent {TYPES[body]}; give it an example that succeeds"
             assert (name, TYPES[body]) in sent, problem

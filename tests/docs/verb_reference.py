@@ -24,7 +24,7 @@ def examples(names: Iterable[str]) -> str:
 def senders() -> Iterator[tuple[str, str, str]]:
     """Each case of a verb, its transaction, and the roles that the ledger lets send it."""
     for name, verb in VERBS.items():
-        for body, case in verb.transactions:
+        for body, case, _ in verb.transactions:
             roles = transaction_reference.senders(TYPES[body])
             yield f"`{name}` {case}".strip(), f"`{TYPES[body]}`", roles
 

@@ -15,6 +15,7 @@ from chainsim.dashboard.actions.command_syntax import COMMANDS, command_named, s
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.runs.assembly.setup import Setup
 from nodes.byzantine import BEHAVIOURS
+from nodes.ledger.compliance.claims import APPROVAL
 from scenarios.errors import MAX_LISTED, lines_by_group
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
@@ -23,7 +24,7 @@ from scenarios.support.short_lists import capped
 from scenarios.syntax.typed_line import split_line
 from scenarios.verbs.declaration import VerbKind
 from scenarios.verbs.names import Names
-from scenarios.verbs.spec import FIELD_OF_KEY, NEW_ROLES, placeholder_of
+from scenarios.verbs.spec import FIELD_OF_KEY, LEDGER, NEW_ROLES, placeholder_of
 from scenarios.verbs.table import VERBS
 
 
@@ -31,7 +32,7 @@ def _placeholder(verb: VerbKind, key: str) -> str:
     """Return the placeholder after ``key`` in a verb's form: in ``pay AMOUNT … to PARTY``, "AMOUNT"
     for the key "pay", and "PARTY" for the key "to"."""
     if key == verb.name:
-        return verb.subject
+        return f"SERIES|{LEDGER}" if verb.changes == "trading" else verb.subject
     if key == "as":
         return verb.as_placeholder
     return placeholder_of(FIELD_OF_KEY[key])
@@ -47,6 +48,7 @@ def _placeholder_values(run: LiveRun) -> dict[str, list[str]]:
     return {
         "ASSET": [*names.currencies, *names.series],
         "SERIES": list(names.series),
+        f"SERIES|{LEDGER}": [*names.series, LEDGER],
         "PARTY": list(names.roles),
         "ACCOUNT": [*(account.id for account in genesis.accounts), *new_accounts],
         # A VASP is a virtual asset service provider.
@@ -58,6 +60,9 @@ def _placeholder_values(run: LiveRun) -> dict[str, list[str]]:
         "ROLE": list(NEW_ROLES),
         # "noc" is a no-objection certificate, which precedes a full licence.
         "LICENCE": ["noc", "full"],
+        "CREDENTIAL": [
+            entry.topic for entry in genesis.policies.claim_topics if entry.topic != APPROVAL
+        ],
         "BEHAVIOUR": list(BEHAVIOURS),
     }
 
@@ -84,11 +89,11 @@ def next_word_completions(run: LiveRun, text: str) -> list[str]:
         # A field that is named after a Python keyword ends in an underscore, as `from_` does.
         keys = [field.rstrip("_") for field in verb.fields]
         # After a key comes its value. Anywhere else, another key may follow.
-        if last in (kind, "node", *keys):
+        if last in (kind, "node", *(key for key in keys if _placeholder(verb, key))):
             placeholder = _placeholder(verb, kind if last == "node" else last)
             accounts = values["ACCOUNT"] if placeholder == "PARTY" else []
             return values.get(placeholder, []) + accounts
-        assets = values["ASSET"] if verb.subject == "AMOUNT" else []
+        assets = values["ASSET"] if verb.subject == "AMOUNT" or "amount" in typed else []
         # Required fields come first, so that "t" completes to "to" and not to a rare option.
         required = [field.rstrip("_") for field in verb.required]
         missing = [key for key in required if key not in typed]
@@ -124,7 +129,7 @@ def examples(run: LiveRun, text: str) -> list[str]:
     values = {
         name: capped(dict.fromkeys(known), MAX_LISTED)
         for name, known in _placeholder_values(run).items()
-        if name in form
+        if name in form and "|" not in name
     }
     # Long lists are cut, but no panel shows the Byzantine behaviours, so all are listed here.
     if "BEHAVIOUR" in values:
@@ -140,7 +145,7 @@ def _command_syntax(kind: str) -> str:
         parts = []
         for field in (kind, *verb.fields):
             key = field.rstrip("_")
-            part = f"{key} {_placeholder(verb, key)}"
+            part = f"{key} {_placeholder(verb, key)}".rstrip()
             if field in verb.amount_fields:
                 part += " ASSET"
             parts.append(f"[{part}]" if field in verb.optional else part)

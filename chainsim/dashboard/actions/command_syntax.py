@@ -17,13 +17,15 @@ from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.loading.stage2_convert.stage import FAMILIES
 from scenarios.loading.user_notation.verb_amounts import require_clear_price
+from scenarios.loading.user_notation.verb_times import rewrite_settle_at
+from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import split_line, unquoted
 from scenarios.syntax.united_kingdom import rewrite_uk
-from scenarios.verbs.spec import FIELD_OF_KEY, OWN_FIELDS, Verb, is_text
-from scenarios.verbs.table import BUSINESS, GOVERNANCE
+from scenarios.verbs.spec import FIELD_OF_KEY, OWN_FIELDS, Verb, is_text, placeholder_of
+from scenarios.verbs.table import BUSINESS, GOVERNANCE, VERBS
 
 _GROUPS: Final = {
     "business": BUSINESS,
@@ -45,6 +47,8 @@ SYNONYMS: Final = {
 }
 _VERB_KEYS: Final = ("at", "via", *(field.rstrip("_") for field in OWN_FIELDS))
 """The words that begin a new field of a verb. A field such as ``from_`` is typed as ``from``."""
+_COMMON_WORDS: Final = ("amount", "order", "queue")
+"""The keys that are ordinary words for a verb without such a field, as in ``reference order 7``."""
 
 
 def split_commands(line: str) -> list[str]:
@@ -64,13 +68,17 @@ def unknown_command_error(word: str) -> Refused:
     return Refused("\n".join((f"unknown command {quoted(word)}{hint}", *COMMAND_LIST)))
 
 
-def read_verb(kind: str, words: list[str], debts: Container[str] = ()) -> Verb:
+def read_verb(
+    kind: str, words: list[str], debts: Container[str] = (), scenario: Scenario | None = None
+) -> Verb:
     """Reads the words after a verb, such as ``10 USD from a to=b``. ``debts`` are the series that
-    are priced per 100 of face value. Raises ``Refused`` and ``VerbError``."""
+    are priced per 100 of face value, and ``scenario`` has the calendar for a time of day. Raises
+    ``Refused`` and ``VerbError``."""
     # Each word is a key, or adds to the value of the latest key. The first key is the verb's name,
     # so the example gives {"pay": "10 USD", "from": "a", "to": "b"}.
     field = kind
     table: dict[str, Any] = {kind: ""}
+    keys = {key for key in _VERB_KEYS if key not in _COMMON_WORDS or key in VERBS[kind].fields}
     for word in words:
         key, equals, value = word.partition("=")
         if key == "at":
@@ -78,7 +86,7 @@ def read_verb(kind: str, words: list[str], debts: Container[str] = ()) -> Verb:
                 "a verb begins at once, and takes no `at`: state a price with `price` or `for`, or "
                 "press Escape and go to a time with g"
             )
-        if key in _VERB_KEYS:
+        if key in keys:
             if key in table:
                 raise Refused(f"`{key}` is given twice; put a text with this word in quotes")
             field = key
@@ -90,11 +98,15 @@ def read_verb(kind: str, words: list[str], debts: Container[str] = ()) -> Verb:
         else:
             table[field] = unquoted(word)
     for field, value in table.items():
-        if not value:
+        if not (value or placeholder_of(FIELD_OF_KEY[field])):
+            table[field] = True
+        elif not value:
             raise Refused(f"expected one value after `{field}`")
-        if not is_text(FIELD_OF_KEY[field]):
+        elif not is_text(FIELD_OF_KEY[field]):
             table[field] = parse_value(value)
     require_clear_price(table, debts)
+    if scenario:
+        rewrite_settle_at(table, scenario)
     return verb_from_fields(table)
 
 

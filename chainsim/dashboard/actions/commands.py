@@ -68,7 +68,7 @@ def _dispatch(run: LiveRun, words: list[str], leader: str | None) -> str:
         raise Refused("the run is over")
     if kind in VERBS:
         debts = () if run.REAL else run.recording.live.debts
-        return _start_verb(run, read_verb(kind, words[1:], debts), leader)
+        return _start_verb(run, read_verb(kind, words[1:], debts, run.scenario), leader)
     if kind in VERB_OF:
         return _start_verb(run, _verb_of_fault(run, f"{kind} {rest}", leader), leader)
     if kind in FAULTS or kind in BEHAVIOURS:

@@ -9,7 +9,7 @@ Normally a verb is *ordered*: it waits for earlier steps, and later ones wait fo
 rules hold for all verbs:
 
 - A verb waits for the onboarding and the licensing of the parties that it needs.
-- A verb other than a freeze waits for its parties' moves.
+- A verb other than the freeze of a whole party or account waits for its parties' moves.
 - The changes of one licence keep their order.
 - A ``revoke`` waits for its firm's ``admit`` if either has ``wait = true``. It stops waiting once
   the firm's new node counts as unresponsive.
@@ -112,8 +112,10 @@ def _follows(verb: PlannedVerb, earlier: PlannedVerb) -> bool:
     """Whether a verb waits for an earlier verb of governance about one of its parties."""
     spec = earlier.spec
     if spec.move:
-        # If both verbs are ordered, the later one waits anyway.
-        return False in (verb.wait, earlier.wait) and not verb.spec.freeze
+        # If both verbs are ordered, the later one waits anyway. An amount is frozen in the new
+        # account, which the move must fill first.
+        is_blanket_freeze = verb.spec.freeze and verb.spec.amount is None
+        return False in (verb.wait, earlier.wait) and not is_blanket_freeze
     if spec.expel or not _may_wait_for(verb, earlier):
         return False
     if spec.admit and verb.spec.revoke:  # The revocation would undo the admission.

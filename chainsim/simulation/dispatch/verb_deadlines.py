@@ -51,7 +51,7 @@ class VerbDeadlines:
         """The deadline and the id of each verb, in order of time. The first has an alarm."""
 
     def begin(self, now_us: int, run: VerbRun) -> None:
-        """Set the deadline of a verb that begins now."""
+        """Set the deadline of a verb whose 24 hours begin now."""
         if not self._deadlines:
             self._effects.append(Alarm(now_us + DEADLINE_US, "deadline"))
         self._deadlines.append((now_us + DEADLINE_US, run.verb.id))

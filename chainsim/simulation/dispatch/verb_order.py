@@ -18,6 +18,7 @@ from typing import Final
 
 from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
+from scenarios.verbs.spec import LEDGER
 
 
 class VerbOrder:
@@ -69,7 +70,10 @@ class VerbOrder:
             if first is not run and payment.state == "held":
                 earlier[first] = payment
         if verb.series:
-            earlier |= self._enter_series(run, step)
+            earlier |= self._enter_series(run, step, verb.series)
+        # A pause treats the ledger as one series in which all business deals.
+        if verb.series != LEDGER and not verb.spec.is_about_seat:
+            earlier |= self._enter_series(run, step, LEDGER)
         if step.place is None:
             return list(earlier.items())
         for party in verb.parties:
@@ -78,7 +82,8 @@ class VerbOrder:
                 earlier |= self._strict[party] | self._timed.pop(party, {})
                 self._strict[party] = {run: step}
                 continue
-            if not verb.spec.freeze:  # A timed freeze is a surprise, so it waits for no verb.
+            # A timed order of an authority is a surprise, so it waits for no verb.
+            if not (verb.spec.freeze or verb.spec.seize or verb.spec.decertify):
                 earlier |= self._strict[party]
             self._timed[party][run] = step
         if verb.commodity:
@@ -88,15 +93,17 @@ class VerbOrder:
         earlier.pop(run, None)
         return list(earlier.items())
 
-    def _enter_series(self, run: VerbRun, step: DispatchStep) -> dict[VerbRun, DispatchStep]:
+    def _enter_series(
+        self, run: VerbRun, step: DispatchStep, series: str
+    ) -> dict[VerbRun, DispatchStep]:
         """Return the verbs on the same series to wait for: restrictions wait for each other, and
         restrictions and transfers keep their order if either is strict."""
         verb = run.verb
-        restrictions, dealings = self._restrictions[verb.series], self._dealings[verb.series]
+        restrictions, dealings = self._restrictions[series], self._dealings[series]
         # Only a transfer's first step waits; otherwise two verbs could wait for each other.
         is_first_step = step is run.steps[0]
         earlier: dict[VerbRun, DispatchStep] = {}
-        if verb.restrains_series:
+        if verb.restrains_series and verb.series == series:
             restrictions[run] = step
             for other, last in takewhile(lambda item: item[0] is not run, restrictions.items()):
                 # Of two changes to the same thing, the later must win, even if both are unordered.
@@ -120,5 +127,6 @@ class VerbOrder:
             del self._payments[key]
         self._restrictions[run.verb.series].pop(run, None)
         self._dealings[run.verb.series].pop(run, None)
+        self._dealings[LEDGER].pop(run, None)
         for party in run.verb.parties:
             self._timed[party].pop(run, None)

@@ -186,6 +186,8 @@ def _needs_its_day(run: VerbRun, step: DispatchStep) -> bool:
     """Whether a step must wait until its business day is open, even if no queue makes it wait."""
     if run.verb.spec.issue or run.verb.spec.attest:
         return step.plan.type != "CASH_MINT"
+    if run.verb.spec.settle_at is not None:
+        return True
     # Sent before its day, a sale with a settlement date would reserve the cash and the securities,
     # and then be refused as too early.
     proposal = body_of(step.plan) if step.plan.priced_on else None

@@ -94,6 +94,8 @@ class Verbs:
             return
         if (run := self._progress.runs.get(step.plan.run_id)) is None:
             run = self._progress.begin(lane_verb(verb, step.plan) if step.plan.is_move else verb)
+        # The deadline of a sale with `settle_at` counts from its last step.
+        if len(run.steps) == (0 if verb.spec.settle_at is None else run.verb.length - 1):
             self.deadlines.begin(now_us, run)
         self._progress.add_step(run, step)
         if verb.spec.expel:
@@ -215,9 +217,7 @@ class Verbs:
             elif step.place is None:
                 step.code, step.state = code, "done"
                 self.on_done(answer.at_us, step)
-        elif (
-            self._progress.runs and code == OK and operation_type_name(step.operation) == "UNPAUSE"
-        ):
+        if self._progress.runs and code == OK and operation_type_name(step.operation) == "UNPAUSE":
             self._progress.on_unpaused(answer.at_us)
 
     def _was_overtaken(self, step: DispatchStep, code: str) -> bool:

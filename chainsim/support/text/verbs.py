@@ -19,7 +19,7 @@ from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PLAIN_UNITS, Un
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.values.codes import E_DUP, E_FROZEN, E_UNVERIFIED, OK
 from scenarios.support.short_lists import join_capped
-from scenarios.verbs.outcome import Remainder, VerbOutcome
+from scenarios.verbs.outcome import QueueFate, Remainder, VerbOutcome
 from scenarios.verbs.spec import Leftover, PlannedVerb, Seat, Verb
 from scenarios.workload.base import Submission
 
@@ -107,6 +107,13 @@ def stop_reason(outcome: VerbOutcome, verb: PlannedVerb, step: Submission) -> st
     return "it was still incomplete after 24 hours"
 
 
+def unsettled_reason(fate: QueueFate) -> str:
+    """Explains why a deal that a verb has queued did not settle."""
+    if fate == "waiting":
+        return "it still waited in the queue at the end"
+    return "it expired in the queue" if fate == "expired" else "it was cancelled in the queue"
+
+
 def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
     """Says how much arrived if a purchase got less than it ordered, because other orders competed
     for the same offer. Returns an empty string for other outcomes."""
@@ -172,6 +179,8 @@ def verb_remarks(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> Itera
     elif outcome.remainder:
         until = " until the pause ends" if outcome.awaits_unpause else ""
         yield Remark("unfinished", _REMAINDERS[outcome.remainder] + until)
+    elif outcome.ok and verb.spec.queue and outcome.fate is None:
+        yield Remark("success", "queued; it settles as soon as it is funded")
     elif outcome.ok and (verb.first or verb).commodity and verb.spec.price is not None:
         text = "nothing was paid, as `price` only values a commodity; `sell` takes money for it"
         yield Remark("caveat", text)

@@ -45,6 +45,7 @@ from nodes.ledger.store.kinds import PARTY, PAYMENT, SERIES
 from nodes.ledger.transactions import TRANSFERS, Transaction, decode, operation_type_name
 from nodes.validator import Validator
 from scenarios.loading.user_notation.verb_amounts import require_clear_price
+from scenarios.loading.user_notation.verb_times import rewrite_settle_at
 from scenarios.syntax.united_kingdom import rewrite_uk
 from scenarios.verbs.spec import Verb
 from scenarios.workload import Submission
@@ -109,6 +110,7 @@ class PartySession:
         self._check_reference(fields.get("reference"))
         with as_wrong_use():
             require_clear_price(fields, self.cluster.debts())
+            rewrite_settle_at(fields, self._stepper.simulation.scenario)
             self.cluster.send_verb(read_table(Verb, fields, ""))
         self.last = [PendingVerb(self._stepper)]  # a handle on the verb that was just sent
         return self.last[0]
@@ -365,16 +367,17 @@ class Business(GivesHints, Generic[R]):
         amount: str,
         *,
         to: str,
+        queue: bool = False,
         reference: str | None = None,
         travel_data: str | None = None,
         via: str | None = None,
     ) -> R:
         """Transfers any asset. A repetition with the same ``reference`` has the first result.
         ``travel_data`` has the payer's and payee's details that the FATF travel rule requires; the
-        ledger stores their hash."""
-        return self._verb(
-            via, pay=amount, from_=self.id, to=to, reference=reference, travel_data=travel_data
-        )
+        ledger stores their hash. With ``queue``, the result says only that the payment has entered
+        the ledger's queue; ``receipt(reference).payment`` has its state."""
+        options = {"queue": queue or None, "reference": reference, "travel_data": travel_data}
+        return self._verb(via, pay=amount, from_=self.id, to=to, **options)
 
     def issue(
         self,
@@ -402,12 +405,17 @@ class Business(GivesHints, Generic[R]):
         reference: str | None = None,
         pay_from: str | None = None,
         proceeds_to: str | None = None,
+        settle_at: str | None = None,
+        queue: bool = False,
         via: str | None = None,
     ) -> R:
         """Delivers an asset against the cash ``for_``, by default at its series' price. The cash
-        goes from the buyer's account ``pay_from`` to this party's account ``proceeds_to``."""
+        goes from the buyer's account ``pay_from`` to this party's account ``proceeds_to``.
+        ``settle_at`` is a time of the run. With ``queue``, the result says only that the trade has
+        entered the ledger's queue."""
         cash = {"for_": for_, "pay_from": pay_from, "proceeds_to": proceeds_to}
-        return self._verb(via, sell=amount, from_=self.id, to=to, reference=reference, **cash)
+        options = {"settle_at": settle_at, "queue": queue or None, "reference": reference}
+        return self._verb(via, sell=amount, from_=self.id, to=to, **cash, **options)
 
     def redeem(self, amount: str, *, reference: str | None = None, via: str | None = None) -> R:
         """Withdraws a commodity or cash from the ledger."""
@@ -418,13 +426,60 @@ class Business(GivesHints, Generic[R]):
         The stock may be less than the amount that has been issued on the ledger."""
         return self._verb(via, attest=amount, by=self.id, reference=reference)
 
-    def freeze(self, target: str, *, reference: str | None = None, via: str | None = None) -> R:
-        """Freezes a party or an account."""
-        return self._verb(via, freeze=target, by=self.id, reference=reference)
+    def freeze(
+        self,
+        target: str,
+        *,
+        amount: str | None = None,
+        order: str | None = None,
+        reference: str | None = None,
+        via: str | None = None,
+    ) -> R:
+        """Freezes a party or an account, or only an ``amount`` of it, citing ``order``."""
+        return self._verb(
+            via, freeze=target, amount=amount, order=order, by=self.id, reference=reference
+        )
 
-    def unfreeze(self, target: str, *, reference: str | None = None, via: str | None = None) -> R:
-        """Lifts a ``freeze``."""
-        return self._verb(via, unfreeze=target, by=self.id, reference=reference)
+    def unfreeze(
+        self,
+        target: str,
+        *,
+        amount: str | None = None,
+        order: str | None = None,
+        reference: str | None = None,
+        via: str | None = None,
+    ) -> R:
+        """Lifts a ``freeze`` that cited the same ``order``."""
+        return self._verb(
+            via, unfreeze=target, amount=amount, order=order, by=self.id, reference=reference
+        )
+
+    def seize(
+        self,
+        amount: str,
+        *,
+        from_: str,
+        to: str,
+        order: str | None = None,
+        reference: str | None = None,
+        via: str | None = None,
+    ) -> R:
+        """Transfers a holding without its owner's consent. The central bank co-signs."""
+        return self._verb(
+            via, seize=amount, from_=from_, to=to, order=order, by=self.id, reference=reference
+        )
+
+    def certify(
+        self, party: str, *, as_: str, reference: str | None = None, via: str | None = None
+    ) -> R:
+        """Gives a party a credential, as in ``as_="accredited"``."""
+        return self._verb(via, certify=party, as_=as_, by=self.id, reference=reference)
+
+    def decertify(
+        self, party: str, *, as_: str, reference: str | None = None, via: str | None = None
+    ) -> R:
+        """Revokes a credential that this party has given."""
+        return self._verb(via, decertify=party, as_=as_, by=self.id, reference=reference)
 
     def restrict(
         self,
@@ -445,7 +500,8 @@ class Business(GivesHints, Generic[R]):
         return self._verb(via, restrict=series, by=self.id, reference=reference, **shares, **counts)
 
     def halt(self, series: str, *, reference: str | None = None, via: str | None = None) -> R:
-        """Stops the trading in a series. A second authority co-signs."""
+        """Stops the trading in a series, or all business of the ``"ledger"``. A second authority
+        co-signs."""
         return self._verb(via, halt=series, by=self.id, reference=reference)
 
     def resume(self, series: str, *, reference: str | None = None, via: str | None = None) -> R:

@@ -1,4 +1,4 @@
-"""The verb (scenario action) ``freeze``: an authority stops a party's or an account's payments.
+"""The verb (scenario action) ``freeze``: an authority blocks a party, an account or an amount.
 
 ``FREEZE`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
@@ -21,7 +21,7 @@ FREEZE: Final = VerbKind(
     noun="freeze",
     subject="PARTY",
     required=(),
-    optional=("by", "reference"),
+    optional=("amount", "order", "by", "reference"),
     example="{payer}",
     transactions=(Sent(tx.FreezeOrder),),
     owner=lambda planning, verb: authority(planning.names, verb),

@@ -1,4 +1,5 @@
-"""The verb (scenario action) ``halt``: two authorities stop the trading in a bond or commodity.
+"""The verb (scenario action) ``halt``: two authorities stop the trading in a bond or commodity, or
+pause the whole ledger.
 
 ``HALT`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
@@ -13,7 +14,7 @@ from scenarios.verbs.parts import Part, authority, trading_order
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
-    return [trading_order(planning.names, request.verb, tx.SeriesHalt)]
+    return [trading_order(planning.names, request.verb, tx.SeriesHalt, tx.Pause)]
 
 
 HALT: Final = VerbKind(
@@ -23,7 +24,10 @@ HALT: Final = VerbKind(
     required=(),
     optional=("by", "reference"),
     example="{goods}",
-    transactions=(Sent(tx.SeriesHalt),),
+    transactions=(
+        Sent(tx.SeriesHalt, "of a series", lambda verb: not verb.is_about_ledger),
+        Sent(tx.Pause, "of the ledger", lambda verb: verb.is_about_ledger),
+    ),
     owner=lambda planning, verb: authority(planning.names, verb),
     parts=_parts,
     changes="trading",

@@ -13,7 +13,7 @@ from scenarios.verbs.parts import Part, authority, trading_order
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
-    return [trading_order(planning.names, request.verb, tx.SeriesResume)]
+    return [trading_order(planning.names, request.verb, tx.SeriesResume, tx.Unpause)]
 
 
 RESUME: Final = VerbKind(
@@ -23,7 +23,10 @@ RESUME: Final = VerbKind(
     required=(),
     optional=("by", "reference"),
     example="{goods}",
-    transactions=(Sent(tx.SeriesResume),),
+    transactions=(
+        Sent(tx.SeriesResume, "of a series", lambda verb: not verb.is_about_ledger),
+        Sent(tx.Unpause, "of the ledger", lambda verb: verb.is_about_ledger),
+    ),
     owner=lambda planning, verb: authority(planning.names, verb),
     parts=_parts,
     changes="trading",

@@ -1,4 +1,4 @@
-"""The verb (scenario action) ``unfreeze``: releases a party or an account from a ``freeze``.
+"""The verb (scenario action) ``unfreeze``: releases what a ``freeze`` has blocked.
 
 ``UNFREEZE`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
@@ -21,7 +21,7 @@ UNFREEZE: Final = VerbKind(
     noun="unfreezing",
     subject="PARTY",
     required=(),
-    optional=("by", "reference"),
+    optional=("amount", "order", "by", "reference"),
     example="{payer}",
     transactions=(Sent(tx.UnfreezeOrder),),
     owner=lambda planning, verb: authority(planning.names, verb),

@@ -39,6 +39,8 @@ from scenarios.plan.probe import PROBE
 
 MAX_ALIKE: Final = 8
 """Larger groups of similar acts are merged, so that the summary doesn't grow with the run."""
+_RULING_VERBS: Final = ("freeze", "unfreeze", "seize", "decertify", "halt", "resume")
+"""The verbs whose purpose is an authority's ruling."""
 
 
 def notable_acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, ...]:
@@ -171,7 +173,7 @@ def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) 
         target = table.accounts[body.target]
         return replace(act, kind="move", subject=target.owner, custodian=target.custodian)
     # Other verbs may send the same types of transaction as mere preparation, which is not notable.
-    if receipt.type in RULINGS and verb in ("", "freeze", "unfreeze"):
+    if receipt.type in RULINGS and verb in ("", *_RULING_VERBS):
         return act
     return None
 

@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.judging.expectations.facts import NOT_DUE, Facts, line, unjudged
 from chainsim.results.tables.requests.overtakes import LateCredit
+from chainsim.results.tables.requests.queued_verbs import QueuedVerbs
 from chainsim.results.tables.requests.verbs import Verbs, plans_of
 from chainsim.results.values.checks import RootCause, StepResult
 from chainsim.results.values.summary import IGNORED, ExpectationLine
@@ -33,6 +34,7 @@ from chainsim.support.text.verbs import (
     shortfall,
     stop_reason,
     unfinished_change,
+    unsettled_reason,
     verb_remarks,
     with_unit,
 )
@@ -52,13 +54,15 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
     details = Refusals(scenario, (step for step, _ in facts.submissions if step.verb))
     units = scenario_units(scenario)
+    has_queued = any(verb.spec.queue for verb in verbs.steps)
+    queued = QueuedVerbs(facts.results() if has_queued else ())
     late_credits = defaultdict[PlannedVerb | None, list[LateCredit]](list)
     for credit in facts.roots.overtakes.credits:
         late_credits[credit.row.plan.verb if credit.row.plan else None].append(credit)
     for verb, rows in verbs.steps.items():
         # A verb that repeats an earlier one (same idempotency key) shares that one's outcome.
         judged = verb.first if verb.first and not verb.is_conflict else verb
-        outcome = verbs.outcome(judged, receipts)
+        outcome = queued.completed(judged, verbs.outcome(judged, receipts))
         outcome = replace(outcome, leftovers=tuple(_remaining_leftovers(outcome.leftovers, facts)))
         wanted = _expected_code(verb, outcome)
         row = verbs.steps[judged][outcome.position]
@@ -201,7 +205,9 @@ def _code_and_reason(
     assert step is not None
     if outcome.ok:
         return OK, ""
-    if outcome.receipt is None and code:
+    if outcome.fate:
+        code, reason = code or "no result", unsettled_reason(outcome.fate)
+    elif outcome.receipt is None and code:
         reason = stop_reason(outcome, verb, step)
     elif outcome.receipt is None and step.type == "VALIDATOR_UPDATE":
         code = "no result"

@@ -1,0 +1,38 @@
+"""The verb (scenario action) ``seize``: the licensor (role ``pvara``) transfers a holding without
+its owner's consent, and the central bank (role ``sbp``) co-signs.
+
+``SEIZE`` declares the verb for the planner, and ``_parts`` builds its transactions.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from nodes.ledger import transactions as tx
+from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
+from scenarios.verbs.parts import Part, authority
+
+
+def _parts(planning: Planning, request: Request) -> list[Part]:
+    names, verb = planning.names, request.verb
+    money = names.money(verb.subject, "seize")
+    body = tx.ForcedTransfer(
+        source=names.account(str(verb.from_), money.asset, "from").id,
+        target=names.account(str(verb.to), money.asset, "to").id,
+        amount=money,
+        order=verb.order or request.id,
+    )
+    return [Part(authority(names, verb, "pvara"), body, (names.with_role("sbp"),))]
+
+
+SEIZE: Final = VerbKind(
+    name="seize",
+    noun="seizure",
+    subject="AMOUNT",
+    required=("from_", "to"),
+    optional=("order", "by", "reference"),
+    example="{amount} from {payer} to {payee} order court 7",
+    transactions=(Sent(tx.ForcedTransfer),),
+    owner=lambda planning, verb: authority(planning.names, verb, "pvara"),
+    parts=_parts,
+)
