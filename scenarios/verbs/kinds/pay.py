@@ -49,7 +49,7 @@ PAY: Final = VerbKind(
     # The word after `pay` is an amount.
     subject="AMOUNT",
     required=("from_", "to"),
-    optional=("queue", "reference", "travel_data"),
+    optional=("reference", "travel_data", "queue"),
     example="{amount} from {payer} to {payee}",
     transactions=(
         Sent(tx.Transfer, applies=lambda verb: not verb.queue),
