@@ -154,9 +154,11 @@ class _WatchedResult(RunResult, frozen=True, dict=True):
     that."""
 
     def __getattribute__(self, name: str) -> Any:
-        if name in _VERDICTS and (oversights := self.__dict__.get("oversights")):
+        value = super().__getattribute__(name)
+        is_shown = name in _VERDICTS and value is not None  # ``fork`` shows only a fork
+        if is_shown and (oversights := self.__dict__.get("oversights")):
             oversights.has_seen_failure = True
-        return super().__getattribute__(name)
+        return value
 
 
 def newest_epoch(simulation: Simulation) -> int:

@@ -40,6 +40,13 @@ def test_passes_with_a_seen_fork(cluster):
 def test_fails_with_an_unseen_fork(cluster):
     split(cluster(quorum=2))
 
+def test_fails_with_a_fork_after_it_saw_none(cluster):
+    c = cluster(quorum=2)
+    c.submit("w")
+    c.settle()
+    assert c.result().fork is None
+    split(c)
+
 def test_fails_after_another_check(cluster):
     split(cluster(quorum=2)).check("validity")
 

@@ -57,7 +57,7 @@ def test_a_flaw_that_settle_does_not_await_fails(flaw, types):
         "partition r0,r1 r2,r3 for=2s every=3s",
         "crash node=r3 for=20s every=60s",
         "crash node=r3 at=200s for=1s",
-        "crash node=dealer-b",
+        "crash node=dealer-b for=100s",
     ],
 )
 def test_check_passes_where_a_plain_settle_would_time_out(cluster, fault):

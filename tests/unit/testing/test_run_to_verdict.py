@@ -36,6 +36,18 @@ def test_a_claim_of_progress_fails_if_a_request_has_no_quorum(cluster, protocol,
     assert c.final == ("a", "b")
 
 
+@pytest.mark.parametrize("protocol", ["pbft", "raft"])
+def test_a_claim_of_progress_fails_while_the_client_of_a_request_is_down(cluster, protocol):
+    c = after_one_request(cluster, protocol=protocol)
+    crash = c.crash("dealer-b")
+    c.submit("b", client="dealer-b")
+    with pytest.raises(CheckFailed, match="dealer-b"):
+        c.check()
+    crash.heal()
+    c.check()
+    assert c.final == ("a", "b")
+
+
 @pytest.mark.parametrize("names", [(), ("liveness",), ("agreement",), ("longest outage <= 3s",)])
 def test_check_runs_on_until_an_open_request_gives_it_a_verdict(cluster, names):
     c = cluster()
