@@ -26,7 +26,7 @@ def command(name: str) -> None:
 
     target = Path(name if name.endswith(".toml") else f"{name}.toml")
     shown = shell.quote(as_path_argument(target))
-    text = Template(data_text("new-scenario.toml")).substitute(name=target.stem, file=shown)
+    text = Template(data_text("new-scenario.toml")).substitute(file=shown)
     try:
         loader.load_text(text, str(target))
     except loader.ScenarioErrors as errors:

@@ -24,8 +24,8 @@ def run(template, *titles):
     """Runs the template after uncommenting the paragraphs with these titles."""
     paragraphs = template.split("\n\n")
     for title in titles:
-        [index] = [n for n, text in enumerate(paragraphs) if text.startswith(title)]
-        paragraphs[index] = re.sub(r"(?m)^# (?=\[|\w+ = )", "", paragraphs[index])
+        [index] = [n for n, text in enumerate(paragraphs) if text.lstrip().startswith(title)]
+        paragraphs[index] = re.sub(r'(?m)^  # (?=")', "", paragraphs[index])
     text = "\n\n".join(paragraphs)
     if FORK in titles:
         text = text.replace("# safety", "safety")

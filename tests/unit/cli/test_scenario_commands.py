@@ -25,18 +25,15 @@ def test_new_writes_a_valid_scenario_and_never_overwrites(tmp_path: Path) -> Non
     assert "exists already" in " ".join(text.replace("│", " ").split())
 
 
-@pytest.mark.parametrize(
-    ("name", "message"),
-    [
-        ("Wrong Name", "name: expected lower-case"),
-        ('a"b', "not valid TOML"),
-        ("no/folder", "write"),
-    ],
-)
-def test_new_rejects_an_invalid_name_or_path(tmp_path: Path, name: str, message: str) -> None:
-    code, text = invoke("new", str(tmp_path / "there" / name))
+def test_new_derives_a_valid_name_from_any_file(tmp_path: Path) -> None:
+    assert invoke("new", str(tmp_path / "My Market"))[0] == 0
+    assert loader.load(str(tmp_path / "My Market.toml")).name == "my-market"
+
+
+def test_new_rejects_a_path_in_a_missing_folder(tmp_path: Path) -> None:
+    code, text = invoke("new", str(tmp_path / "there" / "mine"))
     assert code == 2
-    assert message in text
+    assert "can't write" in text
     assert list(tmp_path.iterdir()) == []
 
 
