@@ -113,7 +113,7 @@ def overridden_settings(node: Validator) -> Iterator[tuple[str, str, Any]]:
 def own_values(scenario: Scenario) -> Iterator[tuple[str, str, str]]:
     """Yield (path, node id, setting) for each hardware setting that a node overrides."""
     for field in ("validators", "observers"):
-        for index, node in enumerate(getattr(scenario, field)):
+        for path, node in entries(field, getattr(scenario, field), Validator):
             for table, key, _ in overridden_settings(node):
                 name = f"{table}.{key}".removeprefix("network.")
-                yield f"{field}[{index}].{name}", node.id, name
+                yield f"{path}.{name}", node.id, name

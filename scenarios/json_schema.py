@@ -21,6 +21,7 @@ from scenarios.loading.stage2_convert.stage import FAMILIES
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import struct_type
 from scenarios.syntax.descriptions import as_text, descriptions
+from scenarios.tables.genesis_spec import PartyId
 from scenarios.tables.settings import with_settings
 from scenarios.tables.table import Table
 from scenarios.values.units import UNITS
@@ -68,17 +69,27 @@ def json_schema() -> dict[str, Any]:
 
 
 def _allow_extension(definitions: dict[str, Any]) -> None:
-    """Add ``steps``, ``extends`` and ``replace``, which the loader removes before it builds a
-    ``Scenario``. Also make the required fields optional for a file that has ``extends``."""
+    """Add the fields that the loader removes before it builds a ``Scenario``. Also make the
+    required fields optional for a file that has ``extends`` or ``parties``."""
     scenario = definitions["Scenario"]
     partial = _partial(scenario, "", definitions)["properties"]
     complete = {
         key: field for key, field in scenario["properties"].items() if field != partial[key]
     }
     alone = {"required": scenario.pop("required"), "properties": complete}
-    scenario["anyOf"] = [alone, {"required": ["extends"]}]
+    smallest = {"required": ["parties"], "properties": complete}
+    scenario["anyOf"] = [alone, smallest, {"required": ["extends"]}]
+    scenario["not"] = {"required": ["parties", "extends"]}
     scenario["properties"] = partial
     scenario["properties"] |= {
+        "parties": {
+            "type": "array",
+            "items": msgspec.json.schema(PartyId),
+            "description": (
+                "Investors in a new market. They imply a central bank, a bank that keeps them, the "
+                "currencies that are issued, and the duration. Not with extends or genesis.parties."
+            ),
+        },
         "steps": {
             "type": "array",
             "items": {"anyOf": [{"$ref": "#/$defs/Verb"}, {"$ref": "#/$defs/Step"}]},

@@ -77,13 +77,16 @@ class Converter:
         families: Families,
         plain: Plain = lambda _unit, value, _path: value,
         homes: remedies.Homes | None = None,
+        removed_fields: tuple[str, ...] = (),
     ) -> None:
         """``plain`` rewrites a value before its unit parses it. ``homes`` lists the tables that
-        have each field, for advice on a key in the wrong table."""
+        have each field, for advice on a key in the wrong table. ``removed_fields`` are valid at the
+        top level, although the caller has removed them, so that a misspelt key may mean one."""
         self.errors: list[ScenarioError] = []
         self._families = families
         self._plain = plain
         self._homes = homes or {}
+        self._removed_fields = removed_fields
 
     def reject(self, path: str, message: str) -> Any:
         """Record an error and return the ``FAILED`` placeholder."""
@@ -124,7 +127,8 @@ class Converter:
         known = _fields_by_name(cls)
         for key, given in table.items():
             if key not in known and key != skip:
-                remedy = remedies.for_unknown_key(key, given, known, self._homes)
+                valid = {*known, *(() if path else self._removed_fields)}
+                remedy = remedies.for_unknown_key(key, given, valid, self._homes)
                 self.reject(join(path, key), f"unknown field{remedy}")
         values: dict[str, Any] = {}
         prefix = f"{path}." if path else ""

@@ -83,6 +83,9 @@ def for_table(fields: Collection[str], value: Any, path: str) -> str:
     """Say how to write ``value`` as a table with ``fields``."""
     if isinstance(value, list) and not path.endswith("]"):
         return f"; write [{header(path)}], in single brackets"
+    if isinstance(value, str) and header(path) == "genesis.parties":
+        table = f'{{ id = {quoted(value)}, role = "bank" }}'
+        return f"; write {table}, or list investors by name in the top-level parties instead"
     return f"; write {{ key = value }} with the keys {', '.join(fields)}" if fields else ""
 
 

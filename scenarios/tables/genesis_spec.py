@@ -48,6 +48,9 @@ def plain_role(role: str) -> str:
     return next(aliases, role)
 
 
+PLAIN_ROLES: Final = tuple(map(plain_role, LEDGER_ROLES))
+"""The roles that an error lists."""
+
 PartyId = Annotated[
     str,
     msgspec.Meta(

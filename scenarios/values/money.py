@@ -10,7 +10,7 @@ A file states tokens in major units ("1.63 USDC"), but loading rewrites them to 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from decimal import Decimal
 from typing import Any, Final
 
@@ -21,6 +21,7 @@ from nodes.ledger.conventions.currencies import CURRENCIES as CURRENCIES  # noqa
 from nodes.ledger.conventions.currencies import NO_DECIMALS as NO_DECIMALS  # noqa: PLC0414
 from nodes.ledger.conventions.currencies import Decimals as Decimals  # noqa: PLC0414
 from nodes.ledger.conventions.currencies import decimal_places_of as decimal_places_of  # noqa: PLC0414
+from scenarios.errors import did_you_mean, typo_hint
 from scenarios.values.exact import NUMBER, UnitError, number_and_unit, scaled_integer
 
 FACE_PLACES: Final = 2
@@ -39,7 +40,19 @@ class Amount(msgspec.Struct, frozen=True):
     asset: str
 
 
-MONEY_WANTED: Final = 'an amount with its currency or series, like "1000000.00 PKR"'
+MONEY_WANTED: Final = 'an amount with its currency or series, like "1000.00 USD"'
+
+
+def unknown_asset_hint(asset: str, known: Collection[str]) -> str:
+    """The end of an error about an asset that is not among a market's currencies and series."""
+    if hint := typo_hint(asset, known):
+        return hint
+    if asset in CURRENCIES:
+        return "; add it to genesis.currencies"
+    # A market's only asset may be the default currency, which its file doesn't mention.
+    if len(known) < 2:
+        return "; add it to genesis.series, or as a token to genesis.currencies"
+    return did_you_mean(asset, known)
 
 
 def decimals_advice(token: str) -> str:

@@ -25,7 +25,7 @@ from scenarios.support.short_lists import join_capped
 from scenarios.syntax.party_names import name_key
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.derived_ids import account_id, opening_ids
-from scenarios.values.money import resolve_amount
+from scenarios.values.money import resolve_amount, unknown_asset_hint
 from scenarios.values.units import UnitError
 from scenarios.verbs.custody import Custody, Move
 from scenarios.verbs.spec import NoUsualAccount, Verb, VerbError
@@ -191,7 +191,7 @@ class Names:
         except UnitError as error:
             raise VerbError(field, f"{error}, got {quoted(text)}") from None
         if amount.asset not in self.currencies and amount.asset not in self.series:
-            hint = did_you_mean(amount.asset, [*self.currencies, *self.series])
+            hint = unknown_asset_hint(amount.asset, [*self.currencies, *self.series])
             raise VerbError(field, f"unknown currency or series {quoted(amount.asset)}{hint}")
         is_empty_vault = field == "attest" and amount.minor == 0
         if not (0 < amount.minor <= MAX_AMOUNT or is_empty_vault):

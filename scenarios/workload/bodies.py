@@ -20,7 +20,7 @@ from typing import Any, Final, get_type_hints
 import msgspec
 from msgspec import inspect
 
-from nodes.ledger.conventions.currencies import CURRENCIES, PKR
+from nodes.ledger.conventions.currencies import CURRENCIES, PKR, USD
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import (
     BODIES,
@@ -38,7 +38,7 @@ from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import date_of, struct_type
 from scenarios.syntax.field_remedies import for_choice
 from scenarios.syntax.type_names import wanted
-from scenarios.tables.genesis_spec import PARTY_ROLES
+from scenarios.tables.genesis_spec import PARTY_ROLES, PLAIN_ROLES
 from scenarios.values.money import Amount, Decimals, parse_amount, show_amount
 from scenarios.values.units import (
     LIFTED,
@@ -305,7 +305,7 @@ def _read_value(type_: inspect.Type, name: str, value: Any, path: str, report: R
             amount = parse_amount(value)
             return {"asset": amount.asset, "amount": amount.minor}
         if core.cls is Money and not isinstance(value, dict):
-            raise UnitError(f'expected an amount with its unit, like "{_as_rupees(value)}"')
+            raise UnitError(f'expected an amount with its unit, like "{_as_dollars(value)}"')
         inner = value.get("amount") if core.cls is Money and isinstance(value, dict) else None
         if isinstance(inner, str) and parse_amount(inner).asset != value.get("asset"):
             raise UnitError("the amount's unit differs from the field asset")
@@ -337,16 +337,16 @@ def _read_role(value: Any, path: str, report: Report) -> str:
     if not isinstance(value, str):
         raise UnitError("expected a string")
     if value not in PARTY_ROLES:
-        hint = for_choice(PARTY_ROLES, value) or f"; known: {', '.join(sorted(PARTY_ROLES))}"
+        hint = for_choice(PARTY_ROLES, value) or f"; known: {', '.join(sorted(PLAIN_ROLES))}"
         report(path, f"unknown role {quoted(value)}{hint}")
     return PARTY_ROLES.get(value, value)
 
 
-def _as_rupees(value: Any) -> str:
-    """Format a bare number as a PKR amount for an error's example; "1000.00 PKR" if it can't be."""
+def _as_dollars(value: Any) -> str:
+    """Format a bare number as an amount for an error's example; "1000.00 USD" if it can't be."""
     if type(value) in (int, Decimal) and re.fullmatch(r"\d{1,15}(\.\d\d?)?", str(value)):
-        return f"{Decimal(value):.2f} {PKR}"
-    return f"1000.00 {PKR}"
+        return f"{Decimal(value):.2f} {USD}"
+    return f"1000.00 {USD}"
 
 
 def _bare_type(type_: inspect.Type) -> inspect.Type:
@@ -372,7 +372,7 @@ def _read_integer(type_: inspect.IntType, name: str, value: Any) -> Any:
             raise UnitError("expected a whole number")
         return parse_amount(value).minor
     if isinstance(value, Decimal):
-        raise UnitError('expected a whole number, or an amount like "1000000.00 PKR"')
+        raise UnitError('expected a whole number, or an amount like "1000.00 USD"')
     return value
 
 

@@ -3,9 +3,10 @@
 - A ``console`` block holds commands (``$ chainsim …``), each followed by what it prints on a
   terminal of 80 columns. They run in order, in one new folder per page. A line ``...`` stands for
   lines that the page leaves out.
-- A ``toml`` block that begins with ``schema`` is a whole scenario: it is saved as NAME.toml in that
-  folder before the first command. One that begins with ``# Add to NAME.toml`` is appended to that
-  file, for the commands below it. So is a ``python`` block with that or ``# Save as NAME.py``.
+- A ``toml`` block that begins with ``schema`` or ``parties`` is a whole scenario. It is saved in
+  that folder before the first command, under its ``name``, or else as the file that the page has
+  last mentioned. One that begins with ``# Add to NAME.toml`` is appended to that file, for the
+  commands below it. So is a ``python`` block with that or ``# Save as NAME.py``.
 - An ``sh`` or ``bash`` block holds commands that are only parsed: names, arguments and options
   must exist, also inside loops and lists.
 - In all these blocks, a command ends where a shell would end it.
@@ -49,6 +50,7 @@ PROGRESS = re.compile(
 WALL = re.compile(r"^ *(.* simulated in )\d+\.\d s", re.MULTILINE)
 """Matches the wall time, and the indentation of its centred line, which depends on it."""
 ADDITION = re.compile(r"# (?:Save as|Add to) (\S+\.(?:toml|py))\n")
+WHOLE_SCENARIO = ("schema", "parties")
 GAP = "...\n"
 COMMAND = re.compile(
     r"""
@@ -206,8 +208,9 @@ class Session:
     def save_scenarios(self, page: str) -> None:
         """Writes each complete scenario on the page to NAME.toml."""
         for block in blocks(page):
-            if block.language == "toml" and block.text.startswith("schema"):
-                name = tomllib.loads(block.text)["name"]
+            if block.language == "toml" and block.text.startswith(WHOLE_SCENARIO):
+                mentioned = re.findall(r"`([\w-]+)\.toml`", page[: block.start])
+                name = tomllib.loads(block.text).get("name") or mentioned[-1]
                 (self.folder / f"{name}.toml").write_text(block.text, encoding="utf-8")
 
     def run(self, command: str) -> str:

@@ -16,13 +16,22 @@ LISTED_ELSEWHERE = (Fault, Workload)
 """Faults and workloads have their own lists."""
 USUAL_FIELDS = (
     *("schema", "name", "title", "description", "tags", "extends", "replace", "duration"),
-    *("validators", "cities", "observers", "genesis", "steps", "workload", "faults", "expect"),
-    *("seed", "calendar", "consensus", "network", "cpu", "disk", "clients"),
+    *("validators", "cities", "observers", "parties", "genesis", "steps", "workload", "faults"),
+    *("expect", "seed", "calendar", "consensus", "network", "cpu", "disk", "clients"),
 )
 """The top-level fields with which the page begins. The others follow as they are declared."""
-SAVED_FIELDS = (*("plan_until", "lengthened_from", "load_test", "ends_with_load", "warnings"),)
+SAVED_FIELDS = (
+    *("plan_until", "lengthened_from", "load_test", "ends_with_load"),
+    "warnings",
+    "implied",
+)
 """The top-level fields that only chainsim writes."""
-LOADER_FIELDS = {"steps": "list of tables", "extends": "text", "replace": "list of texts"}
+LOADER_FIELDS = {
+    "parties": "list of texts",
+    "steps": "list of tables",
+    "extends": "text",
+    "replace": "list of texts",
+}
 """The types of the fields that a file may have, but that loading turns into other fields."""
 
 

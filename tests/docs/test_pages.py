@@ -19,6 +19,7 @@ from tests.docs.pages import (
     PAGES,
     ROOT,
     SECTION,
+    WHOLE_SCENARIO,
     Session,
     blocks,
     comparable,
@@ -199,7 +200,7 @@ def test_complete_scenarios_in_pages_load(tmp_path: Path, monkeypatch: pytest.Mo
     Session(tmp_path).shell("\n".join(line for line in lines if line.startswith("printf ")))
     monkeypatch.chdir(tmp_path)
     texts = [b.text for p in PAGES for b in blocks(p.read_text("utf-8")) if b.language == "toml"]
-    whole = [text for text in texts if text.startswith("schema")]
+    whole = [text for text in texts if text.startswith(WHOLE_SCENARIO)]
     assert whole
     for text in whole:
         loader.load_text(text)

@@ -9,6 +9,7 @@ import rich_click as click
 from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import complete, load
 from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.text.prose import describe_implied
 from scenarios.errors import escape_unprintable
 from scenarios.syntax.toml_writer import to_inline_toml
 
@@ -39,6 +40,8 @@ def command(files: tuple[str, ...], overrides: tuple[str, ...] = ()) -> int:
                 f"; warning: {escape_unprintable(warning)}" for warning in scenario.warnings or ()
             )
             output.write(f"{file}: {scenario.name} is a valid scenario{doubts}\n")
+            if implied := describe_implied(scenario.implied):
+                output.write(f"  {implied}\n")
             output.write(_describe_migration(settings))
     return ExitCode.USAGE if invalid_files else ExitCode.OK
 

@@ -61,7 +61,8 @@ class ShortSummary:
         fork, marks = overview.story.fork, ASCII if console.options.ascii_only else UNICODE
         self._may_scroll: Final = bool(fork or overview.story.outcome.violated)
         self.verdict: Final = verdict_line(summary, marks, overview.verdict)
-        free_lines = SHARED_LINES - len(lanes)
+        implied = [Text(overview.implied, style="dim")] if overview.implied else []
+        free_lines = SHARED_LINES - len(lanes) - self._height(implied)
         if not self._may_scroll:  # A long verdict or opening takes its lines from the tables.
             free_lines -= self._height([self.verdict]) - 1
             free_lines -= max(0, self._height([Text(overview.opening)]) - OPENING_LINES)
@@ -76,7 +77,7 @@ class ShortSummary:
         digest = "" if self._may_scroll else f"digest {summary.digest[:16]} {marks.dot} "
         self._footer: Final = Text(f"  {digest}--verbose prints everything", style="dim")
         parts: list[Sequence[RenderableType]] = [
-            [Text.assemble((summary.scenario, "bold"), f": {overview.setting}")],
+            [Text.assemble((summary.scenario, "bold"), f": {overview.setting}"), *implied],
             [Text(overview.opening)] if overview.opening else [],
             lanes,
             self._grid(steps.shown),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from chainsim.support.text.foreign import sanitise_text
 from scenarios.support.short_lists import capped
 
 MAX_NAMED: Final = 3
@@ -25,6 +26,11 @@ def first_few(words: Iterable[str]) -> list[str]:
 def join_with_and(words: list[str]) -> str:
     """Joins words as ``a, b and c``."""
     return " and ".join(filter(None, (", ".join(words[:-1]), *words[-1:])))
+
+
+def describe_implied(things: Iterable[str] | None) -> str:
+    """A sentence on what a scenario's top-level ``parties`` implied; empty without that field."""
+    return sanitise_text(f"Implied: {join_with_and(list(things))}.") if things else ""
 
 
 def sentences(clauses: Iterable[str]) -> str:

@@ -22,7 +22,7 @@ from nodes.ledger.conventions.currencies import CURRENCIES, PKR, UNIT_PLURALS
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.records import SHARE_LIMITS
 from scenarios.calendar.weekdays import WEEKDAYS
-from scenarios.errors import ScenarioError, join, quoted, unknown
+from scenarios.errors import ScenarioError, did_you_mean, join, quoted, typo_hint, unknown
 from scenarios.market.cash_scale import with_scaled_cash
 from scenarios.market.genesis import POLICY_AMOUNTS, home_currency, stated_genesis
 from scenarios.market.genesis_merge import (
@@ -30,15 +30,17 @@ from scenarios.market.genesis_merge import (
     NOTHING,
     merged_genesis,
     shipped_geneses,
+    shipped_genesis,
     unlisted_crowd_accounts,
 )
 from scenarios.market.genesis_series import RULE_AMOUNTS, series_currency
 from scenarios.schema import Scenario
 from scenarios.support.data_files import shipped_calendars
 from scenarios.support.keys import Keys
-from scenarios.syntax.conversion import entries, is_fully_converted
+from scenarios.syntax.conversion import FAILED, entries, is_fully_converted
 from scenarios.tables.genesis_spec import (
     PARTY_ROLES,
+    PLAIN_ROLES,
     AccountSpec,
     CountryRateSpec,
     CrowdSpec,
@@ -53,7 +55,7 @@ from scenarios.tables.genesis_spec import (
 )
 from scenarios.tables.table import REGULATORS, means_regulator
 from scenarios.values.commodity_units import unit_named
-from scenarios.values.money import parse_amount, tokens_in_major_units
+from scenarios.values.money import parse_amount, tokens_in_major_units, unknown_asset_hint
 from scenarios.values.units import UnitError, ten_thousandths
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE
 
@@ -71,7 +73,7 @@ def checked_genesis(
     errors = list(_own_problems(scenario.genesis))
     if errors or not is_complete or not is_fully_converted(scenario.genesis):
         return None, errors
-    if errors := list(_merged_problems(scenario)):
+    if errors := [*_included_currency_problems(scenario), *_merged_problems(scenario)]:
         return None, errors
     genesis = stated_genesis(scenario, keys)
     places = _Places(scenario.genesis, merged_genesis(scenario))
@@ -79,7 +81,7 @@ def checked_genesis(
         if path == "first_business_day":
             errors.append(ScenarioError("calendar.start", message))
         elif path != "validators":  # reported by the rule for [[validators]]
-            errors.append(places.located(path, message))
+            errors.append(places.located(path, message + _asset_hint(genesis, path)))
     errors += places.zero_balance_problems(genesis)
     if not errors and scenario.genesis.cash_scale is not None:
         genesis = with_scaled_cash(genesis, scenario.genesis.cash_scale)
@@ -89,6 +91,19 @@ def checked_genesis(
     return (None if errors else genesis), errors
 
 
+def _asset_hint(genesis: Genesis, path: str) -> str:
+    """The remedy for the ledger's error at ``path``, if that is about an unknown asset."""
+    assets = [*genesis.currencies, *(series.id for series in genesis.series)]
+    match = _LEDGER_PATH.fullmatch(path)
+    if match and (match[1], match[3]) == ("balances", ".asset"):
+        asset = genesis.balances[int(match[2])].asset
+    elif match and (match[1], match[3]) == ("series", ".currency"):
+        asset = genesis.series[int(match[2])].currency
+    else:
+        return ""
+    return "" if asset in assets else unknown_asset_hint(asset, assets)
+
+
 def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
     """Report errors in the scenario's genesis section before merging the included one."""
     yield from unknown("genesis.include", "genesis", spec.include, (NOTHING, *shipped_geneses()))
@@ -96,16 +111,17 @@ def _own_problems(spec: GenesisSpec) -> Iterator[ScenarioError]:
     for path, party in entries("genesis.parties", spec.parties, PartySpec):
         if means_regulator(party.role):
             yield ScenarioError(f"{path}.role", f"unknown role {quoted(party.role)}; {REGULATORS}")
-        else:
-            yield from unknown(f"{path}.role", "role", party.role, PARTY_ROLES)
+        elif party.role is not None and party.role not in PARTY_ROLES:
+            hint = typo_hint(party.role, PARTY_ROLES) or did_you_mean(party.role, PLAIN_ROLES)
+            yield ScenarioError(f"{path}.role", f"unknown role {quoted(party.role)}{hint}")
     for field, key in KEYS.items():
         seen: dict[Any, int] = {}
         for index, item in enumerate(getattr(spec, field)):
-            name = getattr(item, key, None)
+            name = getattr(item, key, FAILED)  # An entry that is no table has failed as a whole.
             if name in seen and is_fully_converted(name):
                 place = f"genesis.{field}[{index}].{key}"
                 yield ScenarioError(
-                    place, f'duplicate id "{name}"; genesis.{field}[{seen[name]}] also has it'
+                    place, f'duplicate {key} "{name}"; genesis.{field}[{seen[name]}] also has it'
                 )
             seen.setdefault(name, index)
     for path, series in entries("genesis.series", spec.series, SeriesSpec):
@@ -203,6 +219,21 @@ def _outside(
             yield ScenarioError(place, f"{error}, got {number}")
 
 
+def _included_currency_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report ``currencies`` without the one that the included genesis holds. The ledger would
+    instead report each of those accounts, which the file doesn't mention."""
+    own, spec = scenario.genesis, merged_genesis(scenario)
+    included = shipped_genesis(own.include)
+    unchanged = [account for account in included.accounts if account in spec.accounts]
+    held = {parse_amount(text).asset for account in unchanged for text in account.balance or ()}
+    if own.currencies is not None and (lacking := held & CURRENCIES.keys() - set(own.currencies)):
+        problem = f'the file builds on the genesis "{own.include}", which holds {min(lacking)}'
+        remedy = (
+            f'add include = "{NOTHING}" to start from an empty ledger, or list that currency too'
+        )
+        yield ScenarioError("genesis.currencies", f"{problem}; {remedy}")
+
+
 def _currency_problems(own: GenesisSpec, spec: GenesisSpec) -> Iterator[ScenarioError]:
     """Report exchange rates and amounts in a wrong currency. ``spec`` is the merged genesis."""
     home = home_currency(spec)
@@ -264,13 +295,17 @@ def _merged_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             if getattr(crowd, name) is None:
                 place = places["crowds", crowd.id]
                 yield ScenarioError(f"{place}.{name}", f'missing for the new crowd "{crowd.id}"')
+    has_ministry = any(PARTY_ROLES.get(party.role or "") == "mof" for party in spec.parties)
     for series in spec.series:
         is_commodity = series.metal or series.instrument == "commodity"
         kind_field = "metal" if is_commodity else "maturity_date"
         for name in ("instrument", "issue_date", kind_field, "denomination", "issuer_account"):
             if getattr(series, name) is None:
                 place = places["series", series.id]
-                yield ScenarioError(f"{place}.{name}", f'missing for the new series "{series.id}"')
+                problem = f'missing for the new series "{series.id}"'
+                if name == "issuer_account" and not has_ministry:
+                    problem += '; add a party with role = "ministry", whose account is the default'
+                yield ScenarioError(f"{place}.{name}", problem)
 
 
 def _crowd_problems(crowd: CrowdSpec, place: str, spec: GenesisSpec) -> Iterator[ScenarioError]:

@@ -103,6 +103,8 @@ def accepts(schema: Any, value: Any) -> bool:
         return False
     if not any(accepts(it, value) for it in schema.get("anyOf", [True])):
         return False
+    if "not" in schema and accepts(schema["not"], value):
+        return False
     if isinstance(value, dict):
         known, others = schema.get("properties", {}), schema.get("additionalProperties", True)
         is_complete = value.keys() >= set(schema.get("required", ()))
@@ -131,7 +133,15 @@ def test_schema_accepts_the_shipped_scenarios() -> None:
 def test_schema_accepts_the_examples_of_the_manual() -> None:
     texts = examples()
     assert len(texts) > 20
-    assert [it for it in texts if not accepts(SCHEMA, {"extends": "quick"} | as_json(it))] == []
+    parts = [it if "parties" in it else {"extends": "quick"} | it for it in map(as_json, texts)]
+    assert [it for it in parts if not accepts(SCHEMA, it)] == []
+
+
+def test_schema_accepts_a_list_of_investors_without_duration_or_base() -> None:
+    smallest = {"parties": ["alice"], "steps": [{"issue": "1 USD", "to": "alice"}]}
+    assert accepts(SCHEMA, smallest)
+    assert not accepts(SCHEMA, smallest | {"extends": "quick"})
+    assert not accepts(SCHEMA, {"steps": smallest["steps"]})
 
 
 @pytest.mark.parametrize("text", VARIANTS, ids=range(len(VARIANTS)))

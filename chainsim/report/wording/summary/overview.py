@@ -20,7 +20,7 @@ from chainsim.report.wording.summary.table import Row
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.values.window import lengthened_run_note
 from chainsim.support.text.parties import with_party_labels
-from chainsim.support.text.prose import sentences
+from chainsim.support.text.prose import describe_implied, sentences
 from chainsim.support.text.quantities import long_duration, plural
 from consensus.declaring.lookup import PROTOCOLS
 from scenarios.schema import Scenario
@@ -32,6 +32,8 @@ class Overview(NamedTuple):
 
     setting: str
     """A line with the network's size and protocol, the run's length and the seed."""
+    implied: str
+    """A line on what the scenario's top-level ``parties`` implied; empty without that field."""
     opening: str
     """One or two sentences on the most important thing that happened."""
     timeline: Timeline | None
@@ -62,6 +64,7 @@ def overview_of(
     heading = story.fork.heading if story.fork else ""
     return Overview(
         setting=_describe_run_setup(summary),
+        implied=describe_implied(scenario.implied) if scenario else "",
         opening=f"{heading} {sentences(phrase.text for phrase in phrases)}".strip(),
         timeline=timeline_of(summary, story.recovery, scenario),
         steps=list(unexpected_result_rows(labelled, names)),

@@ -1,0 +1,70 @@
+"""Works out the ``duration`` of a file with top-level ``parties`` that states none: a minute after
+its last step or fault.
+
+The scenario has been converted, but not checked yet. Steps that can't be planned are therefore
+skipped here, and reported later.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Final
+
+from msgspec.structs import replace
+
+from scenarios.loading.cross_field_rules.genesis import checked_genesis
+from scenarios.market.genesis import cheap_keys
+from scenarios.plan.context import context_of
+from scenarios.schema import Scenario
+from scenarios.values.units import CLOCK_DAY_US, MINUTE_US, SECOND_US
+from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs, planner_after
+
+_LOOK_AHEAD_US: Final = 31 * CLOCK_DAY_US
+"""The time after the last stated one in which verbs are planned. A verb may have to wait for the
+market's opening after a long holiday."""
+
+
+def implied_duration_us(scenario: Scenario, added_faults: Collection[str]) -> int:
+    """The duration of a scenario whose fields have no errors.
+
+    ``added_faults`` are the paths of the faults from ``--fault``. They don't count, because they
+    lengthen this run as they do any other, without raising its uptime.
+    """
+    faults = [f for n, f in enumerate(scenario.faults) if f"faults[{n}]" not in added_faults]
+    last_us = max(_stated_step_times(scenario), default=0)
+    # The transactions of one verb are a moment apart. Rounding down keeps the duration round.
+    planned_us = max(
+        _planned_times(replace(scenario, duration=last_us + _LOOK_AHEAD_US)), default=0
+    )
+    last_us = max(last_us, planned_us - planned_us % SECOND_US)
+
+    triggered_us = 0
+    for fault in faults:
+        length_us = fault.length_us() or 0
+        if fault.when is None:
+            last_us = max(last_us, fault.until or (fault.at or 0) + length_us)
+        else:
+            last_us = max(last_us, fault.until or fault.when.since or 0)
+            triggered_us += length_us
+    # The time of a triggering event is unknown. At worst, such faults follow everything else.
+    return last_us + triggered_us + MINUTE_US
+
+
+def _stated_step_times(scenario: Scenario) -> Iterator[int]:
+    for workload in scenario.workload:
+        if isinstance(workload, Script | Verbs):
+            yield from (step.at for step in workload.steps if step.at is not None)
+
+
+def _planned_times(scenario: Scenario) -> Iterator[int]:
+    """The times of the verbs' transactions, including those of verbs without ``at``."""
+    keys = cheap_keys(scenario)
+    genesis, _ = checked_genesis(scenario, keys)
+    if genesis is None:
+        return
+    context = context_of(scenario, genesis, keys)
+    for index, workload in enumerate(scenario.workload):
+        if isinstance(workload, Verbs):
+            planned, _ = workload.expand(planner_after(context, index))
+            yield from (submission.at_us for submission in planned)

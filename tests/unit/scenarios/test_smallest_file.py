@@ -1,0 +1,152 @@
+"""A file with top-level ``parties`` implies its market and its end."""
+
+from __future__ import annotations
+
+import tomllib
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+import chainsim
+from chainsim.report.wording.summary.overview import overview_of
+from chainsim.testing import cluster
+from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
+
+SECOND = 1_000_000
+PARTIES = 'parties = ["alice", "bob"]\n'
+ISSUE = '{ issue = "100 USD", to = "alice" }'
+PAY = 'pay = "10 USD", from = "alice", to = "bob"'
+STORY = f'steps = [{ISSUE}, {{ at = "6s", {PAY} }}]\nfaults = ["crash node=leader at=5s"]\n'
+TINY = PARTIES + STORY
+LONG_FORM = """duration = "66s"
+validators = 4
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  { id = "central-bank", role = "central-bank" },
+  { id = "bank", role = "bank" },
+  { id = "alice", role = "investor", custodian = "bank" },
+  { id = "bob", role = "investor", custodian = "bank" },
+]
+"""
+
+
+def test_the_smallest_file_equals_its_long_form() -> None:
+    assert replace(load_text(TINY), implied=None) == load_text("\n" + STORY + LONG_FORM)
+
+
+def test_the_smallest_file_runs_as_a_dict_and_its_heading_shows_what_was_implied() -> None:
+    balance = [{"account": "bob", "amount": "10 USD"}]
+    run = chainsim.run(tomllib.loads(TINY) | {"expect": {"balance": balance}})
+    assert run.ok
+    assert overview_of(run.summary, run.scenario).implied == (
+        "Implied: a central bank, a bank that keeps the investors, USD and an end a minute after "
+        "the last step or fault."
+    )
+
+
+def test_a_saved_copy_loads_as_the_same_scenario() -> None:
+    scenario = load_text(TINY + "genesis.rules_version = 12")  # as a brief copy states it
+    assert load_text(resolved_toml(scenario), stored=True) == scenario
+    assert load_text(brief_toml(scenario)) == scenario
+
+
+def test_the_kit_pays_in_the_smallest_market() -> None:
+    c = cluster(scenario=TINY)
+    c.run_for("2s")
+    assert c.party("alice").pay("5 USD", to="bob").ok
+    c.run_for("2m")
+    assert c.party("bob").balance().free("USD") == 15_00
+    c.check()
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"),
+    [
+        ("", 60),
+        (f'steps = [{ISSUE}, {{ at = "2h", {PAY} }}]', 7260),
+        (f'steps = [{ISSUE}, {{ at = "10:30", {PAY} }}]', 37_860),
+        (f'calendar.hours = "09:00-17:00"\nsteps = [{ISSUE}]', 9 * 3600 + 60),
+        ('faults = ["crash v1 at=5s for=10m"]', 665),
+        ('faults = ["crash v1 at=5s for=1s every=10s until=100s"]', 160),
+        (f'steps = [{{ at = "6s", {PAY} }}]\nfaults = ["crash v1 when=prepared for=5m"]', 366),
+        (f'duration = "10s"\n{STORY}', 10),
+    ],
+)
+def test_the_run_ends_a_minute_after_the_last_step_or_fault(text: str, seconds: int) -> None:
+    assert load_text(PARTIES + text).duration == seconds * SECOND
+
+
+def test_an_added_fault_lengthens_the_run_without_raising_its_uptime() -> None:
+    scenario = load_text(TINY, overrides=["--validators=7", "--fault=crash v2 at=100s"])
+    assert len(scenario.validators) == 7
+    assert (scenario.duration, scenario.lengthened_from) == (160 * SECOND, 66 * SECOND)
+
+
+@pytest.mark.parametrize(
+    ("amounts", "currencies"),
+    [
+        ([], ("USD",)),
+        (["1m EUR", "JPY 500", "2 EUR"], ("EUR", "JPY")),
+        (["€5", "10 gbp"], ("EUR", "GBP")),
+    ],
+)
+def test_the_currencies_are_those_issued(amounts: list[str], currencies: tuple[str, ...]) -> None:
+    steps = ", ".join(f'{{ issue = "{amount}", to = "bob" }}' for amount in amounts)
+    assert load_text(f"{PARTIES}steps = [{steps}]").genesis.currencies == currencies
+
+
+def test_overrides_change_what_is_implied() -> None:
+    changes = ['parties=["alice", "bob", "cy"]', "steps[1].at=1m", "steps[0].issue=9 EUR"]
+    scenario = load_text(TINY, overrides=[*changes, "steps[1].pay=1 EUR"])
+    assert (scenario.duration, scenario.genesis.currencies) == (120 * SECOND, ("EUR",))
+    assert scenario.genesis.parties[-1].id == "cy"
+
+
+def test_a_variant_changes_the_steps_and_parties_of_the_smallest_file(tmp_path: Path) -> None:
+    (tmp_path / "tiny.toml").write_text(TINY, encoding="utf-8")
+    (tmp_path / "later.toml").write_text(
+        'extends = "tiny.toml"\nsteps = [{ at = "1m", issue = "1 EUR", to = "east" }]\n'
+        'genesis.parties = [{ id = "east", role = "bank" }, { id = "bob", city = "dubai" }]',
+        encoding="utf-8",
+    )
+    scenario = load(str(tmp_path / "later.toml"))
+    parties = {party.id: party for party in scenario.genesis.parties}
+    assert parties.keys() == {"east", "bob", "alice", "bank", "central-bank"}
+    assert (parties["bob"].custodian, parties["bob"].city) == ("bank", "dubai")
+    assert (scenario.duration, scenario.genesis.currencies) == (120 * SECOND, ("EUR",))
+
+
+@pytest.mark.parametrize(
+    ("text", "path", "words"),
+    [
+        (TINY + 'extends = "quick"', "parties", "extends"),
+        (TINY + 'extends = "programme"', "parties", "extends"),
+        (TINY + "genesis.parties = []", "parties", "genesis.parties lists"),
+        (TINY + 'genesis.include = "cash"', "parties", "include"),
+        (TINY + "schema = 5", "parties", "needs schema 6"),
+        ('parties = [{ id = "alice" }]', "parties", "belong in genesis.parties"),
+        ('parties = "banks.csv"', "parties", "belong in genesis.parties"),
+        ('parties = ["Alice"]', "parties[0]", "lower-case"),
+        ('parties = ["a", "b", "a"]', "parties[2]", "parties[0] also has it"),
+        ('parties = ["ministry"]', "parties[0]", "only investors"),
+        (TINY.replace("10 USD", "10 EUR"), "steps[1].pay", "no step issues EUR"),
+        (TINY.replace('"bob" }', '"bop" }'), "steps[1].to", 'did you mean "bob"'),
+        (TINY.replace('"6s"', '"6"'), "steps[1].at", "unit"),
+        (
+            TINY + 'workload = [{ kind = "requests", rate = "1/s", stop = "1h" }]',
+            "duration",
+            "miss",
+        ),
+        (STORY, "parties", 'add parties = ["alice", "bob"]'),
+        (TINY.replace("parties", "party"), "party", 'did you mean "parties"'),
+    ],
+)
+def test_one_mistake_gives_one_error(text: str, path: str, words: str) -> None:
+    with pytest.raises(ScenarioErrors) as refusal:
+        load_text(text)
+    [error] = refusal.value.errors
+    assert error.path == path
+    assert words in error.message
