@@ -9,6 +9,7 @@ A *remark* is a clause that is shown after a verb's outcome, such as "the offer 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Final
 
@@ -23,6 +24,8 @@ from scenarios.verbs.outcome import QueueFate, Remainder, VerbOutcome
 from scenarios.verbs.spec import Leftover, PlannedVerb, Seat, Verb
 from scenarios.workload.base import Submission
 
+_WHOLE_UNITS: Final = re.compile(r"(?<= )\d{4,}(?=(\.\d+)? [A-Z])")
+"""Matches the digits before an amount's decimal point. Ids of assets begin with a capital."""
 _REMAINDERS: Final = {
     Remainder.PROPOSED_TRADE: "the trade stays proposed until its deadline",
     Remainder.RESERVED_TRADE: "both sides of the trade stay reserved until its deadline",
@@ -75,13 +78,13 @@ _LICENCE_CHANGES: Final = {
 
 
 def with_unit(verb: Verb, units: Units) -> str:
-    """Formats a verb, and inserts the unit if its amount is of a commodity, such as ounces of gold.
-    Loading the scenario has dropped that unit from the verb."""
+    """Formats a verb for people. Cash and debt get separators of thousands, and a commodity gets
+    its unit, such as ounces of gold. Loading the scenario has dropped both from the verb."""
     number, _, series = verb.subject.partition(" ")
     unit = units.series.get(series)
     # An amount without a decimal point is in minor units, so the unit would be wrong.
     if unit not in COMMODITY_UNITS or unit == PLAIN_UNITS or "." not in number:
-        return str(verb)
+        return _WHOLE_UNITS.sub(lambda digits: f"{int(digits[0]):,}", str(verb))
     return str(verb).replace(verb.subject, f"{number.rstrip('0').rstrip('.')} {unit} {series}", 1)
 
 
