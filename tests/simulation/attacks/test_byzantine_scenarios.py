@@ -89,7 +89,7 @@ def test_a_removed_guard_is_harmless_without_the_byzantine_node(
 
 
 def test_bids_can_be_censored_if_the_auction_closes_before_the_time_outs() -> None:
-    result = run("ministry-censors-bids", "workload[1].steps[1].body.closes_at=8s")
+    result = run("ministry-censors-bids", "workload[1].closes=8s")
     assert "E_LATE" in codes(result, "BID")
 
 

@@ -103,7 +103,7 @@ def test_idle_time_is_skipped_while_a_validator_is_cut_off_and_finality_stays_eq
 
 @pytest.mark.slow
 def test_validator_removal_under_raft_adds_a_note_instead_of_a_violation() -> None:
-    settings = (*RAFT, "workload[1].stop=14s", "duration=26s")
+    settings = (*RAFT, "workload[0].stop=14s", "duration=26s")
     result = build(load("revoked-validator-leaves", settings), memoise=True).run()
     chain = next(check for check in result.checks if check.name == "chain-integrity")
     assert chain.ok

@@ -157,7 +157,7 @@ def test_a_redemption_that_repays_credit_reconciles():
         "workload[2].rows[3].amount=1500000000.00 EUR",
         "genesis.series[0].issue_date=2026-03-16",
         "genesis.series[0].maturity_date=2027-03-16",
-        'genesis.accounts[0].balance=["2000000000.00 EUR"]',
+        'genesis.parties[0].balance=["2000000000.00 EUR"]',
     )
     assert credit(redeemed) == [(720, 520, 520), (520, 520, 0)]
     assert redeemed.summary.outcome.concerns == ("overnight",)

@@ -92,7 +92,7 @@ def test_a_market_scenario_fails_when_its_ledger_rule_is_disabled(
 
 
 def test_the_coupon_check_detects_pages_that_pay_holders_again() -> None:
-    settings = [FAST, "workload[1].page=3", "workload[1].pages=3"]
+    settings = [FAST, "workload[0].page=3", "workload[0].pages=3"]
     with forgetful_pages():
         result = build(load("coupon-day-partition", settings)).run(until_failed="coupons")
     [check] = [check for check in result.checks if check.name == "coupons"]

@@ -87,7 +87,8 @@ def test_sweep_does_not_blame_a_script_for_refusals():
 
 
 def test_shrunk_scenario_does_not_blame_a_script_for_refusals():
-    scenario = replace(chainsim.load("fork-bond"), expect=Expect())
+    script = {"kind": "script", "steps": [{"at": "10s", "from": "cb", "tx": "NOOP"}]}
+    scenario = replace(chainsim.load("fork-bond", {"workload": [script]}), expect=Expect())
     assert shrink(scenario, limit_s=0.01).scenario.expect.refusals == "report"
 
 

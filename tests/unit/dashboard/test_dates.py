@@ -124,7 +124,7 @@ def test_compressed_days_show_the_date_beside_the_virtual_time() -> None:
     app = App(live(load("sovereign-day", ["consensus.signatures=fast"])), 1_000)
     until(app.run, 10_000_000)
     text = screen(app, 120, 40)
-    assert "2021-03-03 10.000 of 140 s" in text
+    assert "2021-03-03 10.000 of 120 s" in text
     assert " s (2021-03-03), as Ministry of Finance was down" in note(app, "NOW", (120, 40))
 
 

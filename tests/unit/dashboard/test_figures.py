@@ -32,6 +32,8 @@ from tests.unit.dashboard.support import (
 
 pytestmark = pytest.mark.slow
 
+ENDS_WITH_WORK = ["consensus.signatures=fast", "ends_with_work=true"]
+
 
 def outage(length: str = 'for = "12s"', expect: str = "") -> Scenario:
     """The small scenario without a quorum from 1 s on."""
@@ -47,7 +49,7 @@ def result_style(app: App) -> str:
 
 @pytest.mark.parametrize(
     "scenario",
-    [small(), outage(), outage(""), load("coupon-day-partition", ["consensus.signatures=fast"])],
+    [small(), outage(), outage(""), load("coupon-day-partition", ENDS_WITH_WORK)],
     ids=["crash", "outage", "endless-outage", "coupons"],
 )
 @pytest.mark.usefixtures("shared_runs")

@@ -122,7 +122,7 @@ def test_tokens_box_names_a_suspended_exchange_once(size: tuple[int, int]) -> No
 def test_censored_request_is_named_with_its_party_and_time() -> None:
     text = screen(paused(load("ministry-censors-bids", FAST), 9_000_000), 80, 24)
     assert cause(text) == "Ministry of Finance is Byzantine: it keeps out the BID of bank-b."
-    assert "6 s ! BID of bank-b and 1 more kept out to now" in " ".join(box(text, "history"))
+    assert "6.2 s ! BID of bank-b and 1 more kept out to now" in " ".join(box(text, "history"))
 
 
 def test_quorum_that_needs_byzantine_votes_is_not_lost() -> None:

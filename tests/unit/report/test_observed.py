@@ -91,7 +91,7 @@ def test_ledger_measures_cover_the_receipts_in_the_summary(
 
 
 def test_a_series_that_a_transaction_defines_is_shown_in_major_units(shipped_run) -> None:
-    folder = Path(shipped_run("wrong-allotment").run_dir)
+    folder = Path(shipped_run("sealed-sukuk-auction").run_dir)
     found = ledger.read_ledger_measures(folder, load(str(folder / "scenario.toml")))
     assert found is not None
     assert any(type_ == "SERIES_DEFINE" for type_, _, _ in found.receipts)

@@ -129,9 +129,10 @@ def test_a_file_without_a_schema_is_read_as_the_latest():
     assert rules_version(load_text(text)) == LATEST_RULES
 
 
-@pytest.mark.parametrize(("base", "version"), [("quick", 4), ("sovereign-day", 5)])
-def test_a_variant_without_a_schema_has_that_of_its_base(base, version):
-    assert rules_version(load_text(f'extends = "{base}"')) == version
+@pytest.mark.parametrize(("schema", "version"), [(2, 4), (3, 5), (6, LATEST_RULES)])
+def test_a_variant_without_a_schema_has_that_of_its_base(schema, version, tmp_path):
+    (tmp_path / "base.toml").write_text(f"schema = {schema}\n{HEAD}")
+    assert rules_version(load_text('extends = "base.toml"', folder=tmp_path)) == version
 
 
 def errors_of(text, **options):

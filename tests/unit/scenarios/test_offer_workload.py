@@ -15,7 +15,7 @@ from scenarios.syntax.conversion import Converter
 from scenarios.tables.genesis_spec import CrowdSpec
 
 EURO = "euro-retail-bond"
-SALE = "workload[2]"
+SALE = "workload[1]"
 FAST = "consensus.signatures=fast"
 
 
@@ -39,8 +39,8 @@ def test_each_investor_subscribes_once_and_the_settlement_pages_cover_all_invest
         (f'{SALE}.max_order="100.00 EUR"', "at least min_order"),
         (f'{SALE}.accounts=["savers"]', 'unknown account or crowd "savers"'),
         (f"{SALE}.price=0", "a price above zero"),
-        (f"{SALE}.close=155s", "add a days workload"),
-        (f"{SALE}.start=100ms", "before the first business day"),
+        (f"{SALE}.close=145s", "add a days workload"),
+        ("workload[0].start=4s", "before the first business day"),
         ("genesis.crowds[0].owner=bank", "each investor owns its own account"),
         ("genesis.crowds[0].custodian=exchang", 'unknown party "exchang"'),
         ("genesis.crowds[0].count=1000001", "1000000"),
@@ -60,9 +60,9 @@ def test_a_crowd_may_have_a_million_investors() -> None:
 
 @pytest.mark.slow
 def test_a_buyback_that_the_issuer_cannot_pay_is_reported_as_unpaid() -> None:
-    result = build(loader.load(EURO, [FAST, "workload[4].price=5000"]), memoise=True).run()
+    result = build(loader.load(EURO, [FAST, "workload[3].price=5000"]), memoise=True).run()
     (unpaid,) = (it for it in result.owed if it.outcome == "unpaid")
-    interest = round(10_000 * 0.03 * 7 / 365)  # from the coupon to the last day, 23 March
+    interest = round(10_000 * 0.03 * 4 / 365)  # from the coupon to the last day, 20 March
     owed = [500_000 + interest] * 50
     assert (unpaid.debtor, list(unpaid.amounts.values())) == ("treasury/cash", owed)
     assert all(check.ok for check in result.checks)
