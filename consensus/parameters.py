@@ -175,11 +175,13 @@ class Parameters(msgspec.Struct, frozen=True, kw_only=True):
     sends a request again after the same time. It must be above the longest time until a transaction
     is final, at full load without faults, or validators replace working primaries. A higher value
     slows the recovery from a failed primary, and a Byzantine one can delay each block by almost
-    this long."""
+    this long. If a scenario leaves it out, it is at least twice ``block_interval``, except under
+    ``besu``."""
     view_change_timeout_us: int = 2_000_000
     """The time a new view may take to execute a request, before validators go to the next one. It
     should be above three message trips with their fsyncs. It doubles with each view that fails,
-    until one works. With a higher value, each failed view costs more time."""
+    until one works. With a higher value, each failed view costs more time. Its default grows
+    with ``block_interval`` too."""
     max_view_timeout_us: int | None = None
     """The cap at which PBFT and QBFT stop doubling both time-outs; no shorter than either. After a
     long outage, each failed leader can cost this long. A lower cap gives more view changes during

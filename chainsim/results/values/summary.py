@@ -202,7 +202,7 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     give the busy share and longest delay for each interval of ``window_us``. The time after
     ``duration`` is included. Empty for real processes."""
     notes: tuple[str, ...] = ()
-    """Remarks of the checks that are printed with the verdict, such as a long outage."""
+    """Remarks that are printed with the verdict, such as a long outage or too short a time-out."""
     service: Service = Service()
     """The service timeline. Up to release 0.2.0, it is empty."""
     view_changes_attempted: int = 0

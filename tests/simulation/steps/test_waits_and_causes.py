@@ -298,7 +298,8 @@ def roots(run):
 )
 def test_payment_to_a_party_that_an_absent_firm_did_not_onboard_blames_that_firm(text):
     run = ghana(text)
-    assert roots(run) == [("absent", "lionx", "PARTY_REGISTER")] * 2
+    # The payment, the step with a code, and the rest of the script each fail.
+    assert roots(run) == [("absent", "lionx", "PARTY_REGISTER")] * 3
     (setback,) = run.summary.money.setbacks
     assert (setback.ground, setback.cause.kind, setback.cause.party) == (
         "not-received",
@@ -340,7 +341,8 @@ def test_scripted_registration_is_the_root_of_its_partys_steps():
         body = {}
         expect_code = "OK"
     """)
-    assert roots(run) == [("absent", "lionx", "PARTY_REGISTER")] * 2
+    # The payment, the step with a code, and the rest of the script each fail.
+    assert roots(run) == [("absent", "lionx", "PARTY_REGISTER")] * 3
     assert [setback.cause.party for setback in run.summary.money.setbacks] == ["lionx"]
 
 

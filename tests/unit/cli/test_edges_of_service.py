@@ -29,8 +29,10 @@ def run_with(*options):
     return run(load_text(TEXT, overrides=options))
 
 
-@pytest.mark.parametrize(("at_s", "up_s", "window_s"), [(10, 40, 60), (50, 50, 70), (200, 60, 80)])
-def test_only_time_down_is_added_to_the_window_of_a_lengthened_run(at_s, up_s, window_s):
+@pytest.mark.parametrize(
+    ("at_s", "up_s", "window_s"), [(10, 40, 60), (50, 50, 70), (200, 200, 220)]
+)
+def test_window_of_a_lengthened_run_ends_with_the_duration_or_the_last_outage(at_s, up_s, window_s):
     summary = run_with(halt(at_s, 20)).summary
     share = 1_000_000 * up_s // window_s
     assert summary.figures["uptime_ppm"] == summary.figures["availability_ppm"] == share

@@ -23,7 +23,7 @@ from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.totals import Settlements
-from chainsim.results.values.service.periods import OUTAGE_STATES, UP_STATES, Service
+from chainsim.results.values.service.periods import LABELS, OUTAGE_STATES, UP_STATES, Service
 from chainsim.results.values.spans import Spans
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import ExpectationLine, FaultLine, Shown
@@ -159,13 +159,11 @@ def _worst_case(name: str, faults: Sequence[FaultLine], service: Service) -> Mea
     if name == "time_down":
         return Measured(name, sum(service.counted_us(*span) for span in down))
     states = UP_STATES if name == "uptime_ppm" else ("serving",)
-    lost = hidden & service.spans(*states)
-    # Good time after the end of a lengthened run's scenario isn't measured, but lost time is.
-    stated_us = service.lengthened_from_us or end_us
-    good = (service.spans(*states) & ~lost).between(0, stated_us)
-    good_us = sum(service.counted_us(*span) for span in good)
-    added_us = sum(service.counted_us(*span) for span in lost.between(stated_us, end_us))
-    return Measured(name, PPM * good_us // max(1, service.window_us(*states) + added_us))
+    lost = hidden | service.spans(*(state for state in LABELS if state not in states))
+    until_us = max([service.lengthened_from_us or end_us, *(until_us for _, until_us in lost)])
+    window_us = max(1, service.counted_us(0, until_us))
+    lost_us = sum(service.counted_us(*span) for span in lost)
+    return Measured(name, PPM * (window_us - lost_us) // window_us)
 
 
 def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:

@@ -340,23 +340,25 @@ class Service(msgspec.Struct, frozen=True):
         return sum(self.counted_us(period.from_us, period.until_us) for period in periods)
 
     def window_us(self, *states: State) -> int:
-        """The total time against which the share of ``states`` is computed.
-
-        A fault given with ``--fault`` may lengthen the run. Time in ``states`` after the original
-        end is then left out, because a harmless late fault would otherwise raise the uptime.
-        """
-        return self.counted_us(0, self.length_us) - self._added_us(*states)
+        """The total time against which the share of ``states`` is computed."""
+        return self.counted_us(0, self._window_end_us(*states))
 
     def share_ppm(self, *states: State) -> int:
-        time_us = self.time_us(*states) - self._added_us(*states)
+        spans = self.spans(*states).between(0, self._window_end_us(*states))
+        time_us = sum(self.counted_us(*span) for span in spans)
         return PPM * time_us // max(1, self.window_us(*states))
 
-    def _added_us(self, *states: State) -> int:
-        """The time in these states after the scenario's own duration."""
+    def _window_end_us(self, *states: State) -> int:
+        """The end of the period from 0 that the share of ``states`` covers.
+
+        If ``--fault`` has lengthened the run, that is the scenario's own end, or the end of the last
+        period in another state if that is later. Otherwise a harmless late fault would raise the
+        uptime.
+        """
         if not self.lengthened_from_us:
-            return 0
-        added = self.spans(*states).between(self.lengthened_from_us, self.length_us)
-        return sum(self.counted_us(*span) for span in added)
+            return self.length_us
+        lost = (period for period in self.periods if period.state not in states)
+        return max([self.lengthened_from_us, *(period.until_us for period in lost)])
 
     def totals_us(self) -> dict[State, int]:
         """The time in each service state that occurred, within opening hours; best state first."""

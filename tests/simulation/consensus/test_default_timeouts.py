@@ -1,0 +1,53 @@
+"""A time-out that a scenario leaves out follows its block interval."""
+
+import pytest
+
+import chainsim
+from scenarios.loader import load_text
+from scenarios.loading.user_notation.scenario_toml import brief_toml
+
+LOAD = {"kind": "requests", "rate": "1/s", "arrivals": "random", "stop": "30s"}
+
+
+def scenario(faults=(), **consensus):
+    consensus = {"signatures": "fast", "block_interval": "5s"} | consensus
+    document = {"name": "slow", "duration": "90s", "workload": [LOAD], "faults": list(faults)}
+    return chainsim.load(document | {"consensus": consensus})
+
+
+@pytest.mark.parametrize(
+    ("consensus", "seconds"),
+    [
+        ({}, (10, 10)),
+        ({"block_interval": "500ms"}, (2, 2)),
+        ({"request_timeout": "2s"}, (2, 10)),
+        ({"max_view_timeout": "8s"}, (8, 8)),
+        ({"protocol": "besu"}, (1, 1)),
+    ],
+)
+def test_time_out_that_is_left_out_is_at_least_twice_the_interval(consensus, seconds):
+    loaded = scenario(**consensus)
+    timeouts_us = loaded.consensus.request_timeout, loaded.consensus.view_change_timeout
+    assert timeouts_us == tuple(1_000_000 * second for second in seconds)
+    assert load_text(brief_toml(loaded)).consensus == loaded.consensus
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu", "raft"])
+def test_long_interval_keeps_the_healthy_leader(protocol):
+    summary = chainsim.run(scenario(protocol=protocol)).summary
+    assert (summary.view_changes, summary.notes) == (0, ())
+
+
+def test_summary_names_both_settings_if_a_stated_time_out_replaces_a_healthy_leader():
+    summary = chainsim.run(scenario(request_timeout="2s")).summary
+    assert summary.view_changes > 0
+    assert summary.notes[0] == (
+        "a leader was replaced without any fault; raise consensus.request_timeout (2s) to twice "
+        "consensus.block_interval (5s)"
+    )
+
+
+def test_time_out_is_not_blamed_for_the_replacement_of_a_crashed_leader():
+    summary = chainsim.run(scenario(["crash node=v0 at=0s"], request_timeout="9s")).summary
+    assert summary.view_changes > 0
+    assert not any("request_timeout" in note for note in summary.notes)
