@@ -351,9 +351,9 @@ class Service(msgspec.Struct, frozen=True):
     def _window_end_us(self, *states: State) -> int:
         """The end of the period from 0 that the share of ``states`` covers.
 
-        If ``--fault`` has lengthened the run, that is the scenario's own end, or the end of the last
-        period in another state if that is later. Otherwise a harmless late fault would raise the
-        uptime.
+        If ``--fault`` has lengthened the run, that is the scenario's own end, or the end of the
+        last period in another state if that is later. Otherwise a harmless late fault would raise
+        the uptime.
         """
         if not self.lengthened_from_us:
             return self.length_us
