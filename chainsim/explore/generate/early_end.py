@@ -6,7 +6,7 @@ failure reproduces by itself, and the checks judge it like any other run.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -19,6 +19,7 @@ from scenarios.workload.base import Submission, Workload
 from scenarios.workload.log import Log
 from scenarios.workload.script import Script
 from scenarios.workload.steady import Steady
+from scenarios.workload.verbs import Verbs
 
 COMPLETE_EVERY: Final = 11
 """One seed in this many is not cut, so that damage that appears late can still be found. The search
@@ -51,7 +52,7 @@ def with_early_end(
     count = LATER_MOMENTS
     while count < len(later_us) and (end_us := later_us[count - 1] + margin_us) < scenario.duration:
         workload = tuple(
-            _cut_workload(original, end_us)
+            _cut_workload(original, end_us, (step for step in plan if step.workload == index))
             for index, original in enumerate(scenario.workload)
             if first_us.get(index, 0) < end_us
         )
@@ -62,13 +63,17 @@ def with_early_end(
     return scenario
 
 
-def _cut_workload(workload: Workload, end_us: int) -> Workload:
-    """The workload without its part after ``end_us``. The kinds of workload that are not handled
-    here end with the run by themselves, or can't be cut."""
+def _cut_workload(workload: Workload, end_us: int, planned: Iterable[Submission]) -> Workload:
+    """The workload without its part after ``end_us``; ``planned`` are its transactions. The kinds
+    of workload that are not handled here end with the run by themselves, or can't be cut."""
     if isinstance(workload, Steady):
         return replace(workload, stop=min(workload.stop, end_us))
     if isinstance(workload, Script):
         return replace(workload, steps=tuple(step for step in workload.steps if step.at < end_us))
+    if isinstance(workload, Verbs):  # A verb need not state its time, so the plan must tell it.
+        begun = {step.path for step in planned if step.at_us < end_us}
+        verbs = (verb for n, verb in enumerate(workload.steps) if f"steps[{n}]" in begun)
+        return replace(workload, steps=tuple(verbs))
     if isinstance(workload, Log):
         return replace(workload, outside="skip")
     return workload

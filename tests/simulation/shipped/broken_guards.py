@@ -262,15 +262,15 @@ GUARDS: dict[str, tuple[tuple[Callable[[], Patch], str], ...]] = {
         (rounded_down, "balance exchange-b/bonds"),
     ),
     "accredited-holders-only": (
-        (claims_never_expire, "workload[1].steps[11] TRANSFER of exchange-a"),
-        (approvals_last, "receipts TRANSFER E_TOPIC"),
-        (identities_never_go, "receipts TRANSFER E_UNVERIFIED"),
-        (no_travel_rule, "receipts TRANSFER E_TRAVEL"),
+        (claims_never_expire, "pay 1,000,000 PKR PIB-3Y-11JUN2022 from exchange-a to bank-b"),
+        (approvals_last, "balance bank-b/bonds"),
+        (identities_never_go, "pay 1 PKR from exchange-a to bank-b"),
+        (no_travel_rule, "balance exchange-b/cash"),
     ),
     "court-order": (
-        (frozen_goes_first, "receipts UNFREEZE OK"),
+        (frozen_goes_first, "unfreeze client-1 amount 2,000,000 PKR PIB-5Y-05MAR2024"),
         (frozen_earns_free_cash, "balance client-1/main (frozen)"),
-        (pauses_do_nothing, "receipts TRANSFER E_PAUSED"),
+        (pauses_do_nothing, "pay 1 PKR from exchange-b to bank-b"),
     ),
     "paused-over-record-date": (
         (frozen_earns_free_cash, "entitlements"),
@@ -278,7 +278,7 @@ GUARDS: dict[str, tuple[tuple[Callable[[], Patch], str], ...]] = {
         (late_issues_lose, "balance bank-a/bonds"),
     ),
     "orders-reach-everything": (
-        (trades_shelter, "workload[0].steps[2] FREEZE of pvara"),
+        (trades_shelter, "freeze client-1 amount 50,000,000 PKR PIB-5Y-05MAR2024"),
         (freezes_of_all_do_nothing, "restraints"),
         (bars_do_nothing, "restraints"),
     ),

@@ -88,7 +88,9 @@ def test_a_market_scenario_fails_when_its_ledger_rule_is_disabled(
     """Only acceptance runs the rules that an expectation notices, and no check."""
     with guard():
         result = build(load(name, [FAST]), memoise=True).run(until_failed=notices)
-    assert notices in [what for what, *_ in failures(result)], failures(result)
+    # The name of a verb's result ends in its line, which any edit of the file would change.
+    names = [what.partition(f" ({name}, line ")[0] for what, *_ in failures(result)]
+    assert notices in names, failures(result)
 
 
 def test_the_coupon_check_detects_pages_that_pay_holders_again() -> None:

@@ -44,5 +44,5 @@ def test_expected_balances_follow_from_the_prices_and_tax_rates() -> None:
         wanted |= {(account, asset): amount for asset, amount in held.items()}
 
     rows = tomllib.loads(STORY.read_text())["expect"]["balance"]
-    stated = [(row["account"], row["amount"].split()) for row in rows]
+    stated = [(row["account"], row["amount"].replace(",", "").split()) for row in rows]
     assert {(account, words[-1]): Fraction(words[0]) for account, words in stated} == wanted

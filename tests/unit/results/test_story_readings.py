@@ -51,7 +51,8 @@ def test_a_late_coupon_names_its_payer():
     ("name", "wanted", "unwanted"),
     [
         ("court-order", r"^freeze .*: 3.00 million PKR of PIB.*^seizure .*: 48.00 million", "move"),
-        ("revoked-mid-settlement", r"^refused trade .*not in force.^cancelled trade", "seizure"),
+        ("revoked-mid-settlement", r"^refused sale .*not in force", "seizure"),
+        ("gridlock", r"^cancelled payment .*exchange-a", "seizure"),
         ("upgrade-and-new-holiday", "moved a coupon and a redemption", "freeze"),
     ],
 )

@@ -14,7 +14,7 @@ def scripted(*steps):
         {"at": f"{second}s", "from": sender, "tx": type_, "body": body}
         for second, (sender, type_, body) in enumerate(steps, start=1)
     ]
-    changes = {"workload": [{"kind": "script", "steps": script}], "expect": {"refusals": "ignore"}}
+    changes = {"steps": script, "expect": {"refusals": "ignore"}}
     return chainsim.run("gridlock", settings=FAST | changes)
 
 

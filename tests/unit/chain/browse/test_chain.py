@@ -24,7 +24,18 @@ def gridlock():
 
 @pytest.mark.slow
 def test_screens_of_gridlock(golden):
-    names = ("", "9", "bank-b#2", "sale", "9.2", "bank-b", BOND, "slowest", "unsettled", "accounts")
+    names = (
+        "",
+        "9",
+        "bank-b#2",
+        "sell-1",
+        "9.2",
+        "bank-b",
+        BOND,
+        "slowest",
+        "unsettled",
+        "accounts",
+    )
     screens = (f"$ show {name}".rstrip() + f"\n{gridlock().find(name)!r}\n" for name in names)
     golden("browse-gridlock.txt", "\n".join(screens))
 
@@ -54,7 +65,7 @@ def test_a_statement_has_exact_running_balances():
         (f"{BOND} holders", BOND),
         ("slowest transactions", "slowest"),
         ("too-large", "exchange-a#2"),
-        ("trade sale", "bank-a#2"),
+        ("trade sell-1", "bank-a#2"),
     ],
 )
 def test_a_first_guess_finds_what_it_means(guess, name):
@@ -109,7 +120,7 @@ def test_a_request_number_goes_before_the_equal_id_of_a_queued_payment():
 def test_one_freeze_cancels_two_trades_although_its_stored_receipt_names_one():
     steps = []
     for number in range(3):
-        bonds = {"source": "bank-a/bonds", "target": "bank-b/bonds", "amount": f"10000000 {BOND}"}
+        bonds = {"source": "bank-a/bonds", "target": "bank-b/bonds", "amount": f"100000 PKR {BOND}"}
         trade = {"id": f"t{number}", "counterparty": "bank-b", "deadline": f"{50 + number}s"}
         trade |= {"delivery": bonds, "payment": payment("bank-b", "bank-a", "20.00")}
         steps += [("bank-a", "DVP_PROPOSE", trade), ("bank-b", "DVP_ACCEPT", {"id": trade["id"]})]

@@ -89,7 +89,7 @@ def test_payments_that_net_to_nothing_have_their_lines_with_the_credit_first():
 
 
 def test_an_accepted_trade_is_a_reservation_and_no_line():
-    bonds = {"source": "bank-a/bonds", "target": "bank-b/bonds", "amount": f"10000000 {BOND}"}
+    bonds = {"source": "bank-a/bonds", "target": "bank-b/bonds", "amount": f"100000 PKR {BOND}"}
     trade = {"id": "t", "counterparty": "bank-b", "deadline": "500s", "delivery": bonds}
     trade["payment"] = payment("bank-b", "bank-a", "20.00")
     run = scripted(("bank-a", "DVP_PROPOSE", trade), ("bank-b", "DVP_ACCEPT", {"id": "t"}))
