@@ -25,7 +25,7 @@ from scenarios.plan.submissions import workload_submissions
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.syntax.toml_writer import to_document
-from scenarios.values.units import CLOCK_DAY_US, show_duration
+from scenarios.values.units import CLOCK_DAY_US, HOUR_US, show_duration
 
 _TIMING_FIELDS: Final = frozenset({"kind", "at", "for", "until", "every", "when"})
 """The fields of a fault that its row already shows, as label or bar, and so its note omits."""
@@ -83,15 +83,20 @@ def workload_rows(scenario: Scenario) -> Iterator[Load]:
             yield Load(label, tuple(sorted(times)), plural(len(times), "transaction"))
 
 
+def shows_dates(scenario: Scenario) -> bool:
+    """Whether the chart has dates and clock times. Durations read better in a run of minutes."""
+    return clock_of(scenario).is_real and scenario.duration > HOUR_US
+
+
 def planned(scenario: Scenario) -> Iterator[Planned]:
     """Yields a row for each fault of a scenario, in file order."""
-    clock = clock_of(scenario)
+    clock, is_dated = clock_of(scenario), shows_dates(scenario)
     for fault in scenario.faults:
         periods = tuple(active_windows(fault, scenario.duration)) if fault.when is None else ()
         yield Planned(
             label=fault.kind,
             windows=periods,
-            note=_note(fault, _period(periods[0], clock) if periods and clock.is_real else ""),
+            note=_note(fault, _period(periods[0], clock) if periods and is_dated else ""),
             hostile=fault.makes_hostile(),
             trigger="" if fault.when is None else _trigger(fault, fault.when),
         )

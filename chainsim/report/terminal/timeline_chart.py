@@ -22,6 +22,7 @@ from chainsim.report.terminal.timeline import (
     dated_ticks,
     horizon_us,
     planned,
+    shows_dates,
     tick_us,
     workload_rows,
 )
@@ -90,6 +91,7 @@ class _Chart:
         self._glyphs = glyphs
         self._duration_us = scenario.duration
         self._clock = clock_of(scenario)
+        self._is_dated = shows_dates(scenario)
         lines: list[Load | Planned] = [*load, *faults]
         left = max((len(line.label) for line in lines), default=0)
         note = min(max((len(line.note) for line in lines), default=0), WIDEST_NOTE, width * 2 // 5)
@@ -101,7 +103,7 @@ class _Chart:
         table.add_column(no_wrap=True)
         table.add_column(no_wrap=True, width=self._width)
         table.add_column(style="dim", overflow="fold")
-        show = self._clock.at if self._clock.is_real else show_duration
+        show = self._clock.at if self._is_dated else show_duration
         end = "" if self._end_us == self._duration_us else f"(ends by {show(self._duration_us)})"
         table.add_row("", self._axis(), end)
         for line in load:
@@ -120,7 +122,7 @@ class _Chart:
         return Text("".join(cells), style="dim")
 
     def _ticks(self) -> dict[int, str]:
-        if self._clock.is_real:
+        if self._is_dated:
             return dated_ticks(self._end_us, self._width, self._clock)
         step_us = tick_us(self._end_us, max(1, self._width // COLUMNS_PER_TICK))
         return {at_us: show_duration(at_us) for at_us in range(0, self._end_us + 1, step_us)}
