@@ -195,6 +195,7 @@ def test_rule_22_a_validator_isolated_for_two_epochs_fetches_the_state_and_votes
         1,
         'faults[1]={kind="isolate", node="v3", at="2s", for="17s"}',
         'workload[0].stop="26s"',
+        'duration="30s"',
         'expect.sometimes=["epoch-entered", "state-transfer"]',
     )
     assert [r for r in records if isinstance(r, Installed) and r.node == "v3"]

@@ -236,4 +236,4 @@ def test_ordinary_waits_are_drawn_low() -> None:
 def test_entry_of_a_proposed_change_does_not_deny_its_effect_during_the_run() -> None:
     app = App(live(load("key-rotation")), 1_000)
     until(app.run, 2_100_000)
-    assert "2 s ~ a new key for v0 was proposed" in box(screen(app, 200, 60), "history")
+    assert "00:00:02 ~ a new key for v0 was proposed" in box(screen(app, 200, 60), "history")

@@ -117,7 +117,7 @@ def test_crash_of_a_removed_validator_does_not_lower_the_margin() -> None:
     text = screen(app, 80, 24)
     assert label(text, "NOW").startswith("v1 leads view 0. Block 115 became final")
     assert tile(text, "quorum") == "NO SPARE; 3 vote, need 3"
-    assert first_line(text) == "DEGRADED since 16 s: v3 is down."
+    assert first_line(text) == "DEGRADED since 00:00:16: v3 is down."
     assert table_row(text, "votes") == ["2 ✓", "3 ✓"]
     press(app, "c", "down", "c")
     until(app.run, 19_500_000)

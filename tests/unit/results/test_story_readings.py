@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
         ("cap-race", "With or without the faults, 150.82 billion PKR", "Because"),
         ("explore-base", "refused it because the payer had too little cash", "lacked the holdings"),
         ("double-spender", "not what an attacker moved", "faulty"),
-        ("key-rotation", "v1 a new key for validator was proposed, at 7 s |", "faulty"),
+        ("key-rotation", "v1 a new key for validator was proposed, at 00:00:07 |", "faulty"),
         (
             "hostile-clients",
             "repeater: 58 original requests executed and no duplicate, 0 refused |",
