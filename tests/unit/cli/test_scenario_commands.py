@@ -128,8 +128,9 @@ def test_show_writes_toml_as_utf_8_in_any_locale() -> None:
     assert "Crédit Łódź".encode() in result.stdout_bytes
 
 
-def test_validate_prints_the_settings_of_the_migration(chainsim):
-    assert chainsim("validate", "quick").stdout.splitlines()[1:] == [
+def test_validate_prints_the_settings_of_the_migration(chainsim, tmp_path):
+    (old := tmp_path / "old.toml").write_text('schema = 2\nduration = "30s"')
+    assert chainsim("validate", str(old)).stdout.splitlines()[1:] == [
         "  An older schema implies these settings; state them to keep them under 6:",
         '    calendar.day = "20s"',
         "    ends_with_work = true",
