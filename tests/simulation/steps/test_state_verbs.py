@@ -8,6 +8,7 @@ import chainsim
 from chainsim.dashboard.actions.command_syntax import read_verb
 from chainsim.testing import cluster
 from scenarios.loader import ScenarioErrors, load_text
+from tests.unit.testing.markets import saved_digest
 
 # Bank A holds the restricted series from the start, without being accredited.
 pytestmark = pytest.mark.filterwarnings("ignore:the opening balances of CLUB")
@@ -283,3 +284,13 @@ def test_the_parties_of_the_test_kit_have_these_verbs(tmp_path):
     assert ann.balance().free("CLUB") == 100_00
     assert bank.decertify("ann", as_="accredited").ok
     assert bank.pay("100 USD CLUB", to="ann").code == "E_TOPIC"
+    assert saved_digest(c) == c.digest
+
+
+def test_a_typed_verb_upgrades_the_rules_only_if_it_needs_to():
+    c = cluster(scenario={"schema": 6, "duration": "60s", "genesis": {"rules_version": 1}})
+    dealer = c.party("dealer-a")
+    plain = dealer.pay("1 PKR", to="dealer-b")
+    queued = dealer.pay("1 PKR", to="dealer-b", queue=True)
+    assert (plain.code, plain.height) == ("OK", 1)
+    assert (queued.code, queued.height) == ("OK", 3)  # Block 2 has the upgrade.

@@ -68,6 +68,23 @@ def test_editing_keys_act_as_in_readline(typed: str, line: str) -> None:
 
 
 @pytest.mark.slow
+def test_typed_verbs_take_amounts_orders_flags_and_times() -> None:
+    commands = (
+        "issue 100 USD BOND to bank-a",
+        "freeze mallory amount 5 USD order court 7",
+        "seize 1 USD from bank-b to bank-a order court 8",
+        f"{PAY} queue",
+        "sell 100 USD BOND from bank-a to bank-b settle_at 00:00:05 queue",
+    )
+    app = after_typing(f":{'; '.join(commands)}\r")
+    finish(app.run)
+    assert [sent.outcome.code for sent in app.run.recording.sent] == ["OK"] * 5
+    assert app.run.recording.verbs[-1].settle_at == 5_000_000
+    assert "ledger" in next_word_completions(app.run, "halt ")
+    assert next_word_completions(app.run, "certify bank-a as ") == ["identity", "accredited"]
+
+
+@pytest.mark.slow
 def test_alt_keys_crash_no_node_inside_or_outside_the_prompt() -> None:
     app = after_typing("\x1bc:freeze bnk\x1b\x7fexch")
     assert screen(app, 80, 24).endswith(": freeze exch\n")

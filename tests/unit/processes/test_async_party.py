@@ -122,6 +122,15 @@ async def test_travel_data_is_part_of_a_payment(network, autojump_clock) -> None
             await pay(travel_data=5)
 
 
+async def test_a_payment_with_queue_waits_for_its_funds(network, autojump_clock) -> None:
+    await network.start()
+    async with dealer(network) as party:
+        pay = partial(party.pay, "900000000000 PKR", to="dealer-d")
+        assert (await pay()).code == "E_FREE_BAL"
+        assert (await pay(queue=True, reference="r")).ok
+        assert (await party.receipt("r")).payment.status == "QUEUED"
+
+
 @pytest.mark.parametrize("loses_record", [False, True])
 async def test_a_new_program_resumes_payments_that_timed_out(
     network, autojump_clock, loses_record
