@@ -92,7 +92,7 @@ SHOTS = (
         "dashboard-block",
         (80, 24),
         ("run", "equivocating-primary", "--live"),
-        ((" \t\t", ("PAUSED",)), ("g1.3\r", ("PAUSED", "1.300000 of")), ("\x1b", ("q quit",))),
+        ((" \t\t", ("PAUSED",)), ("g1.3\r", ("PAUSED", "00:00:01.300000")), ("\x1b", ("q quit",))),
         "chainsim run equivocating-primary --live: two versions of a block",
     ),
     Shot(
