@@ -122,6 +122,7 @@ def predict(name: str, rate: str, seed: int) -> dict[str, Any]:
     settings = _settings(
         f"seed={seed}",
         "faults=[]",
+        "steps=[]",
         "expect={}",
         'genesis={include="cash"}',
         f'workload=[{{kind="transfers", rate="{rate}", start="1s", stop="21s"}}]',
