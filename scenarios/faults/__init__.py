@@ -10,7 +10,8 @@ To add a fault:
    choices, on an idle network.
 2. Let ``primitives()`` return the basic actions that the simulator performs for it. If none fits,
    add one to ``primitives``, carry it out in ``chainsim.simulation.faults``, and count its effects
-   in the fault's ``Touched`` counters.
+   in the fault's ``Touched`` counters. If its settings say how bad it is, state that in
+   ``effects()``, from which all screens describe it.
 3. For the random search, add a function that generates the fault to ``DRAWERS`` in
    ``chainsim.explore.generate.faults.single_faults``, or a reason for none to ``NO_DRAWER``.
    Clock faults go into ``rare_faults``, and changes of validators into ``reconfiguration``. A new

@@ -16,6 +16,7 @@ from typing import Annotated, ClassVar, Final, Literal
 import msgspec
 
 from consensus.declaration import LEADER_ELECTED, Declaration
+from scenarios.faults.effects import Effect
 from scenarios.faults.primitives import BOTH_WAYS, EVERYBODY, Primitive
 from scenarios.values.units import Duration, Time
 
@@ -234,6 +235,14 @@ class Fault(
     def selectors(self) -> tuple[str, ...]:
         raise NotImplementedError
 
+    def effects(self) -> tuple[Effect, ...]:
+        """What the fault does to messages or to running machines, if ``PHRASE`` can't say it."""
+        return ()
+
+    def is_selective(self) -> bool:
+        """Whether the fault hits only certain links of its nodes, or certain messages."""
+        return False
+
     def primitives(self) -> tuple[Primitive, ...]:
         """The actions that the simulator applies while the fault is active. Pure."""
         raise NotImplementedError
@@ -301,6 +310,9 @@ class LineFault(Fault, frozen=True, kw_only=True):
 
     def selectors(self) -> tuple[str, ...]:
         return several(self.node or (*several(self.from_), *several(self.to)))
+
+    def is_selective(self) -> bool:
+        return bool(self.from_ and self.to)
 
     def sources(self) -> tuple[str, ...]:
         """The selectors of the affected senders; all nodes if ``from`` is left out."""

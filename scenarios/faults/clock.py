@@ -14,6 +14,7 @@ from typing import Final
 
 from consensus.protocol import CLOCK_DRIFT_US
 from scenarios.faults.base import NodeFault, index_by_kind
+from scenarios.faults.effects import Effect, WrongClock
 from scenarios.faults.primitives import Pace, Primitive, Step
 from scenarios.values.units import PPM, Factor, SignedDuration
 
@@ -47,6 +48,9 @@ class Skew(ClockFault, frozen=True, kw_only=True, tag="skew"):
     def makes_hostile(self) -> bool:
         return abs(self.by) > CLOCK_DRIFT_US
 
+    def effects(self) -> tuple[Effect, ...]:
+        return (WrongClock(self.by),)
+
     def primitives(self) -> tuple[Primitive, ...]:
         return (Step(nodes=self.selectors(), by_us=self.by, with_timers=False),)
 
@@ -79,6 +83,9 @@ class Drift(ClockFault, frozen=True, kw_only=True, tag="drift"):
         # bound.
         return length_us is None or abs(self.rate - PPM) * length_us > CLOCK_DRIFT_US * PPM
 
+    def effects(self) -> tuple[Effect, ...]:
+        return (WrongClock(rate_ppm=self.rate),)
+
     def primitives(self) -> tuple[Primitive, ...]:
         return (Pace(nodes=self.selectors(), rate_ppm=self.rate),)
 
@@ -104,6 +111,9 @@ class Jump(ClockFault, frozen=True, kw_only=True, tag="jump"):
 
     def makes_hostile(self) -> bool:
         return abs(self.by) > CLOCK_DRIFT_US
+
+    def effects(self) -> tuple[Effect, ...]:
+        return (WrongClock(self.by),)
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (Step(nodes=self.selectors(), by_us=self.by, with_timers=True),)

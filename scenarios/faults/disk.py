@@ -16,6 +16,7 @@ from typing import Annotated, Final, Literal
 import msgspec
 
 from scenarios.faults.base import NodeFault
+from scenarios.faults.effects import Effect, Slowdown
 from scenarios.faults.primitives import (
     FullDisk,
     LyingDisk,
@@ -42,6 +43,9 @@ class SlowFsync(NodeFault, frozen=True, kw_only=True, tag="slow-fsync"):
     def check(self) -> None:
         if self.factor == 0:
             raise ValueError("the field `factor` must be above zero")
+
+    def effects(self) -> tuple[Effect, ...]:
+        return (Slowdown("disk", self.factor),)
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (SlowDisk(nodes=self.selectors(), factor_ppm=self.factor),)

@@ -14,6 +14,7 @@ from msgspec.structs import asdict, replace
 from consensus.declaration import Declaration
 from scenarios.faults import primitives
 from scenarios.faults.base import Ends, Fault, LineFault, NodeFault, Selector, Whole, several
+from scenarios.faults.effects import Effect, Fate, OnMessages
 from scenarios.faults.primitives import EVERYBODY, Cut, Flap, Primitive
 from scenarios.values.units import PPM, Bandwidth, Duration, Probability
 
@@ -111,6 +112,19 @@ class Link(LineFault, frozen=True, kw_only=True, tag="link"):
     def is_steady(self) -> bool:
         return self.STEADY and self.corrupt is None  # the damaged field is drawn for each message
 
+    def effects(self) -> tuple[Effect, ...]:
+        if self.loss == PPM:
+            return (OnMessages("lost"),)
+        effects = (
+            OnMessages("lost", self.loss or 0),
+            OnMessages("delayed", PPM if self.latency else 0, delay_us=self.latency or 0),
+            OnMessages("throttled", PPM if self.bandwidth else 0, 0, self.bandwidth or 0),
+            OnMessages("damaged", self.corrupt or 0),
+            OnMessages("reordered", self.reorder or 0),
+            OnMessages("duplicated", self.duplicate or 0),
+        )
+        return tuple(effect for effect in effects if effect.share_ppm)
+
     def primitives(self) -> tuple[Primitive, ...]:
         link = primitives.Link(
             sources=self.sources(),
@@ -137,6 +151,9 @@ class Clog(LineFault, frozen=True, kw_only=True, tag="clog"):
     PHRASE = "some connections held everything back"
     OUTAGE = True
     CUTS_LINKS = True
+
+    def effects(self) -> tuple[Effect, ...]:
+        return (OnMessages("held"),)
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (primitives.Clog(sources=self.sources(), targets=self.targets()),)
@@ -231,13 +248,20 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
         if not self.probability:
             raise ValueError("the field `probability` must be above zero")
 
+    def picks_some(self) -> bool:
+        """Whether the fault picks messages by their number or view."""
+        return (self.nth, self.picks, self.view) != (None, None, None)
+
     def is_outage(self) -> bool:
-        always = self.probability == PPM and (self.nth, self.picks, self.view) == (None, None, None)
+        always = self.probability == PPM and not self.picks_some()
         return always and bool(self.drop or self.corrupt or self.hold or self.hold_until)
 
     def is_steady(self) -> bool:
         draws_for_all = self.probability < PPM and not self.type
         return self.STEADY and not (self.hold or self.hold_until or draws_for_all)
+
+    def is_selective(self) -> bool:
+        return bool(self.type) or self.sequence is not None or super().is_selective()
 
     def meant_for(self, protocol: Declaration) -> Mangle:
         """Translate the message types into the names that ``protocol`` uses for them."""
@@ -257,6 +281,19 @@ class Mangle(LineFault, frozen=True, kw_only=True, tag="mangle"):
         fields = sorted({n for kind in kinds for n in protocol.types[kind].__struct_fields__})
         if self.corrupt not in fields:
             raise ValueError(f'no field "{self.corrupt}" to corrupt; one of {", ".join(fields)}')
+
+    def effects(self) -> tuple[Effect, ...]:
+        actions: dict[Fate, object] = {
+            "lost": self.drop,
+            "delayed": self.delay,
+            "duplicated": self.duplicate,
+            "replayed": self.replay is not None,
+            "damaged": self.corrupt,
+            "held": self.hold or self.hold_until,
+        }
+        share_ppm = None if self.picks_some() else self.probability
+        fates = (fate for fate, is_set in actions.items() if is_set)
+        return tuple(OnMessages(fate, share_ppm, self.delay or 0) for fate in fates)
 
     def primitives(self) -> tuple[Primitive, ...]:
         action = primitives.Mangle(
@@ -312,6 +349,9 @@ class Priorities(Fault, frozen=True, kw_only=True, tag="priorities"):
 
     def selectors(self) -> tuple[str, ...]:
         return self.order
+
+    def effects(self) -> tuple[Effect, ...]:
+        return (OnMessages("delayed", None),)
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (primitives.Priorities(nodes=self.order, step_us=self.step, changes=self.changes),)

@@ -10,6 +10,7 @@ from typing import Final, Literal
 
 from consensus.declaration import Declaration
 from scenarios.faults.base import NodeFault
+from scenarios.faults.effects import Effect, Slowdown
 from scenarios.faults.primitives import Down, Freeze, Leave, Miscalculate, Primitive, Slow
 from scenarios.values.units import Duration, Factor
 
@@ -111,6 +112,9 @@ class SlowCpu(NodeFault, frozen=True, kw_only=True, tag="slow"):
     def check(self) -> None:
         if self.factor == 0:
             raise ValueError("the field `factor` must be above zero")
+
+    def effects(self) -> tuple[Effect, ...]:
+        return (Slowdown("CPU", self.factor),)
 
     def primitives(self) -> tuple[Primitive, ...]:
         return (Slow(nodes=self.selectors(), factor_ppm=self.factor),)

@@ -53,6 +53,7 @@ def test_service_survives_one_crash_fewer_than_the_stated_margin(seed):
     if scene.margin.halted:
         assert network_of(scene).health is not Health.HEALTHY
         return
+    spare, health = quorum_of(scene).spare, network_of(scene).health
     spared, crashed = list(scene.margin.taking_part), []
     for _ in range(scene.margin.more - 1):
         crashed.append(stream.pick(spared))
@@ -65,7 +66,7 @@ def test_service_survives_one_crash_fewer_than_the_stated_margin(seed):
 
     # Replacing a leader takes time, and with rounds every validator leads in turn.
     loses_leader = scene.info.protocol.rounds or scene.primary not in spared
-    was_warned = len(crashed) > quorum_of(scene).spare or network_of(scene).health is Health.STOPPED
+    was_warned = len(crashed) > spare or health is Health.STOPPED
     if not (loses_leader or was_warned):
         assert not run.service().spans(*OUTAGE_STATES).within(scene.now_us, run.now_us)
 

@@ -12,14 +12,12 @@ from typing import Final
 from prompt_toolkit.input.vt100_parser import Vt100Parser
 from prompt_toolkit.key_binding.key_processor import KeyPress
 from prompt_toolkit.keys import Keys
+from rich.console import Console
 
 from chainsim.dashboard.drawing.screen import ENTER, LEAVE
 from chainsim.dashboard.model.prompt import PASTE
 from chainsim.support.system import IS_WINDOWS
 from chainsim.support.system.terminal import RawTerminal, is_terminal
-
-COLORS: Final = ("truecolor", "24bit")
-"""The values of the variable COLORTERM that announce 24-bit colours."""
 
 
 class Terminal(RawTerminal):
@@ -75,11 +73,8 @@ def usable() -> bool:
 
 def color_system() -> str | None:
     """The terminal's colour system, as the library rich names it; None if NO_COLOR is set."""
-    if os.environ.get("NO_COLOR"):
-        return None
-    if os.environ.get("COLORTERM", "").lower() in COLORS:
-        return "truecolor"
-    return "256" if "256" in os.environ.get("TERM", "") else "standard"
+    console = Console(force_terminal=True)
+    return None if console.no_color else console.color_system
 
 
 def has_light_background() -> bool:

@@ -132,6 +132,7 @@ class LaneLog:
         self._world: Final = simulation.world
         self._requests: Final = simulation.measurement.log
         self.history: Final = self._requests.history
+        self.cluster: Final = simulation.suite.cluster
         self._voting: Final = simulation.measurement.service.voting
         self._absences: Final = simulation.measurement.service.absences
         self._acts: Final[dict[tuple[NodeId, LaneState], array[int]]] = defaultdict(_times)

@@ -23,7 +23,7 @@ from chainsim.dashboard.model.facts import BlockRow, planned_faults, run_info
 from chainsim.dashboard.model.lanes import LaneLog
 from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.values.service.periods import Service
+from chainsim.results.values.service.periods import Period, Service, append_uncovered
 from chainsim.runs.build import Simulation
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.live_business.live_plan import extend_plan
@@ -169,8 +169,29 @@ class LiveRun:
 
     def service(self) -> Service:
         """The periods so far in which clients were served, and those of overload or outage."""
-        tracker = self.simulation.measurement.service
-        return self.result.service if self.result is not None else tracker.read(self.now_us)
+        if self.result is not None:
+            return self.result.service
+        service = self.simulation.measurement.service.read(self.now_us)
+        if service.periods and self._needs_no_leader_yet(service):
+            *earlier, last = service.periods
+            periods = append_uncovered(earlier, [Period("serving", last.from_us, last.until_us)])
+            return msgspec.structs.replace(service, periods=tuple(periods))
+        return service
+
+    def _needs_no_leader_yet(self, service: Service) -> bool:
+        """Whether the last period blames a missing leader too early. The others can still decide a
+        block that it proposed in time, and a request in a decided block waits only for replies."""
+        last, model = service.periods[-1], self.model
+        leader = model.history.leads[-1].node
+        if (last.reason.kind, last.reason.nodes) != ("leader-out", (leader,)):
+            return False
+        # After a view change or the leader's return, the outage is real, and lasts until a reply.
+        absence = service.voters.absent_at(self.now_us).get(leader) if service.voters else None
+        if not absence or any(change.started_us >= last.from_us for change in model.view_changes):
+            return False
+        ballot = model.ballots.of_block(model.height + 1)
+        is_proposed = ballot is not None and ballot.start_us < absence.from_us
+        return is_proposed or self.simulation.suite.cluster.requests.unordered_since() is None
 
     def ledger(self, without: Collection[NodeId] = ()) -> Ledger | None:
         """The ledger of the most advanced honest validator, except those in ``without``; None if

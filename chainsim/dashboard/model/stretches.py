@@ -22,6 +22,7 @@ from chainsim.trace.inability import Inability
 from consensus.types import NodeId
 from scenarios.faults import Fault
 from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.network import Mangle
 
 ABSENT_STATES: Final = {
     Inability.ALONE: LaneState.WAITS_ALONE,
@@ -89,12 +90,17 @@ def _under_faults(history: History, probe: Probe, faults: Sequence[Fault]) -> It
     nodes = {node.id: node for node in probe.nodes}
     for line in history.faults:
         fault, state = faults[line.index], LaneState.IMPAIRED
+        hit = line.nodes
+        # A rule for messages that names no node hits them all, unless it picks single messages.
+        is_lasting = isinstance(fault, Mangle) and fault.sequence is None and not fault.picks_some()
+        if is_lasting and not fault.selectors():
+            hit = tuple(nodes)
         if isinstance(fault, ByzantineFault):
             state = LaneState.CHEATS
-        elif set(line.nodes).issuperset(history.committee.ids):
+        elif set(hit).issuperset(history.committee.ids):
             state = LaneState.ALL_IMPAIRED
         mark = Mark(state, fault=line.index)
-        for node in filter(nodes.__contains__, line.nodes):
+        for node in filter(nodes.__contains__, hit):
             # A diverged ledger stays wrong for good. The kinds in `ABSENCES` stop or disconnect a
             # node, and those in `EVENTS` take only an instant, so neither is marked here.
             if line.kind == "diverge" and nodes[node].diverged:

@@ -15,6 +15,7 @@ from chainsim.chain.browse.programme import Token
 from chainsim.dashboard.model.lanes import Waiter
 from chainsim.dashboard.model.probe import CUT
 from chainsim.dashboard.model.scene import Scene
+from chainsim.dashboard.model.slowness import is_too_slow
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import NEVER_US
 
@@ -41,6 +42,8 @@ class Flow(Enum):
     """The fate of recent requests."""
 
     FLOWING = auto()
+    DELAYED = auto()
+    """Requests become final, but one has waited for the recent time beyond the block interval."""
     IDLE = auto()
     WAITING = auto()
     """A request has waited throughout the recent time, and none became final."""
@@ -66,6 +69,8 @@ class Quorum(NamedTuple):
     needed: int
     spare: int
     """The number of further failures that leave a working quorum; negative if there is none."""
+    slow: int
+    """The number of those ``voting`` that can't keep up, and so are not spare."""
     has_unreliable: bool
     """Whether Byzantine validators, or ones with a wrong state, vote too; ``voting`` omits them."""
     lacks_leader: bool
@@ -149,8 +154,10 @@ def quorum_of(scene: Scene) -> Quorum:
     has_unreliable = any(
         (node.byzantine or node.diverged) and node.id not in scene.absent for node in scene.voting
     )
+    voters = (node for node in margin.taking_part if node not in scene.alone)
+    slow = sum(is_too_slow(scene, node, scene.now_us - RECENT_US) for node in voters)
     # `margin.more` failures halt the network, so one fewer is spare.
-    voting, spare = len(margin.taking_part) - alone, max(0, margin.more - alone - 1)
+    voting, spare = len(margin.taking_part) - alone, max(0, margin.more - alone - slow - 1)
     if margin.lacks_leader:
         voting = len(set(scene.committee.ids).difference(scene.absent))
     elif margin.halted:
@@ -162,7 +169,7 @@ def quorum_of(scene: Scene) -> Quorum:
     # In a halted network, mention unreliable votes only if a quorum could form with them.
     if margin.halted:
         has_unreliable = margin.needs_byzantine and not lacks_leader
-    return Quorum(voting, margin.quorum, spare, has_unreliable, lacks_leader)
+    return Quorum(voting, margin.quorum, spare, slow, has_unreliable, lacks_leader)
 
 
 def money_safety(scene: Scene) -> Safety:
@@ -215,6 +222,8 @@ def speed_health(scene: Scene) -> Speed:
         outage.is_over and now_us - outage.until_us < RECENT_US for outage in scene.outages[-1:]
     ):
         flow = Flow.RESUMED
+    elif wait_us >= RECENT_US + settings.block_interval:
+        flow = Flow.DELAYED
     else:
         flow = Flow.FLOWING if wait_us and state not in OUTAGE_STATES else Flow.IDLE
     return Speed(flow, wait_us, dry_us, absent)

@@ -34,6 +34,7 @@ HUES: Final = {
     Health.STOPPED: "fail",
     Health.FORKED: "fail",
     Flow.FLOWING: "ok",
+    Flow.DELAYED: "warn",
     Flow.IDLE: "",
     Flow.WAITING: "warn",
     Flow.RESUMED: "warn",
@@ -156,6 +157,10 @@ def _quorum_tile(scene: Scene) -> Tile:
         aside = "1 more failure halts it"
         if not margin.anyone:
             aside = f"it needs {names_of(scene, margin.critical)}"
+    if quorum.slow and quorum.spare >= 0:
+        counts = f"{quorum.voting} vote, {quorum.slow} slow"
+        figures = [f"{counts}, need {quorum.needed}", counts, f"{quorum.slow} slow"]
+        aside = f"{quorum.slow} can't keep up"
     if scene.fork:
         hue, aside = "", "votes don't mend a fork"
     if quorum.spare < 0:

@@ -14,18 +14,13 @@ from typing import Final
 
 from chainsim.dashboard.model.lanes import LaneState, Mark
 from chainsim.dashboard.model.scene import Scene
+from chainsim.report.wording.network.effects import labels
 from chainsim.support.text.prose import join_with_and
-from chainsim.support.text.quantities import long_duration, percent
 from chainsim.trace.inability import Inability
 from consensus.types import NodeId
 from nodes.byzantine import behaviour_traits
 from nodes.touched import Act
 from scenarios.faults import Fault
-from scenarios.faults.clock import Drift, Jump, Skew
-from scenarios.faults.disk import SlowFsync
-from scenarios.faults.network import Link, Mangle
-from scenarios.faults.process import SlowCpu
-from scenarios.values.units import PPM
 
 Names = tuple[str, ...]
 """The wordings of one thing, from the longest to the shortest."""
@@ -51,17 +46,15 @@ ABSENCES: Final[dict[Inability, Names]] = {
 """Short names for the reasons why a validator can't vote. Other reasons use ``Inability.words``."""
 KINDS: Final[dict[str, Names]] = {
     "diverge": ("diverged",),
-    "clog": ("messages held back", "held back"),
+    "link": ("links changed",),
     "flapping": ("links keep failing", "flapping"),
-    "mangle": ("messages disturbed", "disturbed"),
-    "priorities": ("messages delayed", "delayed"),
     "stage": ("links cut at times", "links cut"),
     "lost-fsync": ("disk loses writes", "bad disk"),
     "torn-write": ("disk tears writes", "bad disk"),
     "full": ("disk full",),
     "proactive-recovery": ("restarts in turn", "restarts"),
 }
-"""The names of the kinds of fault whose description doesn't depend on their settings."""
+"""The names of the kinds of fault that state no effects."""
 ACTS: Final[dict[Act, str]] = {
     "conflicting": "sent conflicting messages",
     "changed": "changed messages",
@@ -108,29 +101,7 @@ def deed_of(scene: Scene, id_: NodeId, index: int) -> str:
 
 def impairment(fault: Fault) -> Names:
     """The names of a fault that leaves its validator running, such as ``30 % lost``."""
-    match fault:
-        case Skew() | Jump():
-            offset = f"{long_duration(abs(fault.by))} {'ahead' if fault.by > 0 else 'behind'}"
-            return f"clock {offset}", "wrong clock", "clock"
-        case Drift():
-            return f"clock at {100 * fault.rate / PPM:g} % speed", "clock drifts", "clock"
-        case SlowCpu() | SlowFsync():
-            part = "CPU" if isinstance(fault, SlowCpu) else "disk"
-            return f"{part} {fault.factor / PPM:g} times slower", f"slow {part}", "slow"
-        case Link(loss=int(loss)) if loss and not fault.node:  # it spares some links of its nodes
-            if loss == PPM:
-                return "some links cut", "links cut"
-            way = "some" if fault.to and fault.from_ else "incoming" if fault.to else "outgoing"
-            return f"{percent(loss, PPM)} of {way} messages lost", "lossy links"
-        case Link(loss=int(loss)) if loss:
-            return f"{percent(loss, PPM)} of messages lost", f"{percent(loss, PPM)} lost"
-        case Link(latency=int(latency_us)) if latency_us and fault.node:
-            return f"messages {long_duration(latency_us)} late", "slow links"
-        case Link():
-            return ("slow links" if fault.bandwidth or fault.latency else "bad links",)
-        case Mangle(drop=True):
-            return "some messages lost", "some lost"
-    return KINDS.get(fault.kind, (fault.kind.replace("-", " "),))
+    return labels(fault) or KINDS.get(fault.kind, (fault.kind.replace("-", " "),))
 
 
 def state_words(scene: Scene, node: NodeId, mark: Mark) -> str:

@@ -20,10 +20,10 @@ from chainsim.results.values.nodes import FaultLine
 from chainsim.support.text.prose import collapse_spaces
 from chainsim.support.text.quantities import plural
 from scenarios.faults import fault_class
-from scenarios.faults.clock import ClockFault
-from scenarios.faults.disk import Full, SlowFsync
-from scenarios.faults.network import Clog, Link, Mangle, Partition
-from scenarios.faults.process import Pause, SlowCpu
+from scenarios.faults.disk import Full
+from scenarios.faults.effects import OnMessages
+from scenarios.faults.network import Link, Partition
+from scenarios.faults.process import Pause
 
 
 class _LabelNames(FaultNames):
@@ -66,9 +66,10 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
         line = replace(line, groups=partition_sides(fault, info.committee.ids))
     if isinstance(fault, Pause):  # not "paused", which the dashboard says of its own playback
         return names.fault(line, "{who} frozen")
-    # A link fault without `node` applies only from some nodes to others.
-    is_directed = isinstance(fault, Link) and not fault.node
-    if isinstance(fault, Link | SlowCpu | SlowFsync | Full | ClockFault) and not is_directed:
+    # A fault on the machines or on all links of its nodes has the label that their rows have.
+    is_on_messages = any(isinstance(effect, OnMessages) for effect in fault.effects())
+    is_on_machines = isinstance(fault, Full) or (fault.effects() and not is_on_messages)
+    if is_on_machines or (isinstance(fault, Link) and fault.node):
         is_all = set(hit).issuperset(info.committee.ids) or targets == ("all",)
         return (
             f"{'all validators' if is_all else names.fault(line, '{who}')}: {impairment(fault)[0]}"
@@ -84,7 +85,7 @@ def fault_phrase(scene: Scene, index: int, periods: Sequence[FaultLine], *, brie
         line = replace(line, behaviour=behaviour, deeds=tuple(deeds))
     phrase = "; ".join(deed_of(done, names, scene.scenario) for done in actual_fault_lines(line))
     # If the phrase names no nodes, as in "some connections kept failing", put them in front. The
-    # faults on messages (Mangle, Link, Clog) have no "{who}", but name their nodes by other means.
-    if "{who}" not in fault.PHRASE and targets and not isinstance(fault, Mangle | Link | Clog):
+    # faults on messages have no "{who}", but name their nodes by other means.
+    if "{who}" not in fault.PHRASE and targets and not is_on_messages:
         return f"{names.fault(line, '{who}')}: {phrase}"
     return phrase

@@ -7,14 +7,15 @@ wordings, of which the panel shows the longest that fits.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from enum import Enum, auto
 from textwrap import shorten
+from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.dashboard.model import vitals
-from chainsim.dashboard.model.lanes import LaneState, Waiter
+from chainsim.dashboard.model.lanes import LaneState, Stretch, Waiter
 from chainsim.dashboard.model.market import parties
 from chainsim.dashboard.model.market.wording import order_noun
 from chainsim.dashboard.model.scene import Scene, Statement
@@ -22,12 +23,14 @@ from chainsim.dashboard.model.vitals import Flow, Health, has_cut_links, network
 from chainsim.dashboard.sentences.conditions import deed_of, state_words
 from chainsim.dashboard.sentences.situation import names_of, request_name, time_words
 from chainsim.report.wording.names import own_system
+from chainsim.report.wording.network import effects
 from chainsim.report.wording.network.fork import guilt
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.service.reasons import TEMPLATES
-from chainsim.support.text.prose import join_with_and, sentences
+from chainsim.support.text.prose import first_few, join_with_and, sentences
 from chainsim.support.text.quantities import format_ppm_percent, long_duration, plural
 from consensus.types import NodeId
+from scenarios.faults.effects import OnMessages
 from scenarios.values.client_ids import party_of
 
 
@@ -38,15 +41,20 @@ class Detail(Enum):
     """Validators are named, with the time at which their trouble began."""
     NAMES = auto()
     COUNTS = auto()
-    """Several validators are counted, and a single one is named. The kind of an impairment is left
-    out."""
+    """Several validators are counted, and a single one is named."""
     NUMBERS = auto()
-    """Like ``COUNTS``, but with bare numbers if there are several states: "2 are down"."""
+    """Like ``COUNTS``, but with bare numbers if there are several states: "2 are down". An
+    impairment has a short label: "slow disk at v0"."""
+    LABELS = auto()
+    """Like ``NUMBERS``, but the label of an impairment stands alone."""
+
+
+BRIEF: Final = (Detail.NUMBERS, Detail.LABELS)
 
 
 def causes(scene: Scene) -> Iterator[str]:
     """Yields ever shorter wordings of the reason for the network's health. First, counts replace
-    names; finally, the later clauses are replaced by their number."""
+    names; then labels replace clauses, and finally the later ones are left to the history."""
     if scene.fork:
         yield from _fork_wordings(scene, scene.fork)
         return
@@ -64,15 +72,12 @@ def causes(scene: Scene) -> Iterator[str]:
     lead = f"{stall}: " if is_stalled and health is Health.DEGRADED else ""
     if margin.halted and not margin.needs_byzantine:
         lead = "no leader: " if margin.lacks_leader else "no quorum: "
-    # The sentence is capitalised, unless it begins with a validator's name or id.
-    begins_with_name = scene.service.periods[-1].reason.kind == "term-lost"
-    if scene.troubles:
-        states = {trouble.mark for trouble in scene.troubles.values()}
-        begins_with_name = len(scene.troubles) < margin.n or margin.n == 1 or len(states) > 1
+    names = tuple(scene.info.name(node) + end for node in scene.info.ids for end in " ,'")
 
     def sentence(clauses: list[str]) -> str:
+        """Joins the clauses, with a capital unless they begin with a validator's name or id."""
         text = lead + ("; ".join(clauses) or "the leader is being replaced")
-        return f"{text}." if begins_with_name and not lead else sentences([text])
+        return f"{text}." if text.startswith(names) else sentences([text])
 
     # In the other views, a longer sentence would take rows from the list of what is due.
     if health is Health.DEGRADED and scene.tab == scene.info.tabs[0]:
@@ -80,9 +85,12 @@ def causes(scene: Scene) -> Iterator[str]:
             yield sentence([*_validators(scene, level), *_service_clauses(scene, level), clause])
     for level in Detail:
         yield sentence([*_validators(scene, level), *_service_clauses(scene, level)])
-    shortest = [*_validators(scene, Detail.NUMBERS), *_service_clauses(scene, Detail.NUMBERS)]
+    shortest = [*_validators(scene, Detail.LABELS), *_service_clauses(scene, Detail.LABELS)]
+    if health is Health.DEGRADED:
+        lead = ""  # the speed tile shows the stall too
+    yield sentence(shortest)
     for count in reversed(range(1, len(shortest))):
-        yield sentence([*shortest[:count], plural(len(shortest) - count, "more cause")])
+        yield sentence([*shortest[:count], "see history"])
 
 
 def _absent_client_clauses(scene: Scene, waiters: list[Waiter]) -> Iterator[str]:
@@ -169,15 +177,14 @@ def _validators(scene: Scene, level: Detail) -> Iterator[str]:
     # described as "cut off", not as a split.
     is_split = len(sides) > 1 and (len(sides[1]) > 1 or len(sides[0]) == 1)
     is_split = is_split and not scene.margin.needs_byzantine
-    is_counted = level in (Detail.COUNTS, Detail.NUMBERS)
+    is_counted = level not in (Detail.TIMES, Detail.NAMES)
+    impairments = _impairments(scene)
     groups: dict[str, list[NodeId]] = {}
     for node, (_, _, mark) in sorted(scene.troubles.items(), key=lambda item: -item[1].mark.state):
-        # The clause on a split already covers the validators that it separates.
-        if not (is_split and mark.is_apart):
-            state = state_words(scene, node, mark)
-            if is_counted and mark.state in (LaneState.IMPAIRED, LaneState.ALL_IMPAIRED):
-                state = "impaired"
-            groups.setdefault(state, []).append(node)
+        # The clause on a split covers the validators that it separates, and a fault with stated
+        # effects has its own clause.
+        if not (is_split and mark.is_apart) and mark.fault not in impairments:
+            groups.setdefault(state_words(scene, node, mark), []).append(node)
     if is_split:
         quorum, sizes = scene.margin.quorum, " | ".join(str(len(side)) for side in sides)
         why = f", and no side has {quorum}" if not is_counted and len(sides[0]) < quorum else ""
@@ -187,7 +194,7 @@ def _validators(scene: Scene, level: Detail) -> Iterator[str]:
         who = names_of(scene, ids)
         if len(ids) == scene.margin.n > 1:
             who = "all validators"
-        elif level is Detail.NUMBERS and len(groups) > 1:
+        elif level in BRIEF and len(groups) > 1:
             who = str(len(ids))
         elif is_counted and len(ids) > 1:
             who = plural(len(ids), "validator")
@@ -195,6 +202,49 @@ def _validators(scene: Scene, level: Detail) -> Iterator[str]:
         if level is Detail.TIMES:
             clause += _clause_ending(scene, ids, has_other_times=len(starts_us) > 1)
         yield clause
+    clauses = []
+    for index, stretches in impairments.items():
+        clause = _impairment_clause(scene, index, list(stretches), level)
+        from_us = min(stretch.from_us for stretch in stretches.values())
+        if level is Detail.TIMES and from_us and starts_us != {from_us}:
+            clause += f" since {time_words(scene, from_us)}"
+        clauses.append(clause)
+    yield from dict.fromkeys(clauses)
+
+
+def _impairments(scene: Scene) -> dict[int, dict[NodeId, Stretch]]:
+    """Maps the index of each active fault with stated effects to the members that it impairs.
+    Members in worse trouble, such as being down or cut off, are left out."""
+    impairments: dict[int, dict[NodeId, Stretch]] = {}
+    for node, worst in scene.troubles.items():
+        for stretch in scene.present(node) if worst.mark.state < LaneState.UNLINKED else ():
+            index = stretch.mark.fault
+            if index is not None and scene.scenario.faults[index].effects():
+                impairments.setdefault(index, {})[node] = stretch
+    return dict(sorted(impairments.items()))
+
+
+def _impairment_clause(scene: Scene, index: int, ids: list[NodeId], level: Detail) -> str:
+    """Says what the fault with this ``index`` does to the members ``ids``."""
+    fault = scene.scenario.faults[index]
+
+    def name(nodes: Sequence[NodeId]) -> str:
+        if len(nodes) > 1 and set(nodes) == set(scene.committee.ids):
+            return "all validators"
+        if len(nodes) > 1 and level not in (Detail.TIMES, Detail.NAMES):
+            return plural(len(nodes), "node")
+        return join_with_and(first_few(_node_name(scene, node) for node in nodes))
+
+    if level in BRIEF:
+        _, label, *_ = effects.labels(fault)
+        return label if level is Detail.LABELS else f"{label} at {name(ids)}"
+    effect, *_ = fault.effects()
+    if not isinstance(effect, OnMessages):
+        return effects.machine_clause(effect, name(ids), is_plural=len(ids) > 1)
+    hit = next(line.nodes for line in reversed(scene.model.history.faults) if line.index == index)
+    is_all = set(hit).issuperset(scene.committee.ids)
+    messages = effects.hit_messages(fault, hit, name, is_all=is_all)
+    return effects.messages_clause(fault, messages, "are")
 
 
 def _clause_ending(scene: Scene, ids: list[NodeId], *, has_other_times: bool) -> str:
@@ -233,7 +283,7 @@ def _service_clauses(scene: Scene, level: Detail) -> Iterator[str]:
             yield "no other validator may lead"
     elif period.state == "saturated":
         limit = f"{reason} is the limit" if reason.kind == "queue-full" else str(reason)
-        is_brief = level is Detail.NUMBERS or not limit
+        is_brief = level in BRIEF or not limit
         yield "the ledger is overloaded" if is_brief else f"the ledger is overloaded: {limit}"
     elif cause := str(reason):
         yield cause

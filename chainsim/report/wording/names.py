@@ -86,6 +86,9 @@ class FaultNames:
     def are_validators(self, nodes: Iterable[str]) -> bool:
         return self._members.issuperset(nodes)
 
+    def has_all_validators(self, nodes: Iterable[str]) -> bool:
+        return self._members.issubset(nodes)
+
     def fault(self, fault: FaultLine, template: str = "", *, with_leader: bool = False) -> str:
         """Describe a fault and its targets, such as ``Manila and Cebu were down``. A ``template``
         such as ``{who} {was} down`` replaces the default one for the fault's kind. ``with_leader``

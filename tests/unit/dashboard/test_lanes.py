@@ -130,41 +130,47 @@ def test_a_band_begins_at_its_own_fault_and_ends_at_the_right_edge(size: tuple[i
 
 
 @pytest.mark.parametrize(
-    ("fault", "name"),
+    ("fault", "name", "sentence"),
     [
-        ("skew node=v2 by=10m", "clock 10 min ahead"),
-        ("link node=v2 loss=2%", "2 % of messages lost"),
-        ("link node=all loss=1%", "1 % of messages lost"),
-        ("slow-fsync node=v2 factor=3", "disk 3 times slower"),
+        ("skew node=v2 by=10m", "clock 10 min ahead", "The clock of v2 is 10 min ahead."),
+        (
+            "link node=v2 loss=2%",
+            "2 % of messages lost",
+            "2 % of messages to and from v2 are lost.",
+        ),
+        ("link node=all loss=1%", "1 % of messages lost", "1 % of messages are lost."),
+        (
+            "slow-fsync nodes=v1,v2 factor=3",
+            "disk 3 times slower",
+            "The disks of v1 and v2 are 3 times slower.",
+        ),
     ],
 )
-def test_an_impairment_has_one_plain_name_in_row_band_cause_and_history(fault, name) -> None:
+def test_an_impairment_has_one_name_in_row_band_cause_and_history(fault, name, sentence) -> None:
     text = screen(with_faults(3_900_000, f"{fault} at=100ms"), 200, 60)
     state, lane = validator_rows(text)["v2"]
     assert state == name
     assert name in lane
-    assert cause(text).endswith(f" impaired ({name}).")
+    assert cause(text) == sentence
     assert box(text, "history")[0].endswith(f": {name} to now")
 
 
 def test_a_fault_of_one_link_is_not_said_to_take_all_messages_of_its_ends() -> None:
     text = screen(with_faults(900_000, "link from=v1 to=v2 loss=100% at=100ms"), 80, 24)
-    assert cause(text) == "v1 and v2 are impaired (some links cut)."
+    assert cause(text) == "All messages from v1 to v2 are lost."
 
 
 def test_a_degraded_network_has_the_time_of_a_present_cause_and_each_cause_its_own() -> None:
     faults = "isolate node=v1 at=500ms for=1s", "crash node=v2 at=1s", "slow node=v3 factor=2 at=3s"
     assert first_line(
         screen(with_faults(3_500_000, *faults, validators=7, protocol="raft"), 100, 30)
-    ) == (
-        "DEGRADED since 1 s: v2 is down since 1 s; v3 is impaired (CPU 2 times slower) since 3 s."
-    )
+    ) == ("DEGRADED since 1 s: v2 is down since 1 s; the CPU of v3 is 2 times slower since 3 s.")
 
 
 def test_a_stall_that_is_no_outage_yet_says_for_how_long_nothing_was_final() -> None:
     text = screen(with_faults(2_200_000, "link node=all latency=2s at=1s"), 100, 30)
     assert tile(text, "speed").startswith("STALLED; wait 1")
-    assert re.match(r"Nothing final for 1[.\d]* s: all validators are impaired", cause(text))
+    assert re.match(r"Nothing final for 1[.\d]* s: all messages are delayed by 2 s", cause(text))
 
 
 def test_a_sole_leader_that_hears_nothing_is_no_voter_and_no_leader() -> None:

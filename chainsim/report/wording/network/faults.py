@@ -17,26 +17,25 @@ from msgspec.structs import replace
 
 from chainsim.report.wording.business import noun_of
 from chainsim.report.wording.names import FaultNames, Names
+from chainsim.report.wording.network.effects import degree, hit_messages, messages_clause
 from chainsim.results.values.nodes import Censored
 from chainsim.results.values.summary import FaultLine, RunSummary
-from chainsim.support.text.prose import join_with_and
-from chainsim.support.text.quantities import percent, plural, seconds
+from chainsim.support.text.quantities import plural
 from consensus.messages import Vote
 from nodes.byzantine import behaviour_traits, is_user_attack
 from nodes.byzantine.behaviours.veto import Veto
 from nodes.byzantine.behaviours.withhold import Withhold
 from nodes.touched import Deeds
 from scenarios.derived_facts import conduct
-from scenarios.faults.base import Fault, several
+from scenarios.faults.base import Fault
 from scenarios.faults.byzantine import ALTER
-from scenarios.faults.clock import Drift, Jump, Skew
-from scenarios.faults.network import Clog, Link, Mangle, Partition
+from scenarios.faults.effects import OnMessages, Slowdown, WrongClock
+from scenarios.faults.network import Partition
 from scenarios.faults.outsider import FORMER_KEYS, Outsider
 from scenarios.faults.process import Crash, Restart
 from scenarios.loading.stage4_warn.resent_messages import retransmission_note
 from scenarios.schema import Scenario
 from scenarios.values.client_ids import party_of
-from scenarios.values.units import PPM
 
 _PROPOSALS: Final = {
     "add-validator": "{who} {was} proposed as a validator",
@@ -204,12 +203,15 @@ def deed_of(line: FaultLine, names: FaultNames, scenario: Scenario | None) -> st
         template = "{who} " + traits.DEED
     if scenario is None or not 0 <= line.index < len(scenario.faults):
         return names.fault(line, template, with_leader=True)
-    match fault := scenario.faults[line.index]:
-        case Mangle() | Link() if fate := _message_effect_phrase(fault):
-            again = " and sent again" if retransmission_note(scenario, fault) else ""
-            return f"{_hit_messages_phrase(fault, line, names)} were {fate}{again}"
-        case Clog():
-            return f"{_hit_messages_phrase(fault, line, names)} were held back"
+    fault = scenario.faults[line.index]
+    match fault.effects():
+        case [OnMessages(), *_]:
+            is_all = names.has_all_validators(line.nodes)
+            messages = hit_messages(fault, line.nodes, names.of, is_all=is_all)
+            clause = messages_clause(fault, messages, "were")
+            return clause + (" and sent again" if retransmission_note(scenario, fault) else "")
+        case [Slowdown() | WrongClock() as effect]:
+            return f"{names.fault(line, with_leader=True)} ({degree(effect)})"
     return names.fault(line, template, with_leader=True) + _setting(fault, line, names, scenario)
 
 
@@ -234,52 +236,9 @@ def _setting(fault: Fault, line: FaultLine, names: FaultNames, scenario: Scenari
             return " with validators' former keys"
         case Outsider(impersonates=str(member)):
             return f" in the name of {names.of([member])}"
-        case Skew() | Jump():
-            return f" ({seconds(abs(fault.by))} {'ahead' if fault.by > 0 else 'behind'})"
-        case Drift():
-            return f" (running at {100 * fault.rate / PPM:.10g} % speed)"
         case Crash(mode="amnesia"):
             return " and lost all stored data"
         case Restart() if not conduct(scenario).remembers_votes:
             if names.are_validators(line.nodes):
                 return " and, with these settings, forgot all votes"
     return ""
-
-
-def _hit_messages_phrase(fault: Mangle | Link | Clog, line: FaultLine, names: FaultNames) -> str:
-    """Names the messages that a fault hit, such as ``all messages from the leader``."""
-    words = []
-    if isinstance(fault, Mangle) and fault.type:
-        words.append(join_with_and([type_.upper() for type_ in several(fault.type)]))
-    words.append("messages")
-    if isinstance(fault, Mangle) and fault.sequence is not None:
-        words.append(f"about decision {fault.sequence}")
-    # Say "all messages" only if the fault blocks every message that the phrase describes. If it has
-    # a filter that the phrase leaves out, say "some messages".
-    is_all = isinstance(fault, Mangle) and (fault.drop or fault.hold) and fault.is_outage()
-    is_all = is_all or (isinstance(fault, Link) and fault.loss == PPM)
-    for side, ends in (("from", fault.from_), ("to", fault.to), ("to and from", fault.node)):
-        selectors = several(ends or ())
-        if selectors and set(selectors) <= set(line.nodes):
-            words.append(f"{side} {names.of(selectors)}")
-        elif selectors == ("primary",):
-            words.append(f"{side} the leader")
-        elif selectors:
-            is_all = False
-    return " ".join(["all" if is_all and fault.selectors() else "some", *words])
-
-
-def _message_effect_phrase(fault: Mangle | Link) -> str:
-    """Says what a fault did to its messages, such as ``duplicated or delayed``."""
-    fates: dict[str, object] = {"duplicated": fault.duplicate, "damaged": fault.corrupt}
-    if isinstance(fault, Link) and fault.loss == PPM:
-        return "lost"
-    if isinstance(fault, Link):
-        fates[f"lost ({percent(fault.loss, PPM)})"] = fault.loss
-        fates["delayed"] = fault.latency or fault.bandwidth or fault.reorder
-    else:
-        fates["lost"] = fault.drop
-        fates["delayed"] = fault.delay or fault.hold_until
-        fates["held back"] = fault.hold
-        fates["replayed"] = fault.replay
-    return " or ".join(fate for fate, is_set in fates.items() if is_set)
