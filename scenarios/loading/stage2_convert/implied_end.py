@@ -61,7 +61,7 @@ def _planned_times(scenario: Scenario) -> Iterator[int]:
     """The times of the verbs' transactions, including those of verbs without ``at``."""
     keys = cheap_keys(scenario)
     genesis, _ = checked_genesis(scenario, keys)
-    if genesis is None:
+    if genesis is None or not scenario.calendar.day:
         return
     context = context_of(scenario, genesis, keys)
     for index, workload in enumerate(scenario.workload):

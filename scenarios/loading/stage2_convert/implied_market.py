@@ -35,8 +35,12 @@ _INSTITUTIONS: Final = {*PARTY_ROLES, "regulator"} - {CENTRAL_BANK, BANK, "inves
 _STEP_KINDS: Final = ("verbs", "script", "days")
 """The kinds of workload that consist of steps, or only open the business days for them."""
 _LONG_FORM: Final = (
-    'in place of parties, write tables in genesis.parties, like { id = "bank", role = "bank" } '
+    'remove parties, and write tables in genesis.parties, like { id = "bank", role = "bank" } '
     'and { id = "ann", role = "investor", custodian = "bank" }'
+)
+_WHOLE_MARKET: Final = (
+    f'{_LONG_FORM}. Also add a "central-bank", and state genesis.include = "none", '
+    "genesis.currencies and duration"
 )
 
 
@@ -61,6 +65,7 @@ class ImpliedMarket:
         implied = document["implied"] = ["a central bank", "a bank that keeps the investors"]
 
         if "currencies" not in genesis:
+            genesis["currencies"] = []  # No default currency may decide what "Rs" means.
             amounts = list(_currencies_in_verbs(document))
             issued = dict.fromkeys(code for path, code in amounts if path.endswith(".issue"))
             # A test or the dashboard may issue money later, so a file without issues gets dollars.
@@ -85,7 +90,7 @@ def _conflicts(read: Read) -> Iterator[ScenarioError]:
     *variants, root = (read.source, *read.source.bases())
     genesis = read.document.get("genesis", {})
     if "parties" in table_at(root.document, "genesis") and not variants:
-        yield ScenarioError("parties", f"genesis.parties lists the parties too; {_LONG_FORM}")
+        yield ScenarioError("parties", f"genesis.parties lists the parties too; {_WHOLE_MARKET}")
     elif "parties" not in root.document or any("parties" in file.top_level for file in variants):
         yield ScenarioError("parties", f"it starts a new market, unlike extends; {_LONG_FORM}")
     elif not isinstance(genesis, dict):
@@ -110,7 +115,9 @@ def _name_problems(names: Any) -> Iterator[ScenarioError]:
         if converter.value(id_type, name, path) is FAILED:
             yield converter.errors[-1]
         elif name in _INSTITUTIONS:
-            yield ScenarioError(path, f'this list has only investors, not "{name}"; {_LONG_FORM}')
+            yield ScenarioError(
+                path, f'this list has only investors, not "{name}"; {_WHOLE_MARKET}'
+            )
         elif first_paths.setdefault(name, path) != path:
             yield ScenarioError(path, f'duplicate id "{name}"; {first_paths[name]} also has it')
 

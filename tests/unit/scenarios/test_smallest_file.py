@@ -98,6 +98,11 @@ def test_the_currencies_are_those_issued(amounts: list[str], currencies: tuple[s
     assert load_text(f"{PARTIES}steps = [{steps}]").genesis.currencies == currencies
 
 
+def test_an_ambiguous_sign_implies_no_currency() -> None:
+    with pytest.raises(ScenarioErrors, match=r"may mean INR or .*PKR"):
+        load_text(PARTIES + 'steps = [{ issue = "Rs 5 crore", to = "bob" }]')
+
+
 def test_overrides_change_what_is_implied() -> None:
     changes = ['parties=["alice", "bob", "cy"]', "steps[1].at=1m", "steps[0].issue=9 EUR"]
     scenario = load_text(TINY, overrides=[*changes, "steps[1].pay=1 EUR"])
@@ -140,6 +145,7 @@ def test_a_variant_changes_the_steps_and_parties_of_the_smallest_file(tmp_path: 
             "duration",
             "miss",
         ),
+        (TINY + 'calendar.day = "0s"', "calendar.day", "above zero"),
         (STORY, "parties", 'add parties = ["alice", "bob"]'),
         (TINY.replace("parties", "party"), "party", 'did you mean "parties"'),
     ],
