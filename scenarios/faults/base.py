@@ -128,8 +128,6 @@ class Fault(
     """A plain-language template for the fault; ``{was}`` is "was" or "were". Required."""
     SUDDEN: ClassVar[bool] = False
     """Whether a report gives only the fault's start, because its duration is irrelevant."""
-    CONDITION: ClassVar[tuple[str, str] | None] = None
-    """The words for an affected leader in the dashboard, such as ("is", "Byzantine")."""
     OUTAGE: ClassVar[bool] = False
     """Whether the fault stops its nodes or blocks its links, whatever its fields are."""
     REBOOTS: ClassVar[bool] = False

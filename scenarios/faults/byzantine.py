@@ -42,7 +42,6 @@ class ByzantineFault(NodeFault, frozen=True, kw_only=True, tag="byzantine"):
     """
 
     PHRASE = "{who} cheated"
-    CONDITION = ("is", "Byzantine")
     ALWAYS_BY_DEFAULT = True
 
     behaviour: str

@@ -35,7 +35,6 @@ class Skew(ClockFault, frozen=True, kw_only=True, tag="skew"):
 
     PHRASE = "{who} had a wrong clock"
     STEADY = True
-    CONDITION = ("has", "a wrong clock")
     ALWAYS_BY_DEFAULT = True
 
     by: SignedDuration
@@ -64,7 +63,6 @@ class Drift(ClockFault, frozen=True, kw_only=True, tag="drift"):
 
     PHRASE = "{who} had a wrong clock"
     STEADY = True
-    CONDITION = ("has", "a clock that drifts")
     DRIFTS = True
     ALWAYS_BY_DEFAULT = True
 
@@ -100,7 +98,6 @@ class Jump(ClockFault, frozen=True, kw_only=True, tag="jump"):
     PHRASE = "{who} had a clock that jumped"
     STEADY = True
     SUDDEN = True
-    CONDITION = ("has", "a clock that jumped")
 
     by: SignedDuration
     """The size of the jump; negative for a jump back."""

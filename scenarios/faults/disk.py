@@ -35,7 +35,6 @@ class SlowFsync(NodeFault, frozen=True, kw_only=True, tag="slow-fsync"):
 
     PHRASE = "{who} stored data slowly"
     STEADY = True
-    CONDITION = ("has", "a slow disk")
 
     factor: Factor
     """The multiplier of fsync time; 10.0 is ten times as slow."""

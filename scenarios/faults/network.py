@@ -68,7 +68,6 @@ class Isolate(NodeFault, frozen=True, kw_only=True, tag="isolate"):
 
     PHRASE = "{who} {was} cut off"
     STEADY = True
-    CONDITION = ("is", "isolated")
     OUTAGE = True
     CUTS_LINKS = True
 

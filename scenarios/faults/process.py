@@ -91,7 +91,6 @@ class Pause(NodeFault, frozen=True, kw_only=True, tag="pause"):
 
     PHRASE = "{who} {was} paused"
     STEADY = True
-    CONDITION = ("is", "frozen")
     OUTAGE = True
 
     def primitives(self) -> tuple[Primitive, ...]:
@@ -104,7 +103,6 @@ class SlowCpu(NodeFault, frozen=True, kw_only=True, tag="slow"):
 
     PHRASE = "{who} worked slowly"
     STEADY = True
-    CONDITION = ("is", "slow")
 
     factor: Factor
     """The multiplier of CPU time; 10.0 is ten times as slow."""

@@ -91,7 +91,7 @@ def _describe_takeover(scene: Scene) -> str:
     for change in reversed(model.view_changes):
         if change.entered_us and (change.committee.epoch, change.view, change.primary) == current:
             text = f" It took over at {clock.at(change.entered_us)}"
-            cause = view_change_cause(model.history, change, clock, scene.info.name(change.before))
+            cause = view_change_cause(scene, change)
             return f"{text}, {cause}." if cause else f"{text}."
     return ""
 

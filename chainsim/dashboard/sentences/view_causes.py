@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from typing import Final
 
-from chainsim.results.history.run_history import History, ViewChange
-from chainsim.support.text.moments import Clock
-from scenarios.faults import fault_class
+from chainsim.dashboard.model.scene import Scene
+from chainsim.report.wording.network.effects import labels
+from chainsim.results.history.run_history import ViewChange
+from scenarios.faults import Fault
+from scenarios.faults.byzantine import ByzantineFault
 
 RECENT_US: Final = 10_000_000
 """Faults that ended longer ago than this are not cited as the cause of a view change."""
-PAST: Final = {"is": "was", "has": "had"}
+_STATES: Final = {"isolate": "isolated", "pause": "frozen"}
 
 
-def view_change_cause(history: History, change: ViewChange, clock: Clock, leader: str) -> str:
-    """The fault that affected the old ``leader`` when the change began, or shortly before, as in
-    ``as mof was down``; empty if there was none."""
+def view_change_cause(scene: Scene, change: ViewChange) -> str:
+    """The fault that affected the old leader when the change began, or shortly before, as in ``as
+    mof was down``; empty if there was none."""
+    history, clock, leader = scene.model.history, scene.info.clock, scene.info.name(change.before)
     at_us, node = change.started_us, change.before
     # In this order: the leader was down, a fault was active, it had been down, or a fault had
     # ended.
@@ -32,9 +35,8 @@ def view_change_cause(history: History, change: ViewChange, clock: Clock, leader
     faults = [fault for fault in effective if node in fault.nodes and fault.from_us <= at_us]
     acting = [fault for fault in faults if fault.until_us is None or fault.until_us > at_us]
     if acting:
-        # A `CONDITION` is a verb and the rest of a clause that describes the fault's victim.
-        conditions = filter(None, (fault_class(fault.kind).CONDITION for fault in acting))
-        named = (f"as {leader} {PAST[verb]} {rest}" for verb, rest in conditions)
+        states = (_state_under(scene.scenario.faults[line.index]) for line in acting)
+        named = (f"as {leader} was {state}" for state in states if state)
         # The caller puts these words after the time of the takeover. A fault that had ended by
         # then gets "after" instead of "during".
         ended_us = acting[0].until_us
@@ -45,3 +47,9 @@ def view_change_cause(history: History, change: ViewChange, clock: Clock, leader
         return f"as {leader} was down until {clock.time(downs[-1].until_us)}"
     recent = (fault for fault in faults if (fault.until_us or 0) > at_us - RECENT_US)
     return next((f"after the {fault.kind} fault" for fault in recent), "")
+
+
+def _state_under(fault: Fault) -> str:
+    if fault.effects():
+        return f"impaired ({labels(fault)[0]})"
+    return "Byzantine" if isinstance(fault, ByzantineFault) else _STATES.get(fault.kind, "")

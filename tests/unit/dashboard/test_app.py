@@ -17,8 +17,8 @@ from chainsim.dashboard.sentences.view_causes import view_change_cause
 from chainsim.dashboard.sentences.wording import bar
 from chainsim.support.text.moments import Clock
 from chainsim.trace.records import Executed, FaultChanged, Reached
-from scenarios.loader import load
-from tests.unit.dashboard.support import arrive, live, screen, small, until
+from scenarios.loader import load, load_text
+from tests.unit.dashboard.support import TEXT, arrive, live, screen, small, until
 
 NODES = ("v0", "v1", "v2", "v3")
 SPLIT = (
@@ -186,7 +186,7 @@ def test_invalid_breakpoint_is_rejected_with_a_hint(text: str, message: str) -> 
 
 
 def test_view_change_records_its_first_requester_and_the_primarys_fault() -> None:
-    run = live()
+    run = live(load_text(TEXT, overrides=["faults=['byzantine node=v0 behaviour=silent at=1s']"]))
     seen = run.model
     for record in (
         FaultChanged(5, "", 0, "byzantine", True, ("v0",)),
@@ -196,7 +196,7 @@ def test_view_change_records_its_first_requester_and_the_primarys_fault() -> Non
         run.simulation.recorder.record(record)
     (change,) = seen.view_changes
     assert (change.node, change.callers) == ("v2", {"v2", "v3"})
-    assert view_change_cause(seen.history, change, Clock(), change.before) == "as v0 was Byzantine"
+    assert view_change_cause(App(run, 1_000).scene(), change) == "as v0 was Byzantine"
     assert seen.notable == [5, 9]
 
 

@@ -7,6 +7,7 @@ import pytest
 from chainsim.dashboard.drawing.terminal import color_system
 from chainsim.dashboard.model.vitals import Flow, Health, network_of, quorum_of, speed_health
 from chainsim.dashboard.sentences.health import causes
+from chainsim.dashboard.sentences.view_causes import view_change_cause
 from scenarios.loader import load_text
 from tests.unit.dashboard.support import TEXT, cause, finish, paused, screen, tile, until
 
@@ -73,6 +74,13 @@ def test_requests_do_not_flow_beside_a_long_wait() -> None:
 def test_a_rule_for_the_messages_of_all_nodes_is_a_cause() -> None:
     app = under("mangle type=commit delay=10ms probability=50% at=100ms", at_us=SECOND)
     assert cause(screen(app, 80, 24)) == "50 % of COMMIT messages are delayed by 10 ms."
+
+
+def test_a_takeover_is_explained_by_the_effect_on_the_old_leader() -> None:
+    scene = under("link from=v0 latency=2s at=100ms", at_us=2 * SECOND).scene()
+    assert view_change_cause(scene, scene.model.view_changes[0]) == (
+        "as v0 was impaired (all outgoing messages delayed by 2 s)"
+    )
 
 
 def test_many_causes_are_shortened_but_all_named() -> None:

@@ -7,7 +7,6 @@ from importlib import import_module
 
 import pytest
 
-from chainsim.dashboard.sentences.view_causes import PAST
 from nodes.hostile_clients import ATTACKS
 from scenarios import faults
 from scenarios.faults import FAULTS, Fault, primitives
@@ -31,7 +30,6 @@ def test_a_fault_declares_its_own_description_and_phrase(kind: str) -> None:
     assert fault.__doc__
     assert "PHRASE" in vars(fault)
     assert fault.PHRASE.format(who="Manila", was="was")
-    assert fault.CONDITION is None or fault.CONDITION[0] in PAST
 
 
 @pytest.mark.parametrize("kind", FAULTS)
