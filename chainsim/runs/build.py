@@ -323,7 +323,7 @@ class Simulation(Setup):
     def _has_verdicts(self) -> bool:
         """Whether the extra time after the scenario's end has given the checks their verdicts."""
         world, cluster = self.world, self.suite.cluster
-        needs_repair = self.suite.is_waiting() or not cluster.connectivity.may_decide()
+        needs_repair = self.suite.is_waiting() or not cluster.connectivity.reach.possible
         # Don't blame the protocol for a stall that a fault's end will cure. Faults that end very
         # late (``distant``) are awaited only if the service can't recover without that.
         if world.faults.is_pending() or (world.faults.distant and needs_repair):

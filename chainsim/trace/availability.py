@@ -21,9 +21,12 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.trace.entry_access import Access, Health, Loss, Obstacle, access_of, block_sources
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import Link, outside, voters
+from chainsim.trace.link_graph import Link, outside
+from chainsim.trace.quorums import Pattern
 from chainsim.trace.recorder import Recorder, Subscriber
 from chainsim.trace.records import (
     VIEW_CHANGE_REQUESTED,
@@ -68,7 +71,7 @@ class Availability:
         client_settings: Clients,
         fault: Callable[[int], Fault],
         *,
-        gossip: bool,
+        pattern: Pattern,
         rounds: bool,
         writes_votes: bool = True,
         via_leader: bool = False,
@@ -87,7 +90,7 @@ class Availability:
             committee,
             honest,
             fault,
-            gossip=gossip,
+            pattern=pattern,
             rounds=rounds,
             writes_votes=writes_votes,
             leader_of=leader_of,
@@ -201,9 +204,9 @@ class Availability:
         impaired = self.cut_off | self.down | self._access.unreliable
         for index, nodes in voting.hit.items():
             clients = [node for node in nodes if node in self.clients]
-            out = {*voting.out, *(node for node in voting.links.machines if node in nodes)}
-            links = voting.links.by_fault.get(index, ())
-            if clients and voters(voting.committee, out, frozenset(links), gossip=voting.gossip):
+            slowed = voting.reach.without(node for node in voting.links.machines if node in nodes)
+            links = frozenset(voting.links.by_fault.get(index, ()))
+            if clients and replace(slowed, cut=links).working:
                 impaired = impaired.union(clients)
         return impaired
 

@@ -12,7 +12,7 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from chainsim.trace.quorums import Link
+from chainsim.trace.link_graph import Link
 from chainsim.trace.records import Hindered
 from consensus.messages import Reply, Request
 from consensus.types import NodeId

@@ -1,191 +1,292 @@
-"""Finds the validators that can exchange votes with a quorum although links are cut.
+"""The one model of who can decide blocks, given the state of the validators and their links.
 
-These are pure graph functions, which tell whether the network could decide blocks during a fault.
-``cut`` is a set of directed links that carry nothing, and ``alive`` lists the running validators.
-With ``gossip``, validators relay each other's messages, so any path is as good as a direct link.
+``Reach`` is a pure function of its fields, whose answers are computed on demand:
+
+- ``certain``: a correct protocol must decide blocks. Only then do deadlines apply.
+- ``possible``: a new block may be decided. Only its absence may be called "no quorum".
+- ``absent``: the validators that can't vote, and why.
+
+Between the first two, progress depends on luck, such as the order in which time-outs expire. A
+*cut* link carries nothing, and an *impaired* one is unreliable. With *gossip*, validators relay
+each other's messages, so any path is as good as a direct link.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container, Iterable, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
 
 from chainsim.trace.inability import Inability
-from consensus.types import Committee, NodeId, Tolerance
+from chainsim.trace.link_graph import Link, clique, groups, outside, reached_from, unbridged
+from consensus.support.lazy import lazy
+from consensus.types import Committee, NodeId
 
-Link = tuple[NodeId, NodeId]
-"""(sender, receiver)."""
-
-
-def voters(
-    committee: Committee, out: Collection[NodeId], cut: frozenset[Link], *, gossip: bool
-) -> list[NodeId]:
-    """Return the members that can take part in consensus while those in ``out`` can't vote. The
-    list is empty if they have no quorum, or no leader can reach them."""
-    alive = [node for node in committee.ids if node not in out]
-    members = taking_part(alive, cut, committee.quorum, committee.fault_model, gossip=gossip)
-    is_led = can_be_led(members, committee.leaders, alive, cut, committee.quorum, gossip=gossip)
-    return members if is_led else []
+_ALL_TO_ALL: Final = ("pbft", "qbft")
+"""The families of protocols in which all validators exchange votes, and take turns to lead."""
+_DIVERGED: Final = (Inability.MUTED, Inability.DISPUTING)
 
 
-def can_be_led(
-    members: Collection[NodeId],
-    leaders: Collection[NodeId],
-    alive: Collection[NodeId],
-    cut: Collection[Link],
-    quorum: int,
-    *,
-    gossip: bool,
-) -> bool:
-    """Whether one of the ``leaders`` can propose to a quorum of the ``members`` that take part.
-    Such a leader need not be in ``members``: it suffices that its proposals arrive."""
-    if any(leader in members for leader in leaders):
-        return True
-    if gossip:
-        cut = unbridged(frozenset(cut), alive)
-    return any(
-        leader in alive and sum((leader, member) not in cut for member in members) >= quorum
-        for leader in leaders
-    )
+class Pattern(msgspec.Struct, frozen=True):
+    """The messages with which a protocol decides a block."""
+
+    family: str = ""
+    """The built-in protocol whose messages it uses, if any."""
+    needed: tuple[str, ...] = ()
+    """The types of message that every block needs, if known: the proposal, then the votes."""
+    gossip: bool = False
+
+
+class Reach(msgspec.Struct, frozen=True, dict=True):
+    """What the members of ``committee`` can achieve under some faults."""
+
+    committee: Committee
+    pattern: Pattern = Pattern()
+    out: Mapping[NodeId, Inability] = {}
+    """The members that couldn't vote even if all links worked, such as stopped or silent ones."""
+    cut: frozenset[Link] = frozenset()
+    dropped: Sequence[tuple[Collection[str], Collection[Link]]] = ()
+    """(message types, links) of each rule that drops or holds all messages of these types."""
+    unreliable: Collection[NodeId] = ()
+    """The members that may vote, but need not, because they are Byzantine or slow."""
+    impaired: Collection[Link] = ()
+
+    def without(self, nodes: Iterable[NodeId]) -> Reach:
+        """The same faults, with ``nodes`` down too."""
+        return replace(self, out={**dict.fromkeys(nodes, Inability.DOWN), **self.out})
+
+    @lazy
+    def alive(self) -> list[NodeId]:
+        return [node for node in self.committee.ids if node not in self.out]
+
+    # Certainly
+
+    @lazy
+    def certain(self) -> bool:
+        """Whether every correct protocol must decide blocks. Unless its leaders take turns, as in
+        PBFT and QBFT, any half-connected validator may keep disrupting its elections."""
+        if not self.live_quorum or self.pattern.family in _ALL_TO_ALL:
+            return bool(self.live_quorum)
+        return len(self.interfering(self.live_quorum)) <= self.committee.max_byzantine
+
+    @lazy
+    def live_quorum(self) -> frozenset[NodeId]:
+        """A quorum of reliable members, a leader among them, whose messages all reach each other.
+        It is empty if there is none."""
+        group = self.clear_group
+        if self.pattern.gossip and not self._can_lead_itself(group):
+            faulty = frozenset(self._faulty).union(link[::-1] for link in self._faulty)
+            group = clique(self._reliable, unbridged(faulty, self._reliable))
+        return group if self._can_lead_itself(group) else frozenset()
+
+    @lazy
+    def clear_group(self) -> frozenset[NodeId]:
+        """The largest group of reliable members with no faulty link among them."""
+        return clique(self._reliable, self._faulty)
+
+    def interfering(self, group: Collection[NodeId]) -> list[NodeId]:
+        """The running members outside ``group`` whose messages may reach it."""
+        others = sorted(set(self.alive).difference(group))
+        return [node for node in others if any((node, to) not in self.cut for to in group)]
+
+    @lazy
+    def _reliable(self) -> set[NodeId]:
+        return set(self.alive).difference(self.unreliable)
+
+    @lazy
+    def _faulty(self) -> frozenset[Link]:
+        return self.cut.union(self.impaired, *self._lost.values())
+
+    def _can_lead_itself(self, group: frozenset[NodeId]) -> bool:
+        return len(group) >= self.committee.quorum and not group.isdisjoint(self.committee.leaders)
+
+    # Possibly
+
+    @lazy
+    def possible(self) -> bool:
+        """Whether a new block may be proposed and decided."""
+        return bool(self.working) and not self.lost_type
+
+    @lazy
+    def voters(self) -> list[NodeId]:
+        """The members whose links let them take part; empty if they are no quorum. If no quorum is
+        well linked, these are the members that may vote for a block that gets decided."""
+        if self._well_linked or self._has_hub or len(self.alive) < self.committee.quorum:
+            return self._well_linked
+        backers = set().union(*self._backers(self.alive, {}))
+        return [node for node in self.alive if node in backers]
+
+    @lazy
+    def working(self) -> list[NodeId]:
+        """The ``voters``, if a validator can lead them. It suffices that its proposals arrive."""
+        is_led = not self.committee.listed_leaders or any(self._backers(self._leaders, {}))
+        return self.voters if is_led else []
+
+    @property
+    def lacks_leader(self) -> bool:
+        return bool(self.voters) and not self.working
+
+    @lazy
+    def lost_type(self) -> str:
+        """The first type of message that rules keep from a working quorum; empty if none."""
+        lost: dict[str, frozenset[Link]] = {}
+        for name, links in self._lost.items():
+            lost[name] = links
+            if self.working and not any(self._backers(self._leaders, lost)):
+                return name
+        return ""
+
+    @lazy
+    def largest_group(self) -> frozenset[NodeId]:
+        """The largest group of running members, reliable or not, with no cut link among them."""
+        return clique(self.alive, self.dead)
+
+    @lazy
+    def dead(self) -> frozenset[Link]:
+        """The cut links that gossip, if the protocol has it, can't bypass."""
+        return unbridged(self.cut, self._relays)
+
+    def is_linked_to_quorum(self, node: NodeId) -> bool:
+        """Whether the links of any node would serve it, if all members were running."""
+        peers = self._two_way_peers(node, self.committee.ids)
+        return len(peers) >= self.committee.quorum or node in self._well_linked
+
+    @property
+    def _has_hub(self) -> bool:
+        """Whether followers talk only to the leader, as crash-tolerant protocols do."""
+        return self.committee.fault_model == "crash" and self.pattern.family not in _ALL_TO_ALL
+
+    @lazy
+    def _leaders(self) -> list[NodeId]:
+        return [node for node in self.committee.leaders if node not in self.out]
+
+    @lazy
+    def _relays(self) -> set[NodeId]:
+        """The members that pass on the others' votes. A wrong ledger state doesn't prevent that."""
+        if not self.pattern.gossip:
+            return set()
+        return {*self.alive, *(node for node, why in self.out.items() if why in _DIVERGED)}
+
+    @lazy
+    def _lost(self) -> dict[str, frozenset[Link]]:
+        """The links that lose each needed type of message, for the types that a rule names."""
+        lost = {}
+        for name in self.pattern.needed:
+            if rules := [links for types, links in self.dropped if name in types]:
+                lost[name] = self.cut.union(*rules)
+        return lost
+
+    @lazy
+    def _well_linked(self) -> list[NodeId]:
+        """The members that exchange votes with a quorum of such members, or with a hub of one."""
+        group, quorum = self.alive, self.committee.quorum
+        if self.dead and self._has_hub:
+            stars = (self._two_way_peers(hub, group) for hub in group)
+            linked = {node for star in stars if len(star) >= quorum for node in star}
+            return [node for node in group if node in linked]
+        # Removing a poorly linked validator may leave others with too few links, so repeat.
+        while self.dead and (kept := self._linked_within(group)) != group:
+            group = kept
+        return group if len(group) >= quorum else []
+
+    def _two_way_peers(self, node: NodeId, group: Iterable[NodeId]) -> list[NodeId]:
+        return [peer for peer in group if self.dead.isdisjoint(((node, peer), (peer, node)))]
+
+    def _linked_within(self, group: Sequence[NodeId]) -> list[NodeId]:
+        """The members of ``group`` that have working links to and from a quorum in it."""
+        dead, quorum = self.dead, self.committee.quorum
+        return [
+            node
+            for node in group
+            if sum((other, node) not in dead for other in group) >= quorum
+            and sum((node, other) not in dead for other in group) >= quorum
+        ]
+
+    def _backers(
+        self, leaders: list[NodeId], lost: Mapping[str, frozenset[Link]]
+    ) -> Iterator[set[NodeId]]:
+        """Play through the protocol for each of ``leaders``. If its proposal can be decided, yield
+        the members that get it. ``lost`` has the links that lose each type of message."""
+        family, alive, quorum = self.pattern.family, self.alive, self.committee.quorum
+        cuts = [unbridged(lost.get(name, self.cut), self._relays) for name in self.pattern.needed]
+        proposals, *votes = cuts or [self.dead]
+
+        def receivers(leader: NodeId) -> set[NodeId]:
+            return {node for node in alive if (leader, node) not in proposals}
+
+        def hears_quorum(node: NodeId, senders: set[NodeId], cut: frozenset[Link]) -> bool:
+            return sum((sender, node) not in cut for sender in senders) >= quorum
+
+        if family == "pbft" and all(len(receivers(leader)) < quorum for leader in leaders):
+            return  # a new batch must reach a quorum from the primary itself
+        if family not in _ALL_TO_ALL and not self._has_hub:
+            # The routes of another protocol are unknown, so allow any, for two rounds of votes.
+            if not all(any(hears_quorum(node, set(alive), cut) for node in alive) for cut in votes):
+                return
+            votes = [unbridged(self.cut, alive)] * 2
+        for leader in leaders:
+            holders = receivers(leader)
+            if self._has_hub:
+                if all(hears_quorum(leader, holders, cut) for cut in votes or [self.dead]):
+                    yield holders
+                continue
+            # Validators pass on a proposal that a peer lacks. In PBFT they do so only if it is part
+            # of a NEW-VIEW, for which its leader needs the messages of a quorum.
+            if family != "pbft":
+                holders = reached_from(leader, proposals, alive)
+            elif hears_quorum(leader, set(alive), self.dead):
+                holders = reached_from(leader, self.dead, alive)
+            voting = holders
+            for step, cut in enumerate(votes):
+                # PBFT's proposal is also its primary's first vote, so all holders have that.
+                given = {(leader, node) for node in holders if family == "pbft" and not step}
+                missing = cut - given
+                voting = {node for node in holders if hears_quorum(node, voting, missing)}
+            if voting:
+                yield holders
+
+    # Who is absent
+
+    @lazy
+    def sides(self) -> tuple[tuple[NodeId, ...], ...]:
+        """The groups of running members that working links or gossip join, largest first."""
+        return groups(self.alive, self.dead, self.alive)
+
+    @lazy
+    def absent(self) -> dict[NodeId, Inability]:
+        """The members that can't vote, whether their own state or their links are the reason."""
+        return {**self.out, **self.unlinked}
+
+    @lazy
+    def unlinked(self) -> dict[NodeId, Inability]:
+        """The running members that cut links keep from voting."""
+        if self.voters:
+            return {node: Inability.CUT_OFF for node in self.alive if node not in self.voters}
+        return self.poorly_linked
+
+    @lazy
+    def poorly_linked(self) -> dict[NodeId, Inability]:
+        """The running members whose links are to blame if no quorum is well linked. The largest
+        side counts as the network, and the others as cut off from it."""
+        alive, quorum = self.alive, self.committee.quorum
+        if self._well_linked or not (self.cut and alive):
+            return {}
+        tied = [side for side in self.sides if len(side) == len(self.sides[0])]
+        # Among sides of equal size, prefer one that the cut itself doesn't isolate.
+        isolated = outside(self.committee.ids, self.cut)
+        largest, *rivals = [side for side in tied if not isolated.issuperset(side)] or tied
+        apart = Inability.SPLIT if rivals else Inability.CUT_OFF
+        reasons = {node: apart for node in alive if node not in largest}
+        if len(largest) >= quorum:
+            linked = self._linked_within(largest)
+            if self._has_hub or len(linked) >= quorum:  # no member is to blame, so list all
+                linked = []
+            reasons |= {node: Inability.FEW_LINKS for node in largest if node not in linked}
+        return reasons
 
 
 def can_decide(committee: Committee, running: Container[NodeId]) -> bool:
-    """Whether the ``running`` nodes include a quorum and a leader, whatever their links do."""
-    has_leader = any(leader in running for leader in committee.leaders)
-    return has_leader and votes(committee.ids, running) >= committee.quorum
-
-
-def taking_part(
-    alive: Iterable[NodeId],
-    cut: Collection[Link],
-    quorum: int,
-    fault_model: Tolerance = "byzantine",
-    *,
-    gossip: bool = False,
-) -> list[NodeId]:
-    """The running validators that can exchange votes with a quorum despite the ``cut`` links. For
-    crash-tolerant protocols, two-way links between a possible leader and a quorum suffice."""
-    left = running = list(alive)
-    if gossip:
-        cut = unbridged(frozenset(cut), running)
-    if cut and fault_model == "crash":
-        peers = ([b for b in left if (a, b) not in cut and (b, a) not in cut] for a in left)
-        linked = {node for group in peers if len(group) >= quorum for node in group}
-        return [node for node in left if node in linked]
-    # Removing a poorly linked validator may leave others with too few links, so repeat.
-    while cut:
-        kept = _linked_to_quorum(left, cut, quorum)
-        if len(kept) == len(left):
-            break
-        left = kept
-    return left if len(left) >= quorum else _deciding_validators(running, cut, quorum)
-
-
-def _deciding_validators(alive: list[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
-    """Return the validators that can vote for a block that gets decided, by playing through PBFT's
-    three phases for each leader. This can succeed although no quorum is fully linked, because only
-    one validator has to collect the commits."""
-    if len(alive) < quorum:
-        return []
-    hears = {to: {sender for sender in alive if (sender, to) not in cut} for to in alive}
-    voting: set[NodeId] = set()
-    for leader in alive:
-        preparing = {node for node in alive if leader in hears[node]}
-        committing = {node for node in preparing if len(hears[node] & preparing) >= quorum}
-        if any(len(hears[node] & committing) >= quorum for node in alive):
-            voting |= preparing
-    return [node for node in alive if node in voting]
-
-
-def disconnected(
-    members: Iterable[NodeId],
-    alive: Sequence[NodeId],
-    cut: Collection[Link],
-    quorum: int,
-    fault_model: Tolerance,
-    *,
-    gossip: bool,
-) -> dict[NodeId, Inability]:
-    """Return why each running validator is kept from voting by the ``cut`` links. If no quorum is
-    left, the largest connected group counts as the network, and the others as cut off from it."""
-    if not (cut and alive):
-        return {}
-    if working := taking_part(alive, cut, quorum, fault_model, gossip=gossip):
-        return {node: Inability.CUT_OFF for node in alive if node not in working}
-    sides = connected_groups(alive, cut, gossip=gossip)
-    tied = [side for side in sides if len(side) == len(sides[0])]
-    # Among groups of equal size, prefer one that the cut itself doesn't isolate from the majority.
-    isolated = outside(members, cut)
-    largest, *rivals = [side for side in tied if not isolated.issuperset(side)] or tied
-    apart = Inability.SPLIT if rivals else Inability.CUT_OFF
-    reasons = {node: apart for node in alive if node not in largest}
-    if len(largest) >= quorum:
-        linked = _linked_to_quorum(largest, cut, quorum)
-        if fault_model == "crash" or len(linked) >= quorum:  # no member is to blame, so list all
-            linked = []
-        reasons |= {node: Inability.FEW_LINKS for node in largest if node not in linked}
-    return reasons
-
-
-def _linked_to_quorum(group: Sequence[NodeId], cut: Collection[Link], quorum: int) -> list[NodeId]:
-    """The members of ``group`` that have working links to and from a quorum in it."""
-    return [
-        node
-        for node in group
-        if sum((other, node) not in cut for other in group) >= quorum
-        and sum((node, other) not in cut for other in group) >= quorum
-    ]
-
-
-def connected_groups(
-    alive: Sequence[NodeId], cut: Collection[Link], *, gossip: bool
-) -> tuple[tuple[NodeId, ...], ...]:
-    """The groups of running validators that working links or gossip join, largest first."""
-    return groups(alive, unbridged(frozenset(cut), alive) if gossip else cut, alive)
-
-
-def groups(
-    alive: Iterable[NodeId], cut: Collection[Link], voters: Container[NodeId]
-) -> tuple[tuple[NodeId, ...], ...]:
-    """Splits the live nodes into groups joined by working links, those with most voters first."""
-    left = dict.fromkeys(alive)
-    order = {id_: index for index, id_ in enumerate(left)}
-    components: list[tuple[NodeId, ...]] = []
-    while left:
-        group = [next(iter(left))]
-        del left[group[0]]
-        for node in group:  # grows during the iteration
-            for other in [o for o in left if (node, o) not in cut and (o, node) not in cut]:
-                del left[other]
-                group.append(other)
-        components.append(tuple(sorted(group, key=order.__getitem__)))
-    return tuple(sorted(components, key=lambda group: votes(group, voters), reverse=True))
-
-
-def votes(group: Iterable[NodeId], voters: Container[NodeId]) -> int:
-    """Counts the nodes in ``group`` that may vote in consensus."""
-    return sum(id_ in voters for id_ in group)
-
-
-def unbridged(cut: frozenset[Link], relays: Collection[NodeId]) -> frozenset[Link]:
-    """Return the cut (sender, receiver) links that gossip among ``relays`` can't bypass."""
-    bridged: set[Link] = set()
-    for source in {sender for sender, _ in cut if sender in relays}:
-        reached, left = [source], set(relays) - {source}
-        for node in reached:
-            neighbours = {to for to in left if (node, to) not in cut}
-            left -= neighbours
-            reached.extend(neighbours)
-        bridged.update((source, to) for to in reached)
-    return cut - bridged
-
-
-def outside(nodes: Iterable[NodeId], cut: Iterable[Link]) -> set[NodeId]:
-    """Return the nodes that a cut separates from the majority. The majority is taken to be the
-    nodes that lose the fewest peers; a node is outside if all of these have lost it."""
-    lost = {node: set[NodeId]() for node in nodes}
-    for sender, receiver in cut:
-        if sender in lost and receiver in lost:
-            lost[sender].add(receiver)
-            lost[receiver].add(sender)
-    fewest = min(map(len, lost.values()))
-    return set.intersection(*(peers for peers in lost.values() if len(peers) == fewest))
+    """Whether the ``running`` nodes could decide a block if all their links worked."""
+    return Reach(committee).without(node for node in committee.ids if node not in running).possible

@@ -1,14 +1,12 @@
 """Follows the trace to tell which validators can vote now, and why the others can't.
 
-``Voting.follow`` takes each record of the trace. The dashboard and the run's results both rely on
-it, so that they agree. The checks judge liveness by rules of their own.
+``Voting.follow`` takes each record of the trace. It keeps the inputs of ``Reach``, the model of who
+can decide, up to date for the dashboard, the run's results, the standby sites and the test kit.
 
 A *member* is a validator in the current validator set, and an *epoch* is a period with one such
 set. A member is ``out`` if its own state keeps it from voting, and ``working`` if it can exchange
 votes with a quorum. A *diverged* validator has a wrong ledger state because of a fault. *Dead*
-links carry nothing, and *flapping* links alternate between up and down. With *gossip*, validators
-relay each other's messages, so that only the dead links that no relay can bypass (``unbridged``)
-matter.
+links carry nothing, and *flapping* links alternate between up and down.
 """
 
 from __future__ import annotations
@@ -17,9 +15,12 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.trace.epochs import Epochs
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import Link, disconnected, outside, unbridged, voters
+from chainsim.trace.link_graph import outside
+from chainsim.trace.quorums import Pattern, Reach
 from chainsim.trace.records import (
     Disqualified,
     Executed,
@@ -51,18 +52,17 @@ class Voting:
         honest: Collection[NodeId],
         fault: Callable[[int], Fault],
         *,
-        gossip: bool,
+        pattern: Pattern,
         rounds: bool,
         writes_votes: bool,
         leader_of: Callable[[Committee, View], NodeId],
     ) -> None:
-        """``fault`` looks up a fault by its index. ``gossip`` says that validators relay messages,
-        ``rounds`` that views restart at each height, and ``writes_votes`` that a vote needs a
-        write to the disk. ``leader_of`` gives the leader of a view."""
+        """``fault`` looks up a fault by its index. ``rounds`` says that views restart at each
+        height, and ``writes_votes`` that a vote needs a write to the disk. ``leader_of`` gives the
+        leader of a view."""
         self.committee = committee
         """The validators that decide the next block."""
         self.honest: Final = honest
-        self.gossip: Final = gossip
         self.elects: Final = committee.fault_model == "crash"
         """Whether leaders are elected, as in Raft, instead of following from the view's number."""
         self._fault: Final = fault
@@ -104,8 +104,8 @@ class Voting:
         """The latest record of the links that faults have cut or impaired."""
         self.out: Mapping[NodeId, Inability] = dict.fromkeys(committee.ids, Inability.DOWN)
         """The members that couldn't vote even if all links worked."""
-        self.relays: Collection[NodeId] = ()
-        """The members that relay gossip, diverged ones included; empty if none has diverged."""
+        self.reach = Reach(committee, pattern, self.out)
+        """Who can decide while all flapping links are up."""
         self.working: frozenset[NodeId] = frozenset()
         """The members that can vote while all flapping links are up. It is empty if they are no
         quorum, or if none of the validators that may lead can do so."""
@@ -170,29 +170,18 @@ class Voting:
 
     def excluded(self) -> dict[NodeId, Inability]:
         """All members that can't vote, whether their own state or their links are the reason."""
-        members = self.committee.ids
-        alive = [node for node in members if node not in self.out]
-        rule = self.committee.quorum, self.committee.fault_model
-        dead = unbridged(self.links.dead(), self.relays)
-        excluded = {**self.out, **disconnected(members, alive, dead, *rule, gossip=self.gossip)}
-        if self._flapping_matters():
-            flapping = (fault.links for fault in self.links.flapping)
-            at_worst = unbridged(self.links.dead().union(*flapping), self.relays)
-            for node in disconnected(members, alive, at_worst, *rule, gossip=self.gossip):
+        excluded = dict(self.reach.absent)
+        if self.links.flapping and self.working:
+            at_worst = self.reach.cut.union(*(fault.links for fault in self.links.flapping))
+            for node in replace(self.reach, cut=at_worst).unlinked:
                 excluded.setdefault(node, Inability.FLAPPING)
         return excluded
 
-    def lost_links(self, at_us: int) -> frozenset[Link]:
-        """The links that are down at ``at_us``, and that gossip can't bypass."""
-        dead = self.links.dead_at(at_us) if self._flapping_matters() else self.links.dead()
-        return unbridged(dead, self.relays)
-
-    def _flapping_matters(self) -> bool:
-        """Whether flapping links may be to blame: there are some, and with them up, a quorum."""
-        if not self.links.flapping:
-            return False
-        dead = unbridged(self.links.dead(), self.relays)
-        return bool(voters(self.committee, self.out, dead, gossip=self.gossip))
+    def reach_at(self, at_us: int) -> Reach:
+        """Who can decide at ``at_us``. Flapping links count only if a quorum works otherwise."""
+        if self.links.flapping and self.working:
+            return replace(self.reach, cut=self.links.dead_at(at_us))
+        return self.reach
 
     def faults_of(self, node: NodeId) -> list[Fault]:
         return [self._fault(index) for index, nodes in self.hit.items() if node in nodes]
@@ -247,6 +236,8 @@ class Voting:
                 before, self.links = self.links, record
                 if (before.dead(), before.flapping) != (record.dead(), record.flapping):
                     self._members_changed()
+                elif before.dropped != record.dropped:
+                    self.reach = replace(self.reach, dropped=record.dropped)
             case FaultChanged():
                 for node in set(record.nodes).difference(self.honest):  # perhaps Byzantine just now
                     self._changing.discard(node)
@@ -381,7 +372,7 @@ class Voting:
         return True
 
     def _members_changed(self) -> None:
-        """Recompute ``out``, ``relays`` and ``working``."""
+        """Recompute ``out``, ``reach`` and ``working``."""
         committee, cut = self.committee, self.links.dead()
         out = {}
         for node in committee.ids:
@@ -390,17 +381,12 @@ class Voting:
                 # A wrong state is the reason only if the others can hear the validator.
                 is_unheard = why is self._diverged.get(node) and node in outside(committee.ids, cut)
                 out[node] = Inability.CUT_OFF if is_unheard else why
+        reach = Reach(committee, self.reach.pattern, out, cut, self.links.dropped)
         signed_for = self._signed_for()
-        if signed_for and not voters(committee, out, cut, gossip=self.gossip):
+        if signed_for and not reach.working:
             # A stopped member is shown as a voter only if its key completes the quorum.
             unsigned = {node: why for node, why in out.items() if node not in signed_for}
-            if voters(committee, unsigned, cut, gossip=self.gossip):
-                out = unsigned
-        self.out = out
-        diverged = [node for node, why in out.items() if why is self._diverged.get(node)]
-        self.relays = ()
-        if self.gossip and diverged:
-            self.relays = [node for node in committee.ids if node in diverged or node not in out]
-        cut = unbridged(cut, self.relays)
-        self.working = frozenset(voters(committee, out, cut, gossip=self.gossip))
+            if (completed := replace(reach, out=unsigned)).working:
+                reach = completed
+        self.reach, self.out, self.working = reach, reach.out, frozenset(reach.working)
         self.revision += 1

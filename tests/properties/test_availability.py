@@ -7,7 +7,9 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from chainsim.trace.availability import Availability
+from chainsim.trace.quorums import Pattern
 from chainsim.trace.records import Executed, FaultChanged, Hindered, NodeChanged, Reached
+from consensus.declaring.lookup import declaration_of
 from consensus.types import Committee, Member
 from nodes.chain_spec import Clients
 from scenarios.faults.byzantine import ByzantineFault
@@ -49,13 +51,13 @@ class Model:
         self.tolerance, self.gossip, self.rounds = PROTOCOLS[protocol]
         self.cut = set([it for it in trace if isinstance(it, Hindered)][-1].cut)
         self.alive = [it for it in committee.ids if self._runs(it) and not self._is_mute(it)]
-        self.arrives = self._arrivals()
+        self.arrives = self._arrivals(self.gossip)
         sizes = range(committee.quorum, len(self.alive) + 1)
         groups = (group for size in sizes for group in combinations(self.alive, size))
         self.working = {node for group in groups if self._decides(group) for node in group}
         if not self.working and self.tolerance == "byzantine":
             leaders = list(filter(self._gets_a_block_decided, self.alive))
-            self.working = {to for sender, to in self.arrives if sender in leaders}
+            self.working = {node for leader in leaders for node in self._informed(leader)}
         self.down = {it for it in CLIENTS if not self._runs(it)}
         needed = replies.replies_needed(committee)
         self.cut_off = {it for it in CLIENTS if self.working and not self._is_served(it, needed)}
@@ -84,9 +86,9 @@ class Model:
                 break
         return False
 
-    def _arrivals(self):
+    def _arrivals(self, relayed):
         links = set(product(self.alive, repeat=2)) - self.cut
-        for relay, a, b in product(self.alive if self.gossip else (), repeat=3):
+        for relay, a, b in product(self.alive if relayed else (), repeat=3):
             if (a, relay) in links and (relay, b) in links:
                 links.add((a, b))
         return links
@@ -98,15 +100,24 @@ class Model:
         hearers = (sum((one, other) in self.arrives for other in group) for one in group)
         return min(*heard, *hearers) >= self.committee.quorum
 
+    def _informed(self, leader):
+        can_change_view = sum(to == leader for _, to in self.arrives) >= self.committee.quorum
+        arrives = self._arrivals(relayed=self.rounds or can_change_view)
+        return [to for sender, to in arrives if sender == leader]
+
     def _gets_a_block_decided(self, leader):
-        informed = [node for node in self.alive if (leader, node) in self.arrives]
+        informed, quorum = self._informed(leader), self.committee.quorum
+        audiences = [sum((one, to) in self.arrives for to in self.alive) for one in self.alive]
+        if not self.rounds and max(audiences) < quorum:
+            return False  # PBFT relays only batches that were prepared before
 
-        def hears_quorum(node, senders):
-            quorums = combinations(senders, self.committee.quorum)
-            return any(self.arrives.issuperset(product(quorum, [node])) for quorum in quorums)
+        def hears_quorum(node, senders, arrives):
+            quorums = combinations(senders, quorum)
+            return any(arrives.issuperset(product(group, [node])) for group in quorums)
 
-        prepared = [node for node in informed if hears_quorum(node, informed)]
-        return any(hears_quorum(node, prepared) for node in self.alive)
+        prepares = self.arrives.union(() if self.rounds else product([leader], informed))
+        prepared = [node for node in informed if hears_quorum(node, informed, prepares)]
+        return any(hears_quorum(node, prepared, self.arrives) for node in informed)
 
     def _is_served(self, client, needed):
         can_ask = any((client, it) not in self.cut for it in self.working)
@@ -151,8 +162,9 @@ def test_availability_agrees_with_the_brute_force_model_after_each_record(case, 
     tolerance, gossip, rounds = PROTOCOLS[protocol]
     committee = Committee(0, (Member(it, b"") for it in names(count)), tolerance)
     clients = Clients(replies=replies)
+    pattern = Pattern(protocol, declaration_of(protocol).needed, gossip)
     availability = Availability(
-        committee, committee.ids, CLIENTS, clients, lambda _: SILENT, gossip=gossip, rounds=rounds
+        committee, committee.ids, CLIENTS, clients, lambda _: SILENT, pattern=pattern, rounds=rounds
     )
     trace = [cutting(()), *(NodeChanged(0, it, "up") for it in (*committee.ids, *CLIENTS))]
     for record in trace:

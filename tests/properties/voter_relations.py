@@ -116,7 +116,7 @@ def contradictions(text: str, folder: Path, seen: Counter[str]) -> Iterator[str]
     seen.update({each.why.value for each in voters.exclusions})
     seen.update(
         changed_sets=len(voters.sets) - 1,
-        gossip=int(app.run.voting.gossip),
+        gossip=int(app.run.voting.reach.pattern.gossip),
         alone=len(voters.alone),
     )
     edges_us = {end_us, *(each.from_us for each in voters.sets)}

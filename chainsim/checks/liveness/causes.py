@@ -31,8 +31,10 @@ FAULTS_QUOTED: Final = 3
 QUOTE_LENGTH: Final = 160
 """Maximum number of characters with which a sentence quotes a fault."""
 ABSENCES: Final = {
-    "down": "not running",
-    "cut-off": "cut off",
+    Inability.DOWN: "not running",
+    Inability.CUT_OFF: Inability.CUT_OFF.words,
+    Inability.SPLIT: Inability.CUT_OFF.words,
+    Inability.FEW_LINKS: Inability.FEW_LINKS.words,
     Inability.MUTED: Inability.MUTED.words,
     Inability.DISPUTING: Inability.DISPUTING.words,
     "wrong-clock": "too far off the right time",
@@ -190,15 +192,11 @@ class Causes:
 
     def _absent_validators(self) -> dict[NodeId, str]:
         """Map each validator that can't help a quorum to its key in ``ABSENCES``."""
-        connectivity, group = self._connectivity, self._connectivity.main_group()
-        absent = {}
-        for node in connectivity.committee.ids:
-            if node not in connectivity.running:
-                absent[node] = "down"
-            elif node in connectivity.diverged:
-                absent[node] = connectivity.diverged[node]
-            elif node not in group:
-                absent[node] = "cut-off"
+        reach = self._connectivity.reach
+        absent: dict[NodeId, str] = {}
+        for node in reach.committee.ids:
+            if reach.absent.get(node) in ABSENCES:  # a silent validator is called Byzantine
+                absent[node] = reach.absent[node]
             elif node not in self._context.honest:
                 absent[node] = "wrong-clock" if node in self._cluster.wrong_clocks else "byzantine"
         return absent
@@ -207,18 +205,21 @@ class Causes:
         """The cause of a wait if more than f validators, or all possible leaders, censor a
         request."""
         censors = self._cluster.censors_of(wait.node, wait.number)
-        if not (censors and self._connectivity.may_decide()):
+        if not (censors and self._connectivity.reach.possible):
             return None
         committee, faults = self._connectivity.committee, tuple(dict.fromkeys(censors.values()))
         clause = f"{names(censors)} kept the request out"
         if len(censors) > committee.f:
             return Cause("byzantine", clause, "", faults)
-        leaders = self._connectivity.main_group().intersection(committee.leaders)
+        leaders = set(self._connectivity.reach.voters).intersection(committee.leaders)
         if committee.listed_leaders and leaders and leaders.issubset(censors):
             return Cause("byzantine", f"{clause}, and {NO_OTHER_LEADER}", LEADERS, faults)
         return None
 
     def _no_quorum(self, wait: Wait) -> Cause | None:
+        if lost := self._connectivity.reach.lost_type:
+            clause = f"no {lost} message could reach a quorum"
+            return Cause("fault", clause, "", self._impairment_indexes())
         committee, absent = self._connectivity.committee, self._absent_validators()
         # A Byzantine validator may still vote, so blame it only if the other absences don't
         # suffice.
@@ -233,7 +234,7 @@ class Causes:
             f"{who}, which left {left} of the {committee.quorum} validators that a quorum needs"
         )
         faults = self._faults(absent, wait.now_us) or self._faults(absent, 0)
-        name = "partition" if "cut-off" in reasons else "validators-down"
+        name = "partition" if self._connectivity.reach.unlinked else "validators-down"
         name = "diverged" if reasons & {Inability.MUTED, Inability.DISPUTING} else name
         name = "byzantine" if "byzantine" in reasons else name
         if committee.fault_bound.quorum and left >= committee.safe_quorum:
@@ -385,7 +386,11 @@ class Causes:
         faults = self._impairment_indexes()
         if not faults or self._connectivity.quorums():
             return None
-        committee, unimpaired = self._connectivity.committee, self._connectivity.clear_group()
+        if weak := self._connectivity.reach.poorly_linked:
+            absent = {**self._absent_validators(), **weak}
+            clause = f"{_absences_clause(absent)}, so that blocks could be decided only by chance"
+            return Cause("fault", clause, "", self._faults(absent, wait.now_us))
+        committee, unimpaired = self._connectivity.committee, self._connectivity.reach.clear_group
         if len(unimpaired) >= committee.quorum and unimpaired.isdisjoint(committee.leaders):
             return Cause("fault", "faults impaired every validator that may lead", LEADERS, faults)
         return Cause("fault", "faults impaired every quorum", "", faults)

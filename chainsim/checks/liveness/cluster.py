@@ -24,6 +24,7 @@ from chainsim.checks.liveness.requests import OpenRequests
 from chainsim.checks.liveness.timeouts import BlockTime, RoundTimeoutRange, TimeoutRange
 from chainsim.trace import records
 from chainsim.trace.epochs import Epochs
+from chainsim.trace.inability import Inability
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, Reached, Refused
 from consensus.declaring.lookup import has_own_leader_rule
@@ -77,7 +78,7 @@ class ClusterState:
             context.honest,
             context.clients,
             context.client_settings,
-            gossip=context.conduct.relays,
+            pattern=context.pattern,
             own_order=context.protocol.leader_of if has_own_leader_rule(context.protocol) else None,
             entry_nodes=self.requests.entry_nodes,
         )
@@ -102,6 +103,8 @@ class ClusterState:
         self.faults: Final[dict[int, records.FaultChanged]] = {}
         """The last change of each fault that has begun, in order of time."""
         self.flapping: tuple[records.FlappingLinks, ...] = ()
+        self._silent: Final[dict[int, tuple[NodeId, ...]]] = {}
+        """Fault index -> the validators that it keeps from sending any message."""
         self._started_us: dict[NodeId, int] = {}
         self._fault_changes: dict[tuple[int, int], int] = {}
         """(fault's index, start of an activation) -> when that activation last began or ended."""
@@ -468,6 +471,10 @@ class ClusterState:
         else:
             began_us = self.active_faults.pop(record.index, began_us)
         self._fault_changes[record.index, began_us] = record.at_us
+        faults = self.context.faults
+        if record.index < len(faults) and faults[record.index].inability() == Inability.SILENT:
+            self._silent[record.index] = record.nodes if record.active else ()
+            self.connectivity.silenced(record.at_us, set().union(*self._silent.values()))
 
     def _on_fault_effects(self, record: records.FaultTouched) -> None:
         """Ignore a fault that had no effect, so that it can't excuse a stall."""

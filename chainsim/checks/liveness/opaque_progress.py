@@ -165,7 +165,7 @@ class OpaqueLiveness(Liveness):
         waits = (since_us for _, _, since_us in cluster.requests.oldest())
         quiet_us = max(quorum.since_us, cluster.requests.changed_us, cluster.executed_us)
         running = cluster.connectivity.running
-        if not cluster.connectivity.may_decide() or self._is_waiting_in_vain():
+        if not cluster.connectivity.reach.possible or self._is_waiting_in_vain():
             # Only messages that are under way still matter.
             step_us = cluster.bounds.conditions(running, quiet_us, quiet_us).step_us
             return now_us - quiet_us > cluster.bounds.repair_us + STEPS * step_us

@@ -221,7 +221,7 @@ class Liveness(ClusterCheck):
         # A client that is down waits for nothing. Its deadlines begin when it starts again.
         for client in sorted(cluster.requests.waiting_clients() & end.clients.keys()):
             yield Pending(Awaited.RESULT, client)
-        if not cluster.connectivity.may_decide():
+        if not cluster.connectivity.reach.possible:
             yield Pending(Awaited.QUORUM)
         # An impaired link may excuse a validator from its deadline, but its work is still undone.
         for node, height in cluster.behind(end):
@@ -284,7 +284,7 @@ class Liveness(ClusterCheck):
             since_us = max((since_us, *starts_us))
         waiting = [*cluster.requests.waiting_clients(), *laggards]
         quorum = cluster.connectivity.best_effort()
-        if cluster.connectivity.may_decide() and not self._is_waiting_in_vain():
+        if cluster.connectivity.reach.possible and not self._is_waiting_in_vain():
             bound_us = self._bound.progress_us(quorum, since_us, *waiting)
         else:  # only messages that are under way can still change anything
             conditions = bounds.conditions(quorum.members.union(waiting), since_us, since_us)
@@ -321,7 +321,7 @@ class Liveness(ClusterCheck):
     def _check_final_state(self, end: RunEnd) -> None:
         """Report a missing quorum or leader, and the validators and requests that wait for good."""
         is_stuck = self._is_stuck(end.at_us)
-        is_dead = end.concluded and not self.cluster.connectivity.may_decide()
+        is_dead = end.concluded and not self.cluster.connectivity.reach.possible
         if is_dead:
             self._report_halt(end)
         elif is_stuck:
@@ -332,7 +332,7 @@ class Liveness(ClusterCheck):
     def _leader_change_us(self, end: RunEnd) -> int:
         """The longest time-out that must expire before enough validators ask for a new leader."""
         committee = self.cluster.connectivity.committee
-        group = self.cluster.connectivity.largest_group() & self.context.honest
+        group = self.cluster.connectivity.reach.largest_group & self.context.honest
         timeouts = sorted(
             status.request_timeout_us for node, status in end.nodes.items() if node in group
         )
@@ -369,9 +369,7 @@ class Liveness(ClusterCheck):
         cluster = self.cluster
         since_us = max(cluster.connectivity.halted_us or 0, cluster.block_us[cluster.top])
         since = self.context.clock.at(since_us)
-        if cluster.outage_since_us(end.at_us) < since_us:  # a silent validator counts as running
-            since += " or earlier"
-        if cluster.connectivity.may_have_quorum():
+        if cluster.connectivity.reach.lacks_leader:
             category = Failure.NO_LEADER
             stuck = f"The run ends without a leader, and no block was possible since {since}"
         else:
@@ -384,14 +382,14 @@ class Liveness(ClusterCheck):
     def _can_catch_up(self, node: NodeId, height: Sequence) -> bool:
         """Whether a laggard at ``height`` can reach validators that have its next block."""
         connectivity = self.cluster.connectivity
-        available_us = self.cluster.available_us(height + 1, connectivity.largest_group())
+        available_us = self.cluster.available_us(height + 1, connectivity.reach.largest_group)
         return available_us is not None and connectivity.is_reachable(node)
 
     def _is_denied_blocks(self, node: NodeId, height: Sequence) -> bool:
         """Whether rules for messages keep a laggard at ``height`` from fetching its next block from
         any validator. Like one whose links are cut, it is then not to blame."""
         cluster, sources = self.cluster, []
-        for peer in cluster.connectivity.largest_group():
+        for peer in cluster.connectivity.reach.largest_group:
             needs_state = cluster.validators[peer].stable - height > self.context.parameters.window
             types = BY_STATE if needs_state else BY_BLOCKS
             if not cluster.connectivity.withholds(node, peer, types):

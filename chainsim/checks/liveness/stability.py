@@ -53,20 +53,21 @@ class Stability:
 
     def quorum(self) -> Quorum:
         """A group of validators with unimpaired links between any two; it may be too small."""
-        members = self._connectivity.clear_group()
+        members = self._connectivity.reach.clear_group
         return Quorum(self.since_us, members, self._connectivity.committee.n - len(members))
 
     def obstacle(self, quorum: Quorum, node: NodeId) -> str:
         """Describe the fault because of which ``quorum`` need not serve ``node``. Return "" if the
         cluster is stable, so that it must."""
         connectivity, members = self._connectivity, quorum.members
-        if len(members) < connectivity.committee.quorum:
+        reach = connectivity.reach
+        if len(members) < reach.committee.quorum:
             return "faults impair machines or links of every quorum"
-        if members.isdisjoint(connectivity.committee.leaders):
+        if not reach.live_quorum:
             return "faults impair every validator that may lead"
-        others = connectivity.interfering(members)
-        if len(others) > connectivity.committee.max_byzantine:
-            return f"{names(others)} may disrupt elections, being slow, faulty or half connected"
+        if not reach.certain:
+            others = names(reach.interfering(members))
+            return f"{others} may disrupt elections, being slow, faulty or half connected"
         drifting = {id_ for nodes in self._drifting.values() for id_ in nodes} & {node, *members}
         if drifting:
             return f"the clock of {names(sorted(drifting))} drifts"

@@ -42,7 +42,7 @@ from chainsim.dashboard.playback.player import Player
 from chainsim.results.values.spans import NEVER_US
 from chainsim.support import wall_clock
 from chainsim.support.text.names import node_display_name
-from chainsim.trace.quorums import groups
+from chainsim.trace.link_graph import groups
 from consensus.types import Sequence, View
 
 MESSAGE_NS: Final = 8_000_000_000

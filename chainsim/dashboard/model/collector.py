@@ -7,8 +7,6 @@ and the run is executed again from its start.
 
 from __future__ import annotations
 
-from functools import partial
-
 import msgspec
 
 from chainsim.dashboard.model.live_run import LiveRun
@@ -43,20 +41,14 @@ class Collector:
 
     def margin(self, run: LiveRun, probe: Probe) -> Margin:
         """The number of further failures of honest validators that the quorum can survive."""
-        voting = run.voting
-        committee, cut = voting.committee, voting.lost_links(run.now_us)
-        unreliable_ids = {node.id for node in probe.nodes if node.byzantine or node.diverged}
-        with_byzantine = [id_ for id_ in committee.ids if id_ not in voting.out]
-        running = [id_ for id_ in with_byzantine if id_ not in unreliable_ids]
-        key = (running, with_byzantine, cut, committee)
+        reach = run.voting.reach_at(run.now_us)
+        unreliable_ids = [node.id for node in probe.nodes if node.byzantine or node.diverged]
+        key = (reach, unreliable_ids)
         if self._margin is None or key != self._margin_key:
-            measure = partial(
-                quorum_margin, committee.ids, gossip=voting.gossip, leaders=committee.leaders
-            )
-            result = measure(running, cut, committee.fault_bound)
+            result = quorum_margin(reach.without(unreliable_ids))
             # The honest validators alone have no quorum. See whether the others complete one.
             if result.halted:
-                best = measure(with_byzantine, cut, committee.fault_bound)
+                best = quorum_margin(reach)
                 result = (
                     best if best.halted else msgspec.structs.replace(result, needs_byzantine=True)
                 )

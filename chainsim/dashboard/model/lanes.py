@@ -27,7 +27,7 @@ from chainsim.runs.build import Simulation
 from chainsim.trace import records
 from chainsim.trace.entry_access import Obstacle
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import groups
+from chainsim.trace.link_graph import groups
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId
 from scenarios.values.units import HOUR_US

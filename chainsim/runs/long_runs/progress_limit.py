@@ -38,7 +38,7 @@ def with_progress_limit(
     def check(so_far: Progress) -> None:
         nonlocal finals, since
         progress(so_far)
-        can_decide = cluster.connectivity.may_decide()
+        can_decide = cluster.connectivity.reach.possible
         # Start counting again after each final request, and while faults leave no quorum.
         if since is None or finals != cluster.requests.finals or not can_decide:
             finals = cluster.requests.finals

@@ -27,7 +27,6 @@ from chainsim.simulation.host import SimHost
 from chainsim.simulation.scheduler import FAULT
 from chainsim.trace.availability import Availability
 from chainsim.trace.records import Moved
-from consensus.types import quorum_size
 from scenarios.faults.primitives import Down, Freeze, Partition
 
 
@@ -133,7 +132,7 @@ class Standbys:
                 return True
             if self.availability.voting.working:
                 return False
-        return is_hit and not self._reaches_quorum(host)
+        return is_hit and not self.availability.voting.reach.is_linked_to_quorum(host.id)
 
     def _outages_of_spare(self, host: SimHost) -> Iterator[Window]:
         """Yield the active faults that keep the host's other site from taking over."""
@@ -154,18 +153,3 @@ class Standbys:
             elif blocks_all_messages(rule) and not rule.gate and window.hits_site(host, city):
                 return True
         return False
-
-    def _reaches_quorum(self, host: SimHost) -> bool:
-        """Whether a host has working links to a quorum of validators, be they up or down."""
-        world = self._world
-        committee = world.committee()
-        members = world.validators[: world.seats]
-        if committee is not None:
-            members = [validator for validator in world.validators if validator.id in committee]
-        linked = sum(_are_linked(host, member) for member in members)
-        return linked >= quorum_size(len(members), world.fault_bound)
-
-
-def _are_linked(one: SimHost, other: SimHost) -> bool:
-    rules = (*one.rules.get(other.instance, ()), *other.rules.get(one.instance, ()))
-    return not any(map(blocks_all_messages, rules))

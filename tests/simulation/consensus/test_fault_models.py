@@ -15,7 +15,6 @@ from chainsim.explore.sweep.strategies import drawn
 from chainsim.results.figures.validators.coalitions import to_halt
 from chainsim.runs.build import build
 from chainsim.runs.failover import yearly_downtime
-from chainsim.trace.quorums import taking_part
 from consensus.types import max_faulty, quorum_size, weak_quorum_size
 from scenarios.derived_facts import seats
 from scenarios.loader import ScenarioErrors, load, load_text
@@ -65,12 +64,6 @@ def test_crash_quorum_is_the_smallest_size_at_which_any_two_sets_overlap(n: int)
     assert quorum_size(n, "crash") == quorum
     assert (max_faulty(n, "crash"), to_halt(n, "crash")) == (n - quorum, n - quorum + 1)
     assert weak_quorum_size(n, "crash") == 1  # the replies that a client waits for
-
-
-def test_validators_connected_only_to_one_hub_count_as_live_only_under_the_crash_model() -> None:
-    cut = [(a, b) for a in "bcde" for b in "bcde" if a != b]
-    assert taking_part("abcde", cut, 3, "crash") == list("abcde")
-    assert taking_part("abcde", cut, 3) == []
 
 
 @pytest.mark.slow

@@ -20,6 +20,7 @@ from tests.simulation.consensus.leader_orders import backwards, two_views_each, 
 from tests.simulation.runs import BASE, Run
 from tests.simulation.studies.screened_day import DAY
 from tests.unit.dashboard.support import cause, live, screen, tile, until
+from tests.unit.trace.reaches import reach_of
 
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
 CRASH = 'kind = "crash"; node = "v1"'
@@ -95,11 +96,11 @@ def test_a_sole_leader_that_censors_one_party_is_blamed_and_serves_the_others(pr
 
 
 def test_the_margin_counts_the_leaders_that_are_left():
-    roles = {f"v{number}": "state" if number < 2 else "bank" for number in range(7)}
-    whole = quorum_margin(roles, roles, (), leaders=("v0", "v1"))
+    reach = reach_of("abcdefg", "pbft", leaders="ab")
+    whole = quorum_margin(reach)
     assert (whole.more, whole.anyone) == (2, False)
-    assert quorum_margin(roles, list(roles)[1:], (), leaders=("v0", "v1")).critical == ("v1",)
-    assert quorum_margin(roles, list(roles)[2:], (), leaders=("v0", "v1")).lacks_leader
+    assert quorum_margin(reach.without("a")).critical == ("b",)
+    assert quorum_margin(reach.without("ab")).lacks_leader
 
 
 def test_the_dashboard_names_the_missing_leader():

@@ -54,7 +54,7 @@ def status(protocol: str, n: int, *faults: str) -> tuple[str, str]:
             "v1 is frozen; v3 is cut off",
         ),
         (
-            [CRASH + '["v3"]', 'kind = "link"; loss = 1.0; from = ["v1"]; to = ["v2"]'],
+            [CRASH + '["v3"]', 'kind = "link"; loss = 1.0; from = ["v1", "v2"]; to = ["v1", "v2"]'],
             "LOST; too few links",
             "v3 is down; v1 and v2 are linked to too few others",
         ),

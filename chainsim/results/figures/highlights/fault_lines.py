@@ -20,6 +20,7 @@ from chainsim.results.figures.highlights.censored import censored_in
 from chainsim.results.history.run_history import History
 from chainsim.results.tables.requests.censorship import Censorship
 from chainsim.results.tables.requests.table import Requests
+from chainsim.results.values.service.periods import Period
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import FaultLine
 from nodes.byzantine.coalition import removed_by
@@ -114,11 +115,11 @@ def revived_crashes(history: History) -> set[int]:
 def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
     """The history's fault periods, with ``nothing`` and ``untested`` brought up to date.
 
-    The history regards a cut link as without effect if no message tried to cross it. That is
-    corrected here if the cut caused an outage, or made a node move to its standby site.
+    The history regards a cut link or a full disk as without effect if no message or write met it.
+    That is corrected here if the fault caused an outage, or made a node move to its standby site.
     """
     lines = requests.history.fault_periods()
-    outages = [period for period in requests.service.periods if period.reason.cut_by]
+    outages = [period for period in requests.service.periods if period.rules_out_service]
     moved_by: list[FaultLine] = []
     for move in requests.history.moves:
         begun = (line for line in lines if move.node in line.nodes and line.from_us < move.at_us)
@@ -126,12 +127,15 @@ def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
         if all(line.nothing for line in active):  # no fault with a known effect explains the move
             moved_by += active
 
+    def is_cause(line: FaultLine, outage: Period) -> bool:
+        if line.kind == "full":  # it keeps a validator from voting even before a write fails
+            return not set(line.nodes).isdisjoint(outage.reason.nodes)
+        return line.index in outage.reason.cut_by
+
     def had_effect(line: FaultLine) -> bool:
         during = (outage for outage in outages if outage.until_us > line.from_us)
-        return line in moved_by or any(
-            line.index in outage.reason.cut_by and outage.from_us < (line.until_us or NEVER_US)
-            for outage in during
-        )
+        during = (outage for outage in during if outage.from_us < (line.until_us or NEVER_US))
+        return line in moved_by or any(is_cause(line, outage) for outage in during)
 
     lines = tuple(
         replace(line, nothing="") if line.nothing and had_effect(line) else line for line in lines

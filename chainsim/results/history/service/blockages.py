@@ -5,24 +5,26 @@ validators and links alone, such as the lack of a quorum, so it is an outage eve
 waits.
 
 A *flapping* link goes down and up periodically. An *untraced* validator is a real node whose trace
-is missing, so that its state is unknown. With *gossip*, validators relay each other's messages
-around cut links. Clients may send through *entry nodes* rather than to all validators.
+is missing, so that its state is unknown. Clients may send through *entry nodes* rather than to all
+validators.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from itertools import chain, pairwise
 from operator import attrgetter
 from typing import Final, NamedTuple
+
+from msgspec.structs import replace
 
 from chainsim.checks.context import CheckContext
 from chainsim.results.values.service.periods import Period, State, append_uncovered
 from chainsim.results.values.service.reasons import Kind, Reason
 from chainsim.trace.entry_access import Loss
 from chainsim.trace.inability import Inability
-from chainsim.trace.quorums import Link, disconnected, taking_part, unbridged, voters
+from chainsim.trace.quorums import Reach
 from chainsim.trace.records import Hindered
 from chainsim.trace.voting import Voting
 from consensus.types import NodeId
@@ -65,13 +67,10 @@ class Blockages:
     message type that every block needs, or no client that could reach the validators."""
 
     def __init__(self, context: CheckContext) -> None:
-        self._gossip: Final = context.conduct.relays
-        self._protocol: Final = context.protocol
-        self._committee = context.committee
-        self.out: Mapping[NodeId, Inability] = dict.fromkeys(self._committee.ids, Inability.DOWN)
+        self.out: Mapping[NodeId, Inability] = dict.fromkeys(context.committee.ids, Inability.DOWN)
         """The members that couldn't vote even if all links worked, each with the reason."""
         self._links = Hindered(0, "", (), (), 0, 0)
-        self._relays: Collection[NodeId] = ()
+        self._reach = Reach(context.committee, context.pattern, self.out)
         self._clients_cut_off = False
         self._entry_states: Mapping[NodeId, str] = {}
         self._since_us = 0
@@ -90,10 +89,9 @@ class Blockages:
         """Record a new state of validators and links. If all clients are cut off, ``obstacles`` has
         the losses to blame, and ``entry`` describes the state of their entry nodes."""
         append_uncovered(self._periods, self._pending(at_us))
-        self._committee, self.out, self.working = now.committee, now.out, now.working
+        self._reach, self.out, self.working = now.reach, now.out, now.working
         self._links, self._clients_cut_off = now.links, bool(obstacles)
         self._entry_states = entry
-        self._relays = now.relays
         running = frozenset(now.committee.ids).difference(now.out)
         self._conditions.append(_Conditions(at_us, now.links, running, obstacles))
         self._since_us, self._blockage_cache = at_us, {}
@@ -118,7 +116,7 @@ class Blockages:
 
     def lack_of_leaders(self) -> Reason:
         """Build the reason "leaders-out", which says why each possible leader can't take part."""
-        leaders = self._committee.leaders
+        leaders = self._reach.committee.leaders
         states = tuple(self.out.get(node, Inability.CUT_OFF).words for node in leaders)
         return Reason("leaders-out", leaders, states=states)
 
@@ -158,48 +156,24 @@ class Blockages:
             flapped = (
                 flap.links for flap, off in zip(self._links.flapping, down, strict=False) if off
             )
-            self._blockage_cache[down] = self._blockage_for_cut(self._links.dead().union(*flapped))
+            reach = replace(self._reach, cut=self._reach.cut.union(*flapped))
+            self._blockage_cache[down] = self._blockage(reach)
         return self._blockage_cache[down]
 
-    def _cut_off_members(self, cut: frozenset[Link]) -> dict[NodeId, Inability]:
-        """The running members that the ``cut`` links separate from the others. Empty if the links
-        don't single out one side as cut off."""
-        committee = self._committee
-        alive = [node for node in committee.ids if node not in self.out]
-        rule = committee.quorum, committee.fault_model
-        apart = disconnected(committee.ids, alive, cut, *rule, gossip=self._gossip)
-        return apart if set(apart.values()) == {Inability.CUT_OFF} else {}
-
-    def _has_quorum(self, cut: frozenset[Link]) -> bool:
-        """Whether a quorum could exchange votes, with or without a validator to lead it."""
-        committee = self._committee
-        alive = [node for node in committee.ids if node not in self.out]
-        rule = committee.quorum, committee.fault_model
-        return bool(taking_part(alive, cut, *rule, gossip=self._gossip))
-
-    def _blockage_for_cut(self, cut: frozenset[Link]) -> tuple[State, Reason] | None:
-        """The service state and its reason while the links ``cut`` are down; None if unblocked."""
-        cut = unbridged(cut, self._relays)
-        if not (members := voters(self._committee, self.out, cut, gossip=self._gossip)):
-            if self._has_quorum(cut):
-                return "no-leader", self.lack_of_leaders()
-            are_enough = self._committee.n - len(self.out) >= self._committee.quorum
+    def _blockage(self, reach: Reach) -> tuple[State, Reason] | None:
+        """The service state and its reason, if ``reach`` or the clients' links rule out service."""
+        if reach.lacks_leader:
+            return "no-leader", self.lack_of_leaders()
+        if not reach.voters:
+            are_enough = len(reach.alive) >= reach.committee.quorum
             kind: Kind = "links-cut" if are_enough else "validators-out"
-            out = {**self.out, **self._cut_off_members(cut)}
+            # Name the running members only if the links single out one side as cut off.
+            is_one_side = set(reach.unlinked.values()) == {Inability.CUT_OFF}
+            out = reach.absent if is_one_side else reach.out
             states = tuple(why.words for why in out.values())
             return "no-quorum", Reason(kind, tuple(out), states=states)
-        for phase, name in enumerate(self._protocol.needed if self._links.dropped else ()):
-            dropped = (links for types, links in self._links.dropped if not types or name in types)
-            lost = unbridged(cut.union(*dropped), members) if self._gossip else cut.union(*dropped)
-            # Phase 0 is the proposal: some leader must reach a quorum. In later phases, some member
-            # must hear from a quorum. Reversing the links in phase 0 lets one count serve for both.
-            lost = lost if phase else frozenset((to, sender) for sender, to in lost)
-            hubs = members
-            if not phase and self._committee.listed_leaders:
-                hubs = [node for node in self._committee.leaders if node not in self.out]
-            heard = (sum((sender, to) not in lost for sender in members) for to in hubs)
-            if max(heard) < self._committee.quorum:
-                return "stalled", Reason("messages-lost", subject=name)
+        if reach.lost_type:
+            return "stalled", Reason("messages-lost", subject=reach.lost_type)
         if not self._clients_cut_off:
             return None
         nodes = self._entry_states
