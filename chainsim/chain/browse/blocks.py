@@ -146,6 +146,9 @@ class BlockReader:
             return header.view > 0
         if parent is None:  # the first election replaces no leader
             return header.height == 1 and header.view > 0 and not protocol.opaque
+        if parent.epoch != header.epoch and not protocol.opaque:
+            # Each epoch begins in view 0, which hands the lead to the first validator in its order.
+            return header.view > 0 or self._leader(header) != self._leader(parent)
         return header.view > parent.view
 
     def _cause(self, header: HeaderRow) -> str:
@@ -154,6 +157,8 @@ class BlockReader:
         The run's summary lists outages with their causes. This takes the last one that falls
         between the execution of the block's parent and that of the block.
         """
+        if header.view == 0:  # nobody was deposed
+            return f"it is the first leader of epoch {header.epoch}"
         source, height = self._source, header.height
         start_us = source.executed_us(height - 1) if height - 1 in source.headers else 0
         # A new leader may begin with null batches, which have no time of their own. Skip them.

@@ -195,7 +195,7 @@ class BlockLine(msgspec.Struct, frozen=True):
 
 
 class LeaderChange(msgspec.Struct, frozen=True):
-    """A change of view just before the block at ``height``."""
+    """A change of view, or of leader with a new epoch, just before the block at ``height``."""
 
     height: int
     view: int

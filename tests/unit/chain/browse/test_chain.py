@@ -155,6 +155,26 @@ def test_the_slowest_life_tells_the_crash_and_the_new_leader(tmp_path, protocol)
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("faults", "leaders"), [([], []), (["crash node=v0 at=2s for=8s"], ["v1", "v0"])]
+)
+def test_a_new_epoch_is_a_change_of_leader_if_it_hands_the_lead_back(tmp_path, faults, leaders):
+    path = tmp_path / "admission.toml"
+    path.write_text(
+        f"""parties = ["ann"]
+        faults = {faults}
+        steps = [
+          {{ at = "3s", issue = "5 USD", to = "ann" }},
+          {{ at = "15s", admit = "bank" }},
+          {{ at = "25s", issue = "5 USD", to = "ann" }},
+        ]"""
+    )
+    chain = chainsim.run(str(path), settings=FAST).chain
+    assert chain.blocks.blocks[-1].epoch == 1
+    assert [change.leader for change in chain.blocks.leader_changes] == leaders
+
+
+@pytest.mark.slow
 def test_requests_that_reached_no_block_can_be_opened():
     faults = [{"kind": "crash", "node": node, "at": "0s"} for node in ("v0", "v1")]
     chain = chainsim.run("gridlock", settings=FAST | {"faults": faults}).chain
