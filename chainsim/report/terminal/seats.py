@@ -58,9 +58,7 @@ def committee_view(
     for row in _leader_rows(scenario, members):
         table.add_row(*row)
     harms = {"halt: silence of": to_halt(n, bound)}
-    # A group that is too small to block a quorum may still censor all requests, by keeping the
-    # leader's role among its members. For that it must win a race: it has to depose every honest
-    # leader before that leader commits a block.
+    # A group that is too small to block a quorum may still censor all requests, if it wins a race.
     colluders = to_hold_lead(scenario, n)
     is_race = colluders < to_halt(n, bound) and not only_crashes
     if is_race:
@@ -89,15 +87,21 @@ def committee_view(
             label = ""
     parts: list[RenderableType] = [table]
     if is_race:
-        parts.append(
-            Text(
-                f"A collusion of {colluders} may keep any request out by holding the lead. It must "
-                "depose each honest leader before that leader commits a block."
-            )
-        )
+        parts.append(Text(_race_text(scenario, members, colluders)))
     return Group(
         Text(f"{change}: {facts}" if change else facts),
         Padding(Group(*parts), (0, 0, 0, 2)),
+    )
+
+
+def _race_text(scenario: Scenario, members: Sequence[Validator], colluders: int) -> str:
+    """Says how a collusion that can't block a quorum may still keep requests out."""
+    means = "holding the lead"
+    if len(leaders_among(scenario, (member.id for member in members))) < len(members):
+        means = "forcing view changes, or by holding the lead if one of its members may lead"
+    return (
+        f"A collusion of {colluders} may keep any request out by {means}. It must depose each "
+        "honest leader before that leader commits a block."
     )
 
 

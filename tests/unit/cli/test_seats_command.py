@@ -24,6 +24,14 @@ def test_adding_a_validator_changes_the_halting_coalitions(chainsim: Chainsim) -
     assert "by role  exchange; " in then  # three exchanges are enough now
 
 
+def test_a_collusion_holds_the_lead_only_with_a_listed_leader(chainsim: Chainsim) -> None:
+    six = ("seats", "primary-crash", "--set", "validators=6")
+    condition = "forcing view changes, or by holding the lead if one of its members may lead."
+    listed = chainsim(*six, "--set", 'consensus.leaders=["v0","v1","v2"]', COLUMNS="300")
+    assert condition in listed.stdout
+    assert "out by holding the lead." in chainsim(*six, COLUMNS="300").stdout
+
+
 def test_another_spelling_of_a_city_is_no_further_site(chainsim: Chainsim) -> None:
     changes = ("--move", "sbp:DUBAI", "--add", "bank:Port Louis", "--add", "bank:port-louis")
     done = chainsim("seats", "sovereign-day", *changes, "--json")

@@ -67,7 +67,7 @@ def alone(
 
 def _lead_warning(scenario: Scenario, group: Group, committees: Sequence[Committee]) -> str | None:
     """Warn of a group that is too small to halt the network by not voting, but large enough to
-    force view changes until one of its members leads, and then to order nothing."""
+    force a view change whenever an honest validator leads."""
     if committees[0].fault_model == "crash":
         return None  # the choice of such a protocol assumes that all validators are honest
     share = closest(scenario, group, committees, lambda n, _: to_hold_lead(scenario, n))
@@ -77,7 +77,7 @@ def _lead_warning(scenario: Scenario, group: Group, committees: Sequence[Committ
     kind = "role" if group in ROLES else group
     return (
         f"one {kind} ({names(groups)}) has {share.have} of {share.n} validators, which may halt "
-        "the network by holding the lead, though not by silence"
+        "the network by deposing every honest leader, though not by silence"
     )
 
 
