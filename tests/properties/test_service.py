@@ -45,3 +45,13 @@ def test_neither_a_request_nor_an_extra_payment_is_served_inside_a_stop(seed, ki
     counts = measure(Case(seed, kind))
     assert counts["stops"]
     assert not counts["wrong"]
+
+
+def test_a_stop_under_qbft_ends_when_a_censor_may_propose_the_next_round():
+    """Round 0 fails from 61.3 to 63.4 s, since its leader's clock is wrong. The leader of round 1
+    censors the only open request until 67.4 s, but would serve any other."""
+    service = Case(10165, "censor").run().summary.service
+    down = ~service.spans("serving")
+    assert down.within(61 * SECOND, 64 * SECOND) == pytest.approx(2.1 * SECOND, abs=SECOND / 10)
+    assert down.within(64 * SECOND, 67 * SECOND) == 0
+    assert [outage.origin.reason.nodes for outage in service.outages()] == [("v0",), ("v1",)]

@@ -229,6 +229,8 @@ class History:
         Usually that is ``leader``. But if ``leader``'s own view is only just being entered, and no
         validator has asked for the next one, it is the leader of the view before.
         """
+        if called := self.called_round(self.committee.f + 1):
+            return called.before
         epoch, height, view = self._place
         change = self.view_changes.get(self._place)
         if (
@@ -238,6 +240,17 @@ class History:
         ):
             return change.before
         return leader
+
+    def called_round(self, callers: int) -> ViewChange | None:
+        """The next block's latest round for which at least so many validators have called. None if
+        there is none, or if the protocol has views instead of rounds."""
+        if self.protocol.rounds:
+            for (_, decided, _), change in reversed(self.view_changes.items()):
+                if decided < self.height:
+                    break
+                if len(change.callers) >= callers:
+                    return change
+        return None
 
     def change_of(self, record: Reached) -> ViewChange | None:
         """The view change that a record of requesting or entering a view belongs to, if any."""

@@ -103,10 +103,22 @@ class Censors:
             return True
         censors = self.of(client, number)
         # If the leader is cut off or being replaced, all requests wait, censored or not.
-        leader, voting = self._log.history.leads[-1].node, self._voting
-        is_serving = leader in voting.working and not voting.is_changing
+        leader, voting = self._acting_leader(), self._voting
+        is_serving = leader in voting.working
         is_kept_out = (is_serving and leader in censors) or voting.can_keep_out(censors)
         return is_kept_out and not any(map(self._stops_all, censors.values()))
+
+    def _acting_leader(self) -> NodeId:
+        """The leader that may propose now; empty while the validators are replacing theirs.
+
+        Under QBFT, the trace shows that a round has begun only with its first proposal, which a
+        censor withholds. But its leader may propose as soon as a quorum has called for the round.
+        """
+        history = self._log.history
+        if not self._voting.is_changing:
+            return history.leads[-1].node
+        called = history.called_round(self._voting.committee.quorum)
+        return called.primary if called and not called.entered else ""
 
     def may_have_singled_out(self, client: NodeId, number: int) -> bool:
         """Whether a request may have been singled out at some time, regardless of who leads now."""

@@ -121,6 +121,8 @@ class Gaps:
         self._follow_witnesses(at_us, next_witness_us)
         since_us = at_us if is_changing else next_witness_us
         if since_us == NEVER_US:
+            if self._voting.is_changing and self._blame_leader():
+                self._blocked_us = at_us  # A censor has taken over, but nobody was served so far.
             self._end(at_us)
         self._begin_gap(since_us)
 
