@@ -40,7 +40,8 @@ class Saturation:
         """The height of the last block that was recorded."""
         self._late: Final[list[tuple[int, int]]] = []
         """The (start, end) intervals in which some request was late, in order."""
-        self._delays: Final[list[Delayed]] = []
+        self._delays: Final[list[tuple[Delayed, int]]] = []
+        """Each queueing delay, with the ``spare`` that ``delayed`` was given."""
         self._blocks: Final[list[tuple[int, int]]] = []
         """(time, full blocks so far) for each block."""
         self._limits: Final[list[str]] = []
@@ -49,9 +50,10 @@ class Saturation:
         """For each late request: (time of its result, latency since sending, whether its client
         held it back for most of its wait, whether a fault hit that client in particular)."""
 
-    def delayed(self, record: Delayed) -> None:
+    def delayed(self, record: Delayed, spare: int) -> None:
+        """Record a delay at a node, of whose kind ``spare`` may be slow without slowing others."""
         if record.node:  # a blocked connection is no saturated resource
-            self._delays.append(record)
+            self._delays.append((record, spare))
 
     def block(self, at_us: int, height: int, limit: str) -> None:
         """Record a block; ``limit`` names the setting that capped its size, or is empty."""
@@ -102,15 +104,26 @@ class Saturation:
     def queue(
         self, from_us: int, until_us: int, latency_us: int, *, links: bool = True
     ) -> Reason | None:
-        """The queue with the longest delay in a period, as a reason. Returns None if that delay
-        is too short to explain ``latency_us``. With ``links=False``, link queues are ignored."""
-        first = bisect_left(self._delays, from_us, key=lambda delay: delay.at_us)
-        last = bisect_right(self._delays, until_us, key=lambda delay: delay.at_us)
-        delays = (delay for delay in self._delays[first:last] if links or delay.queue != "link")
-        worst = max(delays, key=lambda delay: delay.delay_us, default=None)
-        if worst is None or DELAY_SHARE * worst.delay_us < latency_us:
+        """The resource with the longest delay in a period, as a reason. Returns None if that delay
+        is too short to explain ``latency_us``. With ``links=False``, link queues are ignored.
+
+        The reason names every node on which this resource explains the latency, since upgrading
+        only the slowest of them would leave the others as the limit. It names no followers that
+        are so few that a quorum decides without them."""
+        first = bisect_left(self._delays, from_us, key=lambda entry: entry[0].at_us)
+        last = bisect_right(self._delays, until_us, key=lambda entry: entry[0].at_us)
+        long = [
+            (delay, spare)
+            for delay, spare in self._delays[first:last]
+            if DELAY_SHARE * delay.delay_us >= latency_us and (links or delay.queue != "link")
+        ]
+        slow_nodes = {delay.node for delay, _ in long}
+        limiting = [delay for delay, spare in long if len(slow_nodes) > spare]
+        if not limiting:
             return None
-        return Reason("queue-full", (worst.node,), subject=QUEUES[worst.queue])
+        resource = QUEUES[max(limiting, key=lambda delay: delay.delay_us).queue]
+        nodes = {delay.node for delay in limiting if QUEUES[delay.queue] == resource}
+        return Reason("queue-full", tuple(sorted(nodes)), subject=resource)
 
 
 def _append_span(spans: list[tuple[int, int]], from_us: int, until_us: int) -> None:

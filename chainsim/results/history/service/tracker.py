@@ -324,7 +324,16 @@ class ServiceTracker:
         # A *singled out* client has trouble of its own, so its delays say nothing about the
         # network.
         if record.node not in self._availability.singled_out:
-            self._saturation.delayed(record)
+            self._saturation.delayed(record, self._spare_followers(record.node))
+
+    def _spare_followers(self, node: NodeId) -> int:
+        """How many honest validators a quorum can do without. It is 0 if ``node`` is no mere
+        follower: it leads, takes turns to lead, is a client or may pass on clients' requests."""
+        committee, working = self.voting.committee, self.voting.working
+        leads = self._context.protocol.rounds or node == self._history.leads[-1].node
+        if node not in working or leads or self._cluster.requests.entry_nodes:
+            return 0
+        return len(working.intersection(self._context.honest)) - committee.quorum
 
     def _on_final(self, record: records.Final) -> None:
         if record.node not in self._context.clients:

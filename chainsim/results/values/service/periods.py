@@ -44,7 +44,7 @@ State = Literal[
 - ``stalled``: Down. A quorum exists but serves no one, for example because all parties are cut off
   or the business day is not opened.
 - ``saturated``: Slow. Results arrive, but requests keep waiting for at least a block interval plus
-  a time-out. The cause names the bottleneck.
+  a time-out. The cause names the limit, or all machines that are too slow.
 - ``serving``: Up. The network works normally.
 - ``unknown``: The traces of a deployment are missing, so all figures that follow from the periods
   are unknown.
