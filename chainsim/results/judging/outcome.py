@@ -147,6 +147,21 @@ def idle_faults(run: RunResult | RunSummary) -> list[FaultLine]:
     )
 
 
+def time_lost_alone_us(summary: RunSummary) -> dict[str, int]:
+    """For each client that the summary lists, its time without service while others were served.
+
+    A client is left out if only faults without effect hit it, since those cost no time.
+    """
+    service, idle = summary.service, {fault.index for fault in idle_faults(summary)}
+    lost_us = {}
+    for client in service.clients:
+        absences = client.absences or ()
+        real = [gap for gap in absences if not (gap.began_by and gap.began_by.fault in idle)]
+        if real or not absences:
+            lost_us[client.id] = service.lost_alone(real).within(0, service.length_us)
+    return lost_us
+
+
 def untested_faults(run: RunResult | RunSummary) -> list[FaultLine]:
     """Return the faults that took effect but tested nothing: they affected no request and caused no
     outage. A repeating fault counts if no period of it was tested; its first one is returned.

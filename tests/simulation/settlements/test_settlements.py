@@ -163,7 +163,7 @@ def test_wait_for_funds_in_both_runs_is_not_attributed_to_the_outage():
     )
     [line] = summary.money.totals
     assert (line.delayed.value, line.delayed_anyway.value) == (600_500, 600_000)
-    assert "; 5.00 EUR settled on time, but up to 1 h later than without" in full_verdict(summary)
+    assert "; 5.00 EUR was delayed by 1 h because of the faults" in full_verdict(summary)
 
 
 def test_changed_balance_is_not_blamed_on_an_outage_that_only_delayed_a_payment():
@@ -216,7 +216,7 @@ def test_payment_that_fails_in_both_runs_is_not_attributed_to_the_outage():
     assert verdict(summary).startswith(
         "9,000.00 EUR failed to settle (1 transfer), but not because of the faults; no service"
     )
-    assert "10.00 EUR settled on time, but up to 1 h later than without" in full_verdict(summary)
+    assert "1 h because of the faults" in full_verdict(summary)
 
 
 def test_main_cause_is_that_of_the_largest_value_and_not_of_the_most_rows():

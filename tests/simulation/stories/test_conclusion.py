@@ -101,7 +101,7 @@ def test_a_default_goes_before_a_larger_failure_and_is_never_cut(monkeypatch):
     spend = PAY.replace("03-02", "03-03").replace("5 KZT", "80000 KZT")
     summary = api.run(week(ISSUE, spend, text=WEEK.replace("100000 KZT", "1 KZT"))).summary
     assert opening(summary).startswith("50,000.00 KZT missed its deadline and stayed unpaid")
-    assert "ministry lacked the cash" in opening(summary)
+    assert "ministry lacked 249.00 KZT" in opening(summary)
     assert told(summary).count("stayed unpaid") == 1
     monkeypatch.setattr(verdicts, "MAX_PHRASES", 0)
     assert verdict(summary).startswith("the issuer of BILL defaulted on 50,000.00 KZT; ")
@@ -117,7 +117,8 @@ def test_a_calm_week_begins_with_what_settled():
 def test_a_party_that_was_cut_off_leads_the_summary():
     cut = '{ kind = "isolate", node = "oasis", at = "2027-03-02 10:30", for = "2h" }'
     summary = api.run(week(ISSUE, PAY, faults=cut)).summary
-    assert "oasis had no service, and its business waited up to 1 h 30 min" in opening(summary)
+    assert opening(summary).startswith("For 2 h, oasis had no service; ")
+    assert "delayed by 1 h 30 min" in opening(summary)
     assert "oasis client cut off" in told(summary)
     assert "held up 5.00 KZT at the worst moment; it waited up to 1 h 30 min |" in told(summary)
     assert "no service oasis: 2 h |" in told(summary)

@@ -47,7 +47,8 @@ def test_a_party_whose_business_waited_without_service_is_named(kind):
     summary, dashboard = run(PAYMENTS, down("a b", "2m", "8m").replace("crash", kind))
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("unserved",))
     words = "a had no service, and its business waited up to 5 min"
-    assert words in told(summary)
+    assert told(summary).startswith("For 6 min, a had no service; ")
+    assert "waited a: its business waited up to 5 min |" in told(summary)
     assert "no service a, b: 6 min |" in told(summary)
     assert words in verdict(summary)
     assert words in dashboard

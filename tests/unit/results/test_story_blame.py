@@ -100,22 +100,22 @@ def test_a_far_longer_wait_outside_the_peak_is_told():
     faults = crash("1T10:00", "oak", "4h") + crash("2T09:55", "oak", "10m")
     story = told(run(monday, pay("2T10:00", "oak", "ash", 80), faults))
     assert "held up 80.00 EUR at the worst moment; it waited up to 5 min |" in story
-    assert re.search(r"delayed 140.00 EUR [^|]* up to 3 h later than without the faults", story)
+    assert re.search(r"delayed 140.00 EUR [^|]* delayed by up to 3 h because of the faults", story)
 
 
 def test_a_delay_is_the_one_that_the_fault_added_and_not_a_wait_for_cash():
     waiting = pay("1T09:30", "elm", "oak", 50) + pay("1T14:30", "ash", "elm", 50)
     summary = run(waiting, pay("1T16:05", "oak", "ash", 25), crash("1T16:00", "oak", "10m"))
     assert "held up 25.00 EUR at the worst moment; it waited up to 5 min |" in told(summary)
-    assert "25.00 EUR settled on time, but up to 5 min later than without" in full_verdict(summary)
+    assert "25.00 EUR was delayed by 5 min because of the faults" in full_verdict(summary)
     older = told(as_stored_by_an_older_release(summary))
-    assert "25.00 EUR settled on time, but later than without the faults" in older
+    assert "25.00 EUR was delayed because of the faults, but met its deadline" in older
 
 
 def test_without_a_baseline_a_failure_has_the_ledgers_reason_and_no_other():
     unfunded = pay("1T10:00", "elm", "oak", 5, "TRANSFER")
     summary = run(unfunded, crash("1T09:30", "ash", "10m"), is_compared=False)
-    assert ": the ledger refused it because elm lacked the cash." in told(summary)
+    assert ": the ledger refused it because elm lacked 5.00 EUR." in told(summary)
     assert "expect.beside=undisturbed shows what the faults added" in told(summary)
     assert objectives(summary) == []
     assert "the available balance was too low" in told(as_stored_by_an_older_release(summary))

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
     ("name", "wanted", "unwanted"),
     [
         ("cap-race", "With or without the faults, 150.82 billion PKR", "Because"),
-        ("explore-base", "refused it because the payer had too little cash", "lacked the holdings"),
+        ("explore-base", "refused it because dealer-b lacked ", "lacked the holdings"),
         ("double-spender", "not what an attacker moved", "faulty"),
         ("key-rotation", "v1 a new key for validator was proposed, at 00:00:07 |", "faulty"),
         (

@@ -10,11 +10,12 @@ from __future__ import annotations
 from typing import Final
 
 from chainsim.report.wording.settlements.obligations import LIMITS
-from chainsim.results.values.money.setbacks import Ground, Parties, Setback
+from chainsim.results.values.money.setbacks import Ground, Lack, Parties, Setback
 from chainsim.results.values.money.totals import Settlements
 from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
+from chainsim.support.text.scales import spoken
 from nodes.ledger.values.codes import E_CAP, E_FREE_BAL, E_FROZEN, E_FUNDS, E_NOT_DUE
 
 GROUNDS: Final[dict[Ground, str]] = {
@@ -29,6 +30,8 @@ GROUNDS: Final[dict[Ground, str]] = {
     "no-bid-accepted": "no bid was accepted",
     "winners-missing": "winning bids were missing",
 }
+TWO_SIDED: Final = ("trade", "buy-back")
+"""The kinds of settlement in which the payee must deliver too, so that either side may fail."""
 
 
 def ledger_reason(money: Settlements, *group: Setback) -> str:
@@ -56,7 +59,10 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
         why = f"the issuer, {payers}, was frozen"
     elif setback.code == E_CAP and kinds == {"allotment"}:
         why = "a cap on issuance would have been exceeded"
-    elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and "trade" not in kinds:
+    elif all(member.lack for member in group):
+        why = _lack_clause(money, [member.lack for member in group if member.lack])
+    elif setback.code in (E_FREE_BAL, E_FUNDS) and payers and kinds.isdisjoint(TWO_SIDED):
+        # A bid that lapses has no refusal of its own, and older releases recorded no lack.
         why = f"{payers} lacked the {'holdings' if setback.asset in money.units else 'cash'}"
     has_settled = setback.result in ("late", "later", "delayed")
     # A refusal for being too early doesn't explain why a settlement was late.
@@ -65,11 +71,22 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
     return f"the ledger {'at first ' if has_settled else ''}refused it because {why}"
 
 
+def _lack_clause(money: Settlements, lacks: list[Lack]) -> str:
+    """Says who lacked what and, for a single refusal, how much."""
+    who, lack = _parties([lack.parties for lack in lacks]), lacks[0]
+    if any(not other.asset or other.asset != lack.asset for other in lacks):
+        return f"the balances of {who} were too low"
+    if len(lacks) > 1 or lack.needed is None:
+        return f"{who} had too little {lack.asset}"
+    words = spoken(lack.needed - (lack.free or 0), lack.asset, lack.unit, money.details.decimals)
+    return f"{who} had less than {words} free" if lack.free is None else f"{who} lacked {words}"
+
+
 def _parties(groups: list[Parties]) -> str:
     """Lists the largest parties of the groups by name, and counts the rest."""
     words = list(dict.fromkeys(party for parties in groups for party in parties.largest))
     if rest := sum(parties.count - len(parties.largest) for parties in groups):
         if len(groups) > 1:  # an unnamed party may be in several groups, so a sum could be wrong
-            return "several payers"
+            return "several parties"
         words.append(plural(rest, "other"))
     return join_with_and(words)

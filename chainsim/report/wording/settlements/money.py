@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from functools import partial
-from typing import Final, get_args
+from typing import Final, NamedTuple, get_args
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -300,40 +300,49 @@ def still_open(summary: Settlements) -> str:
     return f"{values(summary, 'open', MAX_ASSETS)} remained {state} ({plural(count, 'settlement')})"
 
 
+class Delays(NamedTuple):
+    """The rows that settled noticeably later than planned, but missed no deadline."""
+
+    sums: Mapping[str, Sum]
+    longest_us: int
+    """0 if an older release did not record it."""
+
+    @property
+    def settlements(self) -> int:
+        return sum(part.count for part in self.sums.values())
+
+    @property
+    def predicate(self) -> str:
+        """Words such as "delayed by up to 55 s"."""
+        length = "up to " * (self.settlements > 1) + long_duration(self.longest_us)
+        return f"delayed by {length}" if self.longest_us else "delayed"
+
+
+def all_delays(summary: Settlements) -> Delays:
+    """The delays against the plan, whatever their cause."""
+    longest_us = max((line.longest_delay_us for line in summary.totals), default=0)
+    return Delays({line.asset: line.delayed for line in summary.totals}, longest_us)
+
+
+def delays_by_faults(summary: Settlements) -> Delays:
+    """The delays that the faults added; all delays if the run was not compared."""
+    if not summary.is_compared:
+        return all_delays(summary)
+    caused = (setback for setback in summary.setbacks or () if setback.origin == "faults")
+    lengths_us = (setback.longest_us for setback in caused if setback.result == "delayed")
+    sums = {line.asset: line.caused("delayed") for line in summary.totals}
+    return Delays(sums, max(lengths_us, default=0))
+
+
 def delayed(summary: Settlements) -> str:
-    """A phrase on all that settled in time, but later than planned or, if the runs were compared,
-    later than without the faults; empty if there is none."""
-    if summary.is_compared:
-        return _delayed_by_faults(summary)
-    if not (count := summary.count("delayed")):
+    """A phrase on the value of ``delays_by_faults``; empty if there are none."""
+    delays = delays_by_faults(summary)
+    if not delays.settlements:
         return ""
-    longest = long_duration(max(line.longest_delay_us for line in summary.totals))
-    delay = f"up to {longest}" if count > 1 else longest
-    sums = values(summary, "delayed", MAX_ASSETS)
-    if summary.details.had_deadlines:
-        return f"{sums} was delayed by {delay}, but met its deadline"
-    return f"{sums} settled {delay} later than planned"
-
-
-def _settled_wording(summary: Settlements) -> str:
-    return "settled on time, but" if summary.details.had_deadlines else "settled"
-
-
-def _delayed_by_faults(summary: Settlements) -> str:
-    delay = ""
-    if summary.setbacks is UNSET:  # older summaries don't have the length that the faults added
-        sums = {line.asset: line.caused("delayed") for line in summary.totals}
-    else:
-        caused = [
-            setback
-            for setback in summary.setbacks
-            if (setback.result, setback.origin) == ("delayed", "faults")
-        ]
-        sums = totals_by_asset(caused)
-        longest_us = max((setback.longest_us for setback in caused), default=0)
-        delay = f"up to {long_duration(longest_us)} "
-    worth = in_assets(summary, sums)
-    return worth and f"{worth} {_settled_wording(summary)} {delay}later than without the faults"
+    words = f"{in_assets(summary, delays.sums)} was {delays.predicate}"
+    if summary.is_compared:
+        words += " because of the faults"
+    return f"{words}, but met its deadline" if summary.details.had_deadlines else words
 
 
 def escaped_value(summary: Settlements) -> str:

@@ -37,6 +37,7 @@ def named_setbacks(summary: RunSummary, names: Names) -> Iterator[Setback]:
         yield replace(
             setback,
             order=setback.order and names.in_order(setback.order),
+            lack=setback.lack and replace(setback.lack, parties=named(setback.lack.parties)),
             payers=named(setback.payers),
             payees=named(setback.payees),
             cause=cause,

@@ -27,7 +27,7 @@ from chainsim.report.wording.business import CASH_ISSUE, NOUNS, counted, noun_of
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.outcome.concerns import Phrase
 from chainsim.report.wording.settlements import money as wording
-from chainsim.report.wording.settlements.grounds import ledger_reason
+from chainsim.report.wording.settlements.grounds import TWO_SIDED, ledger_reason
 from chainsim.report.wording.settlements.obligations import hours
 from chainsim.report.wording.story.facts import Story
 from chainsim.results.values.changes import Cause, merge_causes
@@ -132,12 +132,18 @@ def explain_setbacks(story: Story, setbacks: Sequence[Setback]) -> str:
         return ""
     if setbacks[0].origin == "faults":
         return f"{_setback_clause(story, setbacks)}, {_group_cause_clause(story, setbacks)}"
-    # If the cause is unknown, the payer's name lets the reader relate the setback to a fault.
-    payers = {setback.payers for setback in setbacks}
-    is_named = setbacks[0].origin == "unknown" and not setbacks[0].cause and len(payers) == 1
-    payer = setbacks[0].payers
-    name = payer.largest[0] if is_named and payer.count == 1 else ""
-    return _unattributed_clause(story, setbacks, name)
+    return _unattributed_clause(story, setbacks, _sole_payer(setbacks))
+
+
+def _sole_payer(setbacks: Sequence[Setback]) -> str:
+    """The one payer of setbacks whose cause is unknown, so that the reader can relate them to a
+    fault. It is empty for a trade, where it would blame the buyer for the seller's failure."""
+    first = setbacks[0]
+    kinds = {business.kind for setback in setbacks for business in setback.business}
+    if first.origin != "unknown" or first.cause or first.lack or not kinds.isdisjoint(TWO_SIDED):
+        return ""
+    is_sole = first.payers.count == 1 and all(other.payers == first.payers for other in setbacks)
+    return first.payers.largest[0] if is_sole else ""
 
 
 def with_shared_cause(story: Story, column: Breach, total: Phrase) -> Phrase:
@@ -337,8 +343,7 @@ def _result_predicate(story: Story, group: Sequence[Setback]) -> str:
                 f"missed its deadline and {'was still' if story.is_cut_short else 'stayed'} unpaid"
             )
         case "delayed":
-            delay = _up_to_prefix(group) + long_duration(longest_us)
-            return f"settled {delay} later than planned"
+            return f"was delayed by {_up_to_prefix(group)}{long_duration(longest_us)}"
     verb = "settled"
     # The result ``later`` means late even without the faults, so they didn't make it miss the
     # close.

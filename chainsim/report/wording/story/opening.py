@@ -2,8 +2,9 @@
 
 The opening normally has two sentences, such as "Two payments failed. At 10:00, service stopped for
 5 min." The first is on the worst *concern* (a reason to warn the reader). The second is on another
-kind of loss, or else on the network's service. No sentence names a fault, because the timeline
-below them has a row for each.
+kind of loss, or else on the network's service. Without a loss, the opening says which parties were
+absent, and how many settlements were *delayed*: they waited, but unlike *late* ones missed no
+deadline. No sentence names a fault, because the timeline below them has a row for each.
 
 It is longer only to report all *alarms* (failed checks, or an early end) and payment defaults, or
 to report both an outage and a *shortfall* (a vault holds less than its tokens represent).
@@ -34,11 +35,12 @@ from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.story import cost
 from chainsim.report.wording.story.facts import Story
-from chainsim.results.judging.outcome import outcome_of, untested_faults
+from chainsim.results.judging.outcome import outcome_of, time_lost_alone_us, untested_faults
 from chainsim.results.values.changes import Race
 from chainsim.results.values.money.orders import Escape
 from chainsim.results.values.money.setbacks import Setback
-from chainsim.results.values.summary import RunSummary
+from chainsim.results.values.service.periods import BRIEF_US
+from chainsim.results.values.summary import MAX_CLIENTS, RunSummary
 from chainsim.results.wording.changes import brief_cause
 from chainsim.support.text.prose import first_few, format_times, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
@@ -63,7 +65,11 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         phrases.insert(0 if is_outage_first else len(phrases), _outage_phrase(summary, story))
     if summary.changes and (races := summary.changes.races):
         phrases = _with_race(phrases, _race_phrase(summary, races, names), len(races), story)
-    phrases.append(_all_is_well(summary, story, is_calm=not (required or story.outcome.concerns)))
+    is_calm = not (required or story.outcome.concerns)
+    if delays := _delay_clause(summary):
+        phrases = _with_delays(phrases, _with_absence(summary, names, delays), story)
+    else:
+        phrases.append(Phrase("money", _all_is_well(summary, names, is_calm=is_calm)))
     return _cut_to_size(required, phrases, story)
 
 
@@ -95,6 +101,21 @@ def _with_race(phrases: list[Phrase], race: Phrase, lost_races: int, story: Stor
     phrases = [phrase for phrase in phrases if phrase.topic not in explained]
     position = sum(phrase.topic in _FAILURES for phrase in phrases)
     return [*phrases[:position], race, *phrases[position:]]
+
+
+def _with_delays(phrases: list[Phrase], clause: str, story: Story) -> list[Phrase]:
+    """Adds the clause on absences and delays, so that "the network kept serving" doesn't crowd it
+    out. Only a loss that the faults may have caused does."""
+    topics = [phrase.topic for phrase in phrases]
+    if story.money.has_harm_by_faults:
+        return [*phrases, Phrase("money", clause)]
+    if "unserved" in topics:  # The clause names the same parties, and a row then has their wait.
+        position = topics.index("unserved")
+        return [*phrases[:position], Phrase("money", clause), *phrases[position + 1 :]]
+    is_full = len(phrases) == MAX_SENTENCES and topics[-1] == "outage"
+    if is_full and phrases[-1].text and not story.recovery.outages:
+        return [*phrases[:-1], Phrase("outage", f"{phrases[-1].text}, but {clause}")]
+    return [*phrases, Phrase("money", clause)]
 
 
 def _cut_to_size(required: list[Phrase], phrases: list[Phrase], story: Story) -> list[Phrase]:
@@ -267,14 +288,51 @@ def _outage_phrase(summary: RunSummary, story: Story) -> Phrase:
     return Phrase("outage", words)
 
 
-def _all_is_well(summary: RunSummary, story: Story, *, is_calm: bool) -> Phrase:
+def _delay_clause(summary: RunSummary) -> str:
+    """Counts the delayed settlements, preferably those due to the faults; empty without any."""
+    money, prefix = summary.money, ""
+    delays = wording.delays_by_faults(money)
+    if not delays.settlements:
+        delays = wording.all_delays(money)
+        prefix = "with or without the faults, " if summary.effective_faults else ""
+    if not delays.settlements:
+        return ""
+    count = f"{delays.settlements:,} of {plural(money.count('due'), 'settlement')}"
+    words = f"{prefix}{count} {'were' if delays.settlements > 1 else 'was'} {delays.predicate}"
+    if _has_settled_all(summary) and money.details.had_deadlines:
+        return f"{words}, but none was late"
+    return words
+
+
+def _with_absence(summary: RunSummary, names: Names, clause: str) -> str:
+    """Puts before ``clause`` which parties were without service while the others had it. If the
+    business of some waited long, only those are named."""
+    lost_us = {line.party: line.absent_us for line in summary.unserved}
+    if not lost_us:
+        lost_us = {id_: us for id_, us in time_lost_alone_us(summary).items() if us >= BRIEF_US}
+    if not lost_us:
+        return clause
+    lengths = set(map(long_duration, lost_us.values()))
+    length = "up to " * (len(lengths) > 1) + long_duration(max(lost_us.values()))
+    who = names.of(lost_us)
+    if len(lost_us) == MAX_CLIENTS:  # The summary may list no more clients.
+        who = f"at least {MAX_CLIENTS} parties"
+    return f"for {length}, {who} had no service; {clause}"
+
+
+def _has_settled_all(summary: RunSummary) -> bool:
+    """Whether every planned settlement is known to have settled, and none of them late."""
+    money = summary.money
+    is_complete = bool(money.totals) and money.count("on_time") == money.count("due")
+    return is_complete and money.source == "plan" and not summary.transactions.open
+
+
+def _all_is_well(summary: RunSummary, names: Names, *, is_calm: bool) -> str:
     """Says that everything settled, if that is known. Failing that, it says "no faults were
     injected" if that is true and the run ``is_calm`` (it has no alarm or concern)."""
-    money = summary.money
-    is_complete = money.totals and money.count("on_time") == money.count("due")
-    if is_complete and money.source == "plan" and not summary.transactions.open:
-        has_unplanned = summary.highlights and summary.highlights.unplanned
-        subject = "all planned settlements" if has_unplanned else "all settlements"
-        result = "on time" if money.details.had_deadlines else "completed"
-        return Phrase("money", f"{subject} were {result}")
-    return Phrase("money", "no faults were injected" if is_calm and not summary.faults else "")
+    if not _has_settled_all(summary):
+        return "no faults were injected" if is_calm and not summary.faults else ""
+    has_unplanned = summary.highlights and summary.highlights.unplanned
+    subject = "all planned settlements" if has_unplanned else "all settlements"
+    result = "on time" if summary.money.details.had_deadlines else "completed"
+    return _with_absence(summary, names, f"{subject} were {result}")

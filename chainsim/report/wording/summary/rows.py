@@ -68,12 +68,17 @@ from chainsim.report.wording.summary import validator_rows
 from chainsim.report.wording.summary.check_tables import FAILS, MISSED
 from chainsim.report.wording.summary.lanes import clock_time
 from chainsim.report.wording.summary.table import Row, Topic
-from chainsim.results.judging.outcome import idle_faults, outcome_of, untested_faults
+from chainsim.results.judging.outcome import (
+    idle_faults,
+    outcome_of,
+    time_lost_alone_us,
+    untested_faults,
+)
 from chainsim.results.judging.tolerance import voters_of
 from chainsim.results.values.acts import Act
 from chainsim.results.values.highlights import Highlights
 from chainsim.results.values.money.totals import COLUMN_OF, Breach
-from chainsim.results.values.service.periods import absence_spans
+from chainsim.results.values.service.periods import OUTAGE_STATES, absence_spans
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
 from chainsim.results.values.window import bound_note, labelled_figure
@@ -283,21 +288,17 @@ def _lost_service_rows(summary: RunSummary) -> Iterator[Row]:
     service = summary.service
     slowed = [client for client in service.clients if (client.entry_us or 0) >= NOTABLE_ENTRY_US]
     alike: dict[_LostTime, list[str]] = {}
-    idle = {fault.index for fault in idle_faults(summary)}
+    times_us = time_lost_alone_us(summary)
     for client in service.clients:
-        # A fault that touched no message cost no time, and is reported as untested.
-        absences = client.absences or ()
-        real_gaps = [gap for gap in absences if not (gap.began_by and gap.began_by.fault in idle)]
-        if absences and not real_gaps:
+        lost_us = times_us.get(client.id)
+        if lost_us is None or (lost_us < MIN_DELAY_US and client not in slowed):
             continue
-        lost_us = service.lost_alone(real_gaps).within(0, service.length_us)
-        if lost_us < MIN_DELAY_US and client not in slowed:
-            continue
+        absent = absence_spans(client.absences or ()) & service.spans(*OUTAGE_STATES)
         entry_us = (client.entry_us or 0) if client in slowed else 0
         lost = _LostTime(
             length_us=lost_us or entry_us,
             was_served=not lost_us,
-            has_outage=lost_us < absence_spans(real_gaps).within(0, service.length_us),
+            has_outage=absent.within(0, service.length_us) > 0,
             entry_us=long_rounded_us(entry_us),
             entry_nodes=tuple((client.entry_nodes or {}).items()) if entry_us else (),
         )

@@ -31,6 +31,7 @@ from chainsim.results.values.money.orders import merge_orders
 from chainsim.results.values.money.setbacks import (
     Business,
     Ground,
+    Lack,
     Origin,
     Parties,
     Result,
@@ -38,7 +39,8 @@ from chainsim.results.values.money.setbacks import (
 )
 from chainsim.results.values.money.totals import COLUMN_OF
 from chainsim.support.text.prose import MAX_NAMED
-from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_FUNDS
+from nodes.ledger.values import details
+from nodes.ledger.values.codes import E_DEADLINE, E_DUP, E_FREE_BAL, E_FUNDS
 
 COLLECTIVE: Final = ("coupon", "redemption", "allotment", "auction", "buy-back")
 """The kinds of settlement that have a row for each holder or bidder."""
@@ -201,8 +203,8 @@ def ground_of(row: Movement, table: SettlementTable) -> tuple[Ground, str]:
         if ending.kind == "expired" and _has_queued(row, table):
             return "queued", ""
         return cast(Ground, ending.kind), ending.code
-    if row.plan.agreement_refusal:  # any attempt to settle failed only as a result
-        return "refused", row.plan.agreement_refusal
+    if row.plan.refused_agreement:  # any attempt to settle failed only as a result
+        return "refused", row.plan.refused_agreement.code
     attempt = row.plan.attempt
     if attempt and attempt.code.startswith("E_") and attempt.code != E_DUP:
         # An attempt that came after the settlement explains nothing.
@@ -272,6 +274,7 @@ def _setback(
         ground=ground,
         code=code,
         limit=limit_of(first.row),
+        lack=_lack(group, code, table) or UNSET,
         order=merge_orders(orders) if orders else UNSET,
         cause=merge_causes(part.cause for part in group),
         window_us=(from_us, until_us) if is_unexplained and from_us < until_us else UNSET,
@@ -290,6 +293,35 @@ def _setback(
         is_extra=first.is_extra or UNSET,
         is_offset=first.is_offset or UNSET,
     )
+
+
+def _lack(group: Sequence[Portion], code: str, table: SettlementTable) -> Lack | None:
+    """Reads from the ledger's refusals who lacked what. None unless every row has such a refusal.
+
+    The rows alone don't tell: either side of a trade may be short, and not only its payer."""
+    if code not in (E_FUNDS, E_FREE_BAL):
+        return None
+    needs = Counter[str]()
+    refusals: dict[bytes, details.Detail] = {}
+    for part in group:
+        plan = part.row.plan
+        steps = filter(None, (plan.refused_agreement, plan.attempt, plan.order, plan.origin))
+        step = next((step for step in steps if step.code == code), None)
+        refusal = step and details.parse(step.detail)
+        if not (step and refusal and refusal.template == details.ONLY_FREE):
+            return None
+        refusals[step.digest] = refusal
+        account, asset = refusal.fields.name, refusal.fields.asset
+        legs = (leg for leg in part.row.legs(part.account) if leg.asset == asset)
+        needs[table.owner(account)] += sum(leg.amount for leg in legs if leg.source == account)
+    first, *others = refusals.values()
+    asset, free = first.fields.asset, first.fields.amount
+    if any(other.fields.asset != asset for other in others):
+        return Lack(_top_parties(needs))
+    lack = Lack(_top_parties(needs), asset, table.units.get(asset, ""))
+    if others or needs.total() <= free:
+        return lack  # The balance differed between refusals, or was needed for more than the rows.
+    return replace(lack, needed=needs.total(), free=None if first.is_private else free)
 
 
 def _deal_totals(group: Sequence[Portion]) -> tuple[Business, ...]:

@@ -189,7 +189,7 @@ def _is_given_up(row: Movement) -> bool:
     """Whether a party has got an answer that leaves the row unsettled: a refusal, or a false
     confirmation. Either way, it won't send the transaction again."""
     plan = row.plan
-    if plan.agreement_refusal or (plan.attempt and plan.attempt.code):
+    if plan.refused_agreement or (plan.attempt and plan.attempt.code):
         return True
     request = plan.origin
     return request is not None and request.final_us is not None and not request.succeeded

@@ -107,8 +107,8 @@ class Plan(msgspec.Struct, frozen=True, gc=False):
     attempt: RequestRow | None = None
     """A failed attempt to settle: the step that the ledger refused because of a limit on issuance,
     or else the first step that failed to pay."""
-    agreement_refusal: str = ""
-    """The code with which the ledger refused the agreement of a trade that was never agreed."""
+    refused_agreement: RequestRow | None = None
+    """For a trade that was never agreed: the agreeing step, if the ledger refused it."""
     step_start_us: int = 0
     """For a verb without a planned time (``at``): the time from which its delay is measured."""
     source: str = ""
@@ -210,8 +210,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         """Why the rows did not settle: the ending's reason, or the code of a refused attempt."""
         if self.ending:
             return self.ending.reason
-        code = self.plan.agreement_refusal or (self.plan.attempt.code if self.plan.attempt else "")
-        return code if self.outcome == "unpaid" else ""
+        refused = self.plan.refused_agreement or self.plan.attempt
+        return refused.code if refused and self.outcome == "unpaid" else ""
 
     @property
     def asset(self) -> str:

@@ -55,6 +55,20 @@ class Parties(msgspec.Struct, frozen=True):
     count: int = 0
 
 
+class Lack(msgspec.Struct, frozen=True):
+    """The parties whose balances were too low, according to the ledger's refusals."""
+
+    parties: Parties
+    asset: str = ""
+    """The currency or series that they lacked; empty if there were several."""
+    unit: str = ""
+    """For a series: the currency of its face value, or a commodity's unit."""
+    needed: int | None = None
+    """The amount that was needed, if there was only one refusal."""
+    free: int | None = None
+    """The balance that was free then, unless the refusal's sender may not read it."""
+
+
 class Setback(msgspec.Struct, frozen=True, kw_only=True):
     """The rows in one asset that share a result, an origin and a reason."""
 
@@ -65,6 +79,8 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     """The error code with which the ledger refused the rows, such as E_FUNDS."""
     limit: Limit | None = None
     """The limit that was reached, if ``code`` is E_CAP."""
+    lack: Lack | msgspec.UnsetType = msgspec.UNSET
+    """Who lacked what, if ``code`` is E_FUNDS or E_FREE_BAL."""
     order: AuthorityOrder | msgspec.UnsetType = msgspec.UNSET
     """The order of an authority that blocked the rows, if any."""
     cause: Cause | None = None

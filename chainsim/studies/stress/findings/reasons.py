@@ -57,6 +57,8 @@ def describe_failure(setback: Setback, money: Money, *, is_brief: bool = False) 
     link_to_outage = _explain_by_absence(setback, is_brief=is_brief) or _explain_by_outage(setback)
     if is_brief:
         setback = replace(setback, payers=_counted(setback.payers), payees=_counted(setback.payees))
+        if lack := setback.lack:
+            setback = replace(setback, lack=replace(lack, parties=_counted(lack.parties)))
     amount = money.spoken(setback.value, setback.asset)
     business = join_with_and(
         first_few(

@@ -222,8 +222,8 @@ def test_a_payer_that_lacks_cash_because_of_a_halt_is_not_blamed(stress):
     )
     _, sheet = stress(day, targets=["city:north"])
     assert (
-        "birch lacked the cash; it does not fail without the outage, so the cause is the halt and "
-        "not the payer."
+        "birch lacked 2,500.00 EUR; it does not fail without the outage, so the cause is the halt "
+        "and not the payer."
     ) in sheet
 
 

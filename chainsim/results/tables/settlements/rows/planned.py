@@ -120,8 +120,7 @@ def _complete_trade(row: Movement, steps: Sequence[RequestRow]) -> Movement:
         was_in_time = (agreeing.executed_us or 0) < (ending.at_us or 0)
         refused = refusal_of(agreeing) if was_in_time else None
         ending = replace(ending, kind="expired-unagreed", code=refused.code if refused else "")
-    code = agreeing.code if agreeing.code.startswith("E_") else ""
-    plan = replace(row.plan, agreement_refusal=code)
+    plan = replace(row.plan, refused_agreement=agreeing if agreeing.code.startswith("E_") else None)
     return replace(row, is_owed=True, is_binding=False, due=due, ending=ending, plan=plan)
 
 
