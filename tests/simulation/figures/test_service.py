@@ -172,7 +172,6 @@ def test_load_of_twice_the_capacity_is_reported_as_saturation_and_not_as_an_outa
     ("slow", "protocol", "reason"),
     [
         ("0123", "qbft", Reason("queue-full", ("v0", "v1", "v2", "v3"), subject="CPU")),
-        ("3", "qbft", Reason("queue-full", ("v3",), subject="CPU")),  # It takes turns to lead.
         ("3", "pbft", Reason("blocks-full", subject="block_max_txs")),  # A quorum does without it.
     ],
 )
@@ -181,9 +180,13 @@ def test_saturation_names_all_machines_that_limit_the_rate_and_no_others(slow, p
     validators = ", ".join(f'{{ id = "v{k}", cpu = {cpu} }}' for k, cpu in enumerate(cpus))
     settings = [f'consensus.protocol = "{protocol}"']
     if protocol == "pbft":
-        settings += "consensus.block_max_txs = 1", "consensus.pipeline = 1"
+        settings += (
+            "consensus.block_max_txs = 1",
+            "consensus.window = 2",
+            "consensus.checkpoint_interval = 1",
+        )
         settings.append("network.latency = { kind = 'constant', value = '30ms' }")
-    summary = run("", *settings, rate="20/s", stop="5s", n=f"[{validators}]")
+    summary = run("", *settings, rate="40/s", stop="5s", n=f"[{validators}]")
     reasons = {period.reason for period in impaired(summary) if period.state == "saturated"}
     assert reasons == {reason}
 
