@@ -171,8 +171,7 @@ def test_added_fault_does_not_dilute_a_share_that_has_a_limit(chainsim: Chainsim
 def test_limit_on_a_share_gets_a_warning_if_an_added_fault_would_move_the_end(
     chainsim: Chainsim,
 ) -> None:
-    open_end = ("--set=ends_with_work=true", "--set=duration=60s")
-    done = chainsim("run", "primary-crash", *open_end, "--limit", "uptime >= 85%", LATE_CRASH)
+    done = chainsim("run", "primary-crash", "--limit", "uptime >= 85%", LATE_CRASH)
     assert done.returncode == 0
     assert 'dilute "uptime"' in done.stderr
 
