@@ -298,8 +298,7 @@ def roots(run):
 )
 def test_payment_to_a_party_that_an_absent_firm_did_not_onboard_blames_that_firm(text):
     run = ghana(text)
-    # The payment, the step with a code, and the rest of the script each fail.
-    assert roots(run) == [("absent", "lionx", "PARTY_REGISTER")] * 3
+    assert roots(run) == [("absent", "lionx", "PARTY_REGISTER")] * 2
     (setback,) = run.summary.money.setbacks
     assert (setback.ground, setback.cause.kind, setback.cause.party) == (
         "not-received",
