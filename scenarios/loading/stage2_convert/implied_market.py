@@ -1,8 +1,8 @@
 """Expands a file's top-level ``parties = ["alice", "bob"]`` into the smallest market.
 
 The names are investors. They imply an empty genesis with a central bank, a bank that keeps the
-investors' accounts, and the currencies that the steps issue. They also imply a ``duration`` (see
-``implied_end``). Whatever the file states itself stays.
+investors' accounts, the currencies that the steps issue, and any authority that the steps or series
+need. They also imply a ``duration`` (see ``implied_end``). Whatever the file states itself stays.
 
 This happens after bases and overrides are merged, so a variant or ``--set`` that changes the steps
 also changes the currencies and the end. A saved run has the long form, without ``parties``.
@@ -32,6 +32,8 @@ BANK: Final = "bank"
 """The ids of the two implied parties, which are also the names of their roles."""
 _INSTITUTIONS: Final = {*PARTY_ROLES, "regulator"} - {CENTRAL_BANK, BANK, "investor", "client"}
 """The names whose bearers a user would not expect to be investors."""
+_REGULATORS_VERBS: Final = ("seize", "halt", "resume", "license", "suspend", "revoke")
+"""The verbs that need the signature of a party with the role ``licensor``."""
 _STEP_KINDS: Final = ("verbs", "script", "days")
 """The kinds of workload that consist of steps, or only open the business days for them."""
 _LONG_FORM: Final = (
@@ -61,8 +63,10 @@ class ImpliedMarket:
 
         genesis = document.setdefault("genesis", {})
         genesis["include"] = NOTHING
-        _add_parties(genesis, document.pop("parties"))
+        authorities = _needed_authorities(document)
+        _add_parties(genesis, document.pop("parties"), authorities)
         implied = document["implied"] = ["a central bank", "a bank that keeps the investors"]
+        implied += (f"a {id_}" for id_ in authorities)
 
         if "currencies" not in genesis:
             genesis["currencies"] = []  # No default currency may decide what "Rs" means.
@@ -126,11 +130,24 @@ def _with_line(read: Read, error: ScenarioError) -> ScenarioError:
     return read.source.located(error) if read.origin(error.path) else error
 
 
-def _add_parties(genesis: Raw, names: list[str]) -> None:
+def _needed_authorities(document: Raw) -> dict[str, str]:
+    """The id and role of each authority that the steps or series need, unless a variant has one."""
+    needed = {}
+    steps = (step for _, step in steps_with_paths(document))
+    if any(step.get("by") == "regulator" or step.keys() & _REGULATORS_VERBS for step in steps):
+        needed["regulator"] = "licensor"
+    if document["genesis"].get("series"):
+        needed["ministry"] = "ministry"
+    stated = [party.get("role") for party in named_tables(document["genesis"], "parties")]
+    return {id_: role for id_, role in needed.items() if role not in stated}
+
+
+def _add_parties(genesis: Raw, names: list[str], authorities: dict[str, str]) -> None:
     """Add the implied parties and the investors. A variant's entries keep their places, so that
     errors in them have the right paths."""
     stated = {party["id"]: party for party in named_tables(genesis, "parties")}
-    implied = {id_: {"id": id_, "role": id_} for id_ in (CENTRAL_BANK, BANK)}
+    roles = {CENTRAL_BANK: CENTRAL_BANK, BANK: BANK} | authorities
+    implied = {id_: {"id": id_, "role": role} for id_, role in roles.items()}
     for name in names:
         implied.setdefault(name, {"id": name, "role": "investor", "custodian": BANK})
     for id_, party in implied.items():

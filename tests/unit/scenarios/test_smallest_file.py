@@ -47,6 +47,26 @@ def test_the_smallest_file_runs_as_a_dict_and_its_heading_shows_what_was_implied
     )
 
 
+@pytest.mark.parametrize(
+    ("steps", "genesis", "added"),
+    [
+        ('{ seize = "60 USD", from = "alice", to = "bob" }', "", "regulator"),
+        ('{ halt = "ledger" }, { resume = "ledger" }', "", "regulator"),
+        ('{ freeze = "alice", amount = "5 USD", by = "regulator" }', "", "regulator"),
+        (
+            '{ issue = "100 USD BILL", to = "alice", price = 96 }',
+            'genesis.series = [{ id = "BILL", instrument = "bill", maturity_date = 2026-12-01 }]',
+            "ministry",
+        ),
+    ],
+)
+def test_the_smallest_file_gets_the_authority_that_it_needs(steps, genesis, added) -> None:
+    scenario = load_text(f"{PARTIES}steps = [{ISSUE}, {steps}]\n{genesis}")
+    ids = {party.id for party in scenario.genesis.parties}
+    assert ids == {"central-bank", "bank", "alice", "bob", added}
+    assert chainsim.run(scenario).ok
+
+
 def test_a_saved_copy_loads_as_the_same_scenario() -> None:
     scenario = load_text(TINY + "genesis.rules_version = 12")  # as a brief copy states it
     assert load_text(resolved_toml(scenario), stored=True) == scenario
