@@ -1,7 +1,5 @@
 """All outputs take from one record who was without service, when, and what ended it."""
 
-import re
-
 import pytest
 
 import chainsim
@@ -213,3 +211,13 @@ def test_skipped_turns_through_many_entry_nodes_are_no_silence_of_the_client():
     settings = {"faults": faults, "clients.via": "nearest", "consensus.status_interval": "1s"}
     settings["observers"] = [{"id": f"gate{number}", "city": "west"} for number in range(3)]
     assert not failed_checks(chainsim.run(day(("10:02", "birch", 10)), settings).summary)
+
+
+def test_lost_replies_are_not_said_to_keep_requests_from_the_ledger():
+    summary = run(faults=['"mangle type=reply drop=true at=5s for=10s"'])
+    assert "stalled no party could get a result from the ledger |" in told(summary)
+
+
+def test_row_of_an_outage_says_from_when_its_validators_were_missing():
+    summary = run(faults=['"crash nodes=v1,v2 at=5s for=4s"', '"crash nodes=v0,v3 at=9s for=5s"'])
+    assert re.search(r"no quorum from \S*9\S*( s)?, 2 of 4 could vote.*v0, v3 down", told(summary))

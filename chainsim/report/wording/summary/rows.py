@@ -23,7 +23,7 @@ This module and ``validator_rows`` make rows with these labels:
 - ``credit``, ``overnight``: What banks borrowed from the central bank, and did not repay that day.
 - ``auction``: How many of an auction's figures equal the published ones.
 - ``refused``: How many steps or transactions the ledger refused.
-- ``no quorum``, ``no leader``, ``stalled``: Why the longest outage began.
+- ``no quorum``, ``no leader``, ``stalled``: The main cause of the longest outage.
 - ``leaders``: Which validators may lead, if ``consensus.leaders`` is set.
 - ``time-out``: By how much a doubled time-out prolonged an outage.
 - ``no service``, ``waited``: Which parties lost time while the network served others.

@@ -42,6 +42,9 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
     origin = outage.origin
     which = "in the longest stop, " if len(outages) > 1 else ""
     if origin.state == "no-quorum":
+        first = next(period for period in outage.periods if period.state == "no-quorum")
+        if first.cause != origin.cause:  # Other validators were missing at first.
+            which += f"from {format_moment(summary, origin.from_us)}, "
         yield Row("no quorum", which + _quorum_shortage_text(summary, origin, scenario))
     elif origin.state == "no-leader":
         yield Row("no leader", which + origin.reason.worded("; ", is_over=outage.is_over))
@@ -102,8 +105,10 @@ def cut_off_cause(outage: Outage, name: Callable[[str], str] = str) -> str:
     reason = outage.origin.reason
     if reason.kind != "clients-cut-off":
         return ""
+    if not reason.nodes:  # Requests may have been executed, with only the replies lost.
+        return "no party could get a result from the ledger"
     entry = entry_failure(dict(zip(map(name, reason.nodes), reason.states, strict=True)))
-    return "no party could reach the ledger" + (f" while the {entry}" if reason.nodes else "")
+    return f"no party could reach the ledger while the {entry}"
 
 
 class Faulty(NamedTuple):
