@@ -75,11 +75,16 @@ def _other_business(draw: Stream) -> list[Business]:
     firm = [{"onboard": "firm", "as": "exchange"}, {"license": "firm"} | stage]
     seats = [{"admit": candidate}, {"expel": draw.pick((candidate, candidate, "ministry"))}]
     limit = {"restrict": "LONG", "max_investors": 2}  # which Ida and Joe meet in any order
+    credential = [{verb: "joe", "as": "accredited"} for verb in ("certify", "decertify")]
+    seizure = {"seize": "5 USD", "from": "joe", "to": "bank"}
     return [
         Business(draw.pick((gold, cash)) + reserves, ("vault",)),
         Business([{"freeze": frozen}, {"unfreeze": frozen}, limit]),
         Business(firm, ("regulator", draw.pick(("registrar", "firm")))),
-        Business([{"onboard": "saver", "by": "west"}, {"suspend": "idle"}], ("regulator", "west")),
+        Business(
+            [{"onboard": "saver", "by": "west"}, {"suspend": "idle"}, *credential, seizure],
+            ("regulator", "west"),
+        ),
         Business([move, {"revoke": "east"}], ("regulator", "east", move["to"])),
         Business(seats, (candidate,)),
     ]

@@ -324,7 +324,9 @@ def test_the_scenario_of_a_stored_run_gives_its_recorded_exit_code(
     if run in LONG:
         return
     code = chainsim("run", f"runs/{run}/scenario.toml", "--trace", "off").returncode
-    assert code == (2 if run in EXTERNALS else summary_of(run)["exit_code"])  # it needs --exec
+    # An external protocol needs --exec. A limit on p99 passed an overload up to release 0.18.0.
+    changed = dict.fromkeys(EXTERNALS, 2) | {"sandbox-1-2a6bf717": 1}
+    assert code == changed.get(run, summary_of(run)["exit_code"])
 
 
 @pytest.mark.slow

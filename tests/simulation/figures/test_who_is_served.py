@@ -1,5 +1,7 @@
 """All outputs take from one record who was without service, when, and what ended it."""
 
+import re
+
 import pytest
 
 import chainsim

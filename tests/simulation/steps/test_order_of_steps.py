@@ -216,7 +216,7 @@ def test_dropped_transaction_turns_the_outcome_into_a_warning():
     load = '{ kind = "transfers", rate = "2000/s", start = "1s", stop = "1050ms" }'
     settings = ["consensus.limits.client_queue=5", "genesis.policies.request_window=4"]
     outcome = outcome_of(run(load, duration="1m", settings=settings))
-    assert (outcome.tone, outcome.concerns) == ("warning", ("failed", "dropped"))
+    assert (outcome.tone, outcome.concerns) == ("warning", ("failed", "dropped", "behind"))
 
 
 def test_step_still_waiting_to_be_sent_when_the_run_ends_counts_as_unsettled():

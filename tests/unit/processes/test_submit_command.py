@@ -105,7 +105,7 @@ async def test_receipt_comes_from_the_local_folder_if_no_validator_answers(
     [("7", "7.00"), ("7.5", "7.50"), ("7.125", "1000.00"), ("true", "1000.00")],
 )
 def test_an_amount_without_a_unit_is_refused_with_the_right_notation(written, shown) -> None:
-    with pytest.raises(Unusable, match=f'body.amount: .* like "{shown} PKR", got'):
+    with pytest.raises(Unusable, match=f'body.amount: .* like "{shown} USD", got'):
         operation_of("TRANSFER", f'source = "a/cash", target = "b/cash", amount = {written}')
 
 

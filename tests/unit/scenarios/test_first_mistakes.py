@@ -27,7 +27,7 @@ settles = "7s"
 """
 
 
-@pytest.mark.parametrize(("word", "hint"), [("certify", "."), ("isue", '; did you mean "issue"?')])
+@pytest.mark.parametrize(("word", "hint"), [("pledge", "."), ("isue", '; did you mean "issue"?')])
 def test_step_without_a_verb_names_the_verbs_and_the_script(word: str, hint: str) -> None:
     with pytest.raises(ScenarioErrors) as caught:
         load_text(f'{MARKET}steps = [{{ {word} = "100 oz GOLD" }}]')

@@ -173,7 +173,8 @@ def test_run_until_waits_for_a_state_transfer() -> None:
 @pytest.mark.filterwarnings("ignore:`drop` can't lose single messages")
 def test_failing_settle_gives_the_facts_before_any_deadline(protocol, lost, fact) -> None:
     c = cluster(protocol=protocol)
-    c.drop(lost)
+    # The checks can't look into a function, so for all they know a block is still possible.
+    c.drop(lambda message: message.type == lost)
     c.submit("a")
     with pytest.raises(NotReached, match=f"(?s)the result of request 1.*{fact}"):
         c.settle("3s")
