@@ -44,6 +44,8 @@ class Margin(msgspec.Struct, frozen=True):
     """While halted: the running validators in groups joined by working links, largest first."""
     lacks_leader: bool = False
     """Whether a quorum is left, but no validator to lead it. ``missing`` then lists the leaders."""
+    has_poor_links: bool = False
+    """Whether cut links leave a block possible only by chance."""
 
     @property
     def halted(self) -> bool:
@@ -81,6 +83,7 @@ def quorum_margin(reach: Reach) -> Margin:
         more,
         anyone=more == len(participants) - quorum + 1,
         critical=tuple(critical),
+        has_poor_links=bool(reach.poorly_linked) and not reach.certain,
     )
 
 

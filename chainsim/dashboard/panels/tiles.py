@@ -167,6 +167,8 @@ def _quorum_tile(scene: Scene) -> Tile:
         word, hue, aside = "LOST", "fail", "a new leader restores it"
     if margin.halted:
         aside = f"{margin.short} missing"
+    if margin.has_poor_links:
+        word, hue, figures, aside = "UNRELIABLE", "warn", ["too few links"], "blocks need luck"
     if margin.needs_byzantine:  # Blocks may still become final, so the quorum isn't lost.
         word, aside = "UNRELIABLE", "needs faulty votes"
         if not (scene.fork or quorum.lacks_leader):

@@ -64,6 +64,11 @@ def test_a_slow_disk_leaves_no_spare_from_its_start_until_it_is_repaired() -> No
     assert quorum_of(app.scene()).spare == 1
 
 
+def test_a_quorum_whose_links_decide_only_by_chance_is_unreliable() -> None:
+    app = under("crash node=v3 at=100ms", "link from=v0 to=v1 loss=100% at=100ms", at_us=SECOND)
+    assert tile(screen(app, 80, 24), "quorum") == "UNRELIABLE; too few links"
+
+
 def test_requests_do_not_flow_beside_a_long_wait() -> None:
     settings = ("consensus.request_timeout=20s", "duration=60s")
     app = under("link node=all latency=700ms at=0s", at_us=5 * SECOND, settings=settings)

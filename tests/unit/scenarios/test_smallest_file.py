@@ -176,3 +176,15 @@ def test_one_mistake_gives_one_error(text: str, path: str, words: str) -> None:
     [error] = refusal.value.errors
     assert error.path == path
     assert words in error.message
+
+
+def test_a_guessed_code_leads_to_the_right_one() -> None:
+    def overdraft(code: str):
+        return load_text(f'{PARTIES}steps = [{{ {PAY}, expect_code = "{code}" }}]')
+
+    with pytest.raises(ScenarioErrors, match="run the step without expect_code to see its code"):
+        overdraft("E_INSUFFICIENT_FUNDS")
+    lines = chainsim.run(overdraft("E_FUNDS")).summary.expectations
+    [step] = [line.step for line in lines if line.step]
+    assert step.code == "E_FREE_BAL"
+    assert step.result == "was meant to fail with E_FUNDS, but failed differently"

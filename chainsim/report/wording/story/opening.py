@@ -314,7 +314,7 @@ def _with_absence(summary: RunSummary, names: Names, clause: str) -> str:
         return clause
     lengths = set(map(long_duration, lost_us.values()))
     length = "up to " * (len(lengths) > 1) + long_duration(max(lost_us.values()))
-    if not summary.unserved and interruptions(summary):  # That time leaves out the outages.
+    if interruptions(summary):  # That time leaves out the outages.
         length = f"another {length}" if len(lengths) == 1 else f"{length} more"
     who = names.of(lost_us)
     if len(lost_us) == MAX_CLIENTS:  # The summary may list no more clients.

@@ -194,6 +194,8 @@ def _outcome_phrase(outcome: VerbOutcome, wanted: str) -> str:
     words = "succeeded" if outcome.ok else "failed" if outcome.code else "did not finish"
     if wanted != OK:
         words = f"was meant to fail with {wanted}, but {words}"
+        if outcome.code and not outcome.ok:
+            words += " differently"
     return words
 
 
