@@ -18,8 +18,8 @@ from chainsim.report.terminal.layout import (
     borderless_table,
 )
 from chainsim.report.wording.outcome.remarks import RESOURCES
+from chainsim.report.wording.summary.figure_texts import figure_rows
 from chainsim.report.wording.summary.queues import queue_rows
-from chainsim.report.wording.summary.rows import figure_rows
 from chainsim.results.figures.measures import REASONS
 from chainsim.results.values.summary import (
     RunSummary,

@@ -9,9 +9,9 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.dashboard.app import App
+from chainsim.report.wording.summary.figure_texts import GAP, figure_rows
 from chainsim.report.wording.summary.money_tables import objective_table
 from chainsim.report.wording.summary.overview import overview_of
-from chainsim.report.wording.summary.rows import GAP, figure_rows
 from scenarios.loader import load_text
 from tests.unit.cli.printed import told
 from tests.unit.dashboard.support import finish, in_view, live, note, screen, until

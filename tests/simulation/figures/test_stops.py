@@ -5,7 +5,7 @@ import pytest
 from chainsim.cli.write_and_run.variation_table import _median_cells
 from chainsim.report.comparison.differences import _figure_rows
 from chainsim.report.pages.tables import figures, key_figures
-from chainsim.report.wording.summary.rows import figure_rows
+from chainsim.report.wording.summary.figure_texts import figure_rows
 from chainsim.results.judging.named_checks import named_complaints
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise

@@ -7,7 +7,7 @@ import pytest
 
 import chainsim as api
 from chainsim.dashboard.app import App
-from chainsim.report.wording.summary.rows import GAP, figure_rows
+from chainsim.report.wording.summary.figure_texts import GAP, figure_rows
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import CheckFailed, NotReached, WrongUse, cluster
 from scenarios.loader import load, load_text, resolved_toml

@@ -10,7 +10,7 @@ import pytest
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model import readings
 from chainsim.dashboard.model.scene import Statement
-from chainsim.report.wording.summary.rows import GAP, figure_rows
+from chainsim.report.wording.summary.figure_texts import GAP, figure_rows
 from chainsim.results.figures.formulas import FORMULAS
 from chainsim.runs.folder_writing.recorded import run_recorded
 from scenarios.loader import load, load_text

@@ -55,7 +55,6 @@ from chainsim.report.wording.outcome.harms import with_branch_prefix
 from chainsim.report.wording.outcome.remarks import (
     losses,
     remarks,
-    uncounted_wait_notes,
 )
 from chainsim.report.wording.outcome.shortfalls import shortfall_clause
 from chainsim.report.wording.outcome.steps import failed_steps
@@ -66,6 +65,13 @@ from chainsim.report.wording.story.cost import MIN_DELAY_US
 from chainsim.report.wording.story.opening import warnings
 from chainsim.report.wording.summary import validator_rows
 from chainsim.report.wording.summary.check_tables import FAILS, MISSED
+from chainsim.report.wording.summary.figure_texts import (
+    GAP,
+    blocks_text,
+    finality_text,
+    refusal_counts_text,
+    settlement_counts_text,
+)
 from chainsim.report.wording.summary.lanes import clock_time
 from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.results.judging.outcome import (
@@ -81,24 +87,16 @@ from chainsim.results.values.money.totals import COLUMN_OF, Breach
 from chainsim.results.values.service.periods import OUTAGE_STATES, absence_spans
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import OF_WORKLOAD, FaultLine, NodeLine, RunSummary
-from chainsim.results.values.window import bound_note, labelled_figure
-from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import entry_failure
 from chainsim.support.text.holder_limits import excess
 from chainsim.support.text.holder_limits import figure as limit_figure
 from chainsim.support.text.names import fit_names, node_display_name
 from chainsim.support.text.prose import first_few, join_with_and
-from chainsim.support.text.quantities import long_duration, long_rounded_us, plural, seconds
+from chainsim.support.text.quantities import long_duration, long_rounded_us, plural
 from chainsim.trace.inability import Inability
-from consensus.declaring.lookup import known
-from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import LIMITS_BY_CODE
 from scenarios.schema import Scenario
-from scenarios.tables.metrics import LOAD_THROUGHPUT
 
-GAP: Final = " · "
-PERCENTILES: Final = {"finality_p50": "p50", "finality_p99": "p99"}
-"""The labels of these figures in a row that is itself labelled "finality"."""
 NOTABLE_ENTRY_US: Final = 1_000_000
 """A client sends through its *entry nodes*. Time lost because they failed is reported from this
 length on; merely skipping a dead node costs less."""
@@ -149,9 +147,9 @@ def figures(
     ``causes`` explains the losses that the opening leaves unexplained.
     """
     yield from load_rows(summary)
-    yield Row("blocks", _blocks_text(summary), Topic.PERFORMANCE)
-    yield Row("finality", _finality_text(summary), Topic.PERFORMANCE)
-    yield Row("settled", _settlement_counts_text(summary))
+    yield Row("blocks", blocks_text(summary), Topic.PERFORMANCE)
+    yield Row("finality", finality_text(summary), Topic.PERFORMANCE)
+    yield Row("settled", settlement_counts_text(summary))
     # The first shortfall is the worst, and the opening may have reported it.
     for shortfall in summary.shortfalls[1:] if "shortfall" in reported else summary.shortfalls:
         text = with_branch_prefix(summary, shortfall_clause(shortfall, summary.clock))
@@ -189,7 +187,7 @@ def figures(
     yield from _idle_faults(summary)
     yield from _auctions(summary)
     yield from (Row("credit", text) for text in credit_wording.totals(summary.money))
-    yield Row("refused", _refusal_counts_text(summary), Topic.ROUTINE)
+    yield Row("refused", refusal_counts_text(summary), Topic.ROUTINE)
     yield from (Row("note", text) for text in (*losses(summary), *remarks(summary)))
 
 
@@ -394,100 +392,6 @@ def _warnings(summary: RunSummary, reported: Container[str]) -> Iterator[str]:
     for watcher in summary.watchers:
         if watcher.stopped:
             yield f"observer {watcher.id} stopped: {watcher.stopped}"
-
-
-def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
-    """Groups the summary's figures by display row; returns each row's text by its label."""
-    rows: dict[str, list[str]] = {}
-    for figure in summary.shown("row"):
-        text = labelled_figure(figure, summary.service, summary.virtual_time_us)
-        text += bound_note(figure.name, summary.faults)
-        rows.setdefault(figure.metric.row, []).append(text)
-    if summary.service.unknown_us:
-        rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]
-    if hours := summary.service.hours:
-        rows["opening hours"] = [f"{hours.text}; rates, up and down count only these"]
-    return {row: gap.join(words) for row, words in rows.items()}
-
-
-def _finality_text(summary: RunSummary) -> str:
-    # A load test's own row has the percentiles. Those of all transactions would differ a little.
-    repeated = PERCENTILES if any(load.is_tested for load in summary.load.steady) else ()
-    words = GAP.join(
-        f"{PERCENTILES.get(figure.name, figure.metric.label)} {figure}"
-        for figure in summary.shown("row")
-        if figure.metric.row == "finality" and figure.name not in repeated
-    )
-    wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
-    # A step waits for the steps that it depends on, so its finality can exceed the longest outage.
-    # Explain that, unless a client was down: ``wait`` then includes downtime that finality
-    # excludes.
-    is_counted = wait and not summary.service.clients and wait.max <= (summary.finality_us.max or 0)
-    if wait and outage and is_counted and wait.max > outage.length_us:
-        words += f",\nincluding up to {seconds(wait.max)} that a step waited for earlier steps"
-    return ";\n".join(filter(None, (words, *uncounted_wait_notes(summary))))
-
-
-def _blocks_text(summary: RunSummary) -> str:
-    work = summary.transactions
-    # Blocks may also hold probes (empty test transactions), hence "user transaction".
-    final = plural(work.final, "user transaction")
-    if (due := max(work.offered, work.submitted)) > work.final:
-        final = f"{work.final:,} of {plural(due, 'user transaction')} final"
-    # A rate means little for business that follows a calendar or a list of steps.
-    has_verbs = any(line.subject == "verb" for line in summary.expectations)
-    is_planned = summary.clock.is_real or has_verbs
-    figures = summary.measured
-    if not is_planned and LOAD_THROUGHPUT not in figures and (rate := figures.get("final_rate")):
-        final += f" at {rate}"
-    words = f"{summary.height:,}, with {final}"
-    changes, attempted = summary.view_changes, summary.view_changes_attempted
-    if changes or attempted:
-        words += f" and {known(summary.protocol).say(plural(changes, 'view change'))}"
-    return words + (f" ({attempted} attempted)" if attempted > changes else "")
-
-
-def _settlement_counts_text(summary: RunSummary) -> str:
-    """Returns the row that counts the settlements, such as "9 of 10 settled, 1 late; …"."""
-    money = summary.money
-    if not money.totals:
-        return ""
-    timing, undated = money.details.timing, money.details.without_deadline
-    refunds = money.count("late_refunds")
-    late = money.count("late") - refunds
-    settled = money.count("on_time") + late
-    words = f"{settled:,} of {money.count('due') - refunds:,} settled"
-    if late:
-        words += f", {late:,} late"
-    elif timing and settled > undated:  # Up to release 0.15.0, a run didn't record its deadlines.
-        words += ", none late"
-    cash = {line.asset: line.settled for line in money.totals if line.asset not in money.units}
-    if worth := wording.in_assets(money, cash):
-        # After a number of late ones, "for" would seem to give their value.
-        words += f"; together {worth}" if late else f", for {worth}"
-        words += " in cash" if len(cash) < len(money.totals) else ""
-    if refunds:
-        words += f"; {plural(refunds, 'refund')} came late"
-    if timing and undated:
-        # The short wording needs all settlements to be undated, including those that never settled.
-        is_all = undated == money.count("due")
-        words += "; no deadline" if is_all else f"; {undated:,} had no deadline"
-        if timing.longest_delay_us is not None:
-            delay = long_duration(timing.longest_delay_us)
-            words += f", longest delay {delay}" if is_all else f", their longest delay {delay}"
-    return f"{words}, measured {scope(summary.fork)}" if summary.fork else words
-
-
-def _refusal_counts_text(summary: RunSummary) -> str:
-    """Returns the text that counts the ledger's refusals, such as "2 steps, as expected · 5
-    transactions in all"."""
-    verbs = (line for line in summary.expectations if line.subject == "verb" and line.applicable)
-    expected = sum(line.is_met and line.asked and line.got != OK for line in verbs)
-    words = [f"{plural(expected, 'step')}, as expected"] if expected else []
-    if summary.transactions.failed > expected:
-        count = plural(summary.transactions.failed, "transaction")
-        words.append(f"{count} in all" if expected else count)
-    return GAP.join(words)
 
 
 def _abnormal_state_phrases(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
