@@ -40,7 +40,8 @@ class Pattern(msgspec.Struct, frozen=True):
 
 
 class Reach(msgspec.Struct, frozen=True, dict=True):
-    """What the members of ``committee`` can achieve under some faults."""
+    """A validator set with its current faults. Its properties say whether it can decide a block
+    (``certain``, ``possible``), and which members are ``absent``."""
 
     committee: Committee
     pattern: Pattern = Pattern()

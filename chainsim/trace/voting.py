@@ -105,7 +105,8 @@ class Voting:
         self.out: Mapping[NodeId, Inability] = dict.fromkeys(committee.ids, Inability.DOWN)
         """The members that couldn't vote even if all links worked."""
         self.reach = Reach(committee, pattern, self.out)
-        """Who can decide while all flapping links are up."""
+        """Whether the validators can decide a block, assuming that every link which keeps going up
+        and down (a *flapping* link) is up."""
         self.working: frozenset[NodeId] = frozenset()
         """The members that can vote while all flapping links are up. It is empty if they are no
         quorum, or if none of the validators that may lead can do so."""
@@ -178,7 +179,8 @@ class Voting:
         return excluded
 
     def reach_at(self, at_us: int) -> Reach:
-        """Who can decide at ``at_us``. Flapping links count only if a quorum works otherwise."""
+        """Like ``reach``, but the flapping links that are down at ``at_us`` count as cut. If no
+        quorum works even with these links, they are not to blame, and ``reach`` is returned."""
         if self.links.flapping and self.working:
             return replace(self.reach, cut=self.links.dead_at(at_us))
         return self.reach

@@ -75,7 +75,8 @@ class Connectivity:
         """When each link last became impaired or was repaired."""
         self._quorums: tuple[Quorum, ...] | None = None
         self.reach = self._current_reach()
-        """Who can decide now."""
+        """Whether the validators can decide a block under the present faults, and which of them are
+        absent."""
         self.changed_us = 0
         """Time of the last change to any process or impairment."""
         self.halted_us: int | None = 0

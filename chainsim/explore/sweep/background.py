@@ -39,7 +39,7 @@ REASONS: Final[dict[Refusal, str]] = {
 
 
 class RefusalKind(NamedTuple):
-    """What the refusals have in common that are counted together."""
+    """The key by which refused messages are counted: their receiver, sender, type and reason."""
 
     receiver: NodeId
     sender: NodeId

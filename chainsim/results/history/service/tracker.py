@@ -327,8 +327,12 @@ class ServiceTracker:
             self._saturation.delayed(record, self._spare_followers(record.node))
 
     def _spare_followers(self, node: NodeId) -> int:
-        """How many honest validators a quorum can do without. It is 0 if ``node`` is no mere
-        follower: it leads, takes turns to lead, is a client or may pass on clients' requests."""
+        """The number of working honest validators beyond a quorum, and so the number that may be
+        slow without delaying blocks.
+
+        Returns 0 if requests may depend on ``node`` itself: it leads or takes turns to lead, it is
+        no working validator, or clients send through entry nodes.
+        """
         committee, working = self.voting.committee, self.voting.working
         leads = self._context.protocol.rounds or node == self._history.leads[-1].node
         if node not in working or leads or self._cluster.requests.entry_nodes:

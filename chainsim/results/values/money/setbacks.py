@@ -80,7 +80,7 @@ class Setback(msgspec.Struct, frozen=True, kw_only=True):
     limit: Limit | None = None
     """The limit that was reached, if ``code`` is E_CAP."""
     lack: Lack | msgspec.UnsetType = msgspec.UNSET
-    """Who lacked what, if ``code`` is E_FUNDS or E_FREE_BAL."""
+    """The parties whose balances were too low, if ``code`` is E_FUNDS or E_FREE_BAL."""
     order: AuthorityOrder | msgspec.UnsetType = msgspec.UNSET
     """The order of an authority that blocked the rows, if any."""
     cause: Cause | None = None
