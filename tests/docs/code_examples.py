@@ -244,7 +244,7 @@ def e_fx_stale() -> str:
 
 
 def e_halted() -> str:
-    """a transfer, trade, issue, allotment or buy-back of a series that is halted"""
+    """a transfer, trade, issue, allotment or buy-back of a halted series; a stopped redemption"""
     desk = Desk()
     sample = samples.SAMPLES["DVP_SETTLE"][0](desk)
     desk.ok("mof", "SERIES_HALT", "sbp", series=PIB.id)

@@ -181,6 +181,8 @@ class Security(msgspec.Struct):
     counted_us: int = 0
     """The time of the last count that the vault reported."""
     halted: bool = False
+    redemptions_stopped: bool = False
+    """Whether the halt also forbids withdrawals from the vault."""
     census: Census | None = None
     """The owners of the series; None unless it has limits on holders."""
     holding_periods: dict[str, dict[date, int]] = field(default_factory=dict)

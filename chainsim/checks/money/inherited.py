@@ -119,8 +119,9 @@ def _securities(books: Books, entries: Entries) -> None:
     """Load each series' status, lock-ups, vault stock and supply, and the credit against it."""
     for (id_,) in entries["redeemed"]:
         books.securities[id_].redeemed = True
-    for (id_,) in entries["halted"]:
+    for (id_,), halt in entries["halted"].items():
         books.securities[id_].halted = True
+        books.securities[id_].redemptions_stopped = bool(halt.stops_redemptions)
     # The ledger's counts of holders are not loaded, because the audit counts them itself.
     for (owner, id_), locks in entries["locks"].items():
         books.securities[id_].holding_periods[owner] = dict(locks.lots)

@@ -32,7 +32,6 @@ _PRESENCE: Final = (
     "barred",
     "bid-reference",
     "commitment",
-    "halted",
     "lei",
     "numbers",
     "old-key",
@@ -92,6 +91,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "non-competitive": int,
     "offer": lambda offer: (offer.status, offer.demand, offer.served, _offer_limit_base(offer)),
     "placement": astuple,
+    "halted": lambda halt: "with redemptions" if halt.stops_redemptions else "trading",
     "payment": lambda payment: (
         (payment.status, payment.clock_us, bool(payment.urgent))
         if payment.status == "QUEUED"
@@ -194,7 +194,8 @@ def _expected_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[t
             ("attestation", id_),
             security.vault and ((security.vault, security.attested, security.metal), reported),
         )
-        yield ("halted", id_), security.halted
+        if security.halted:
+            yield ("halted", id_), "with redemptions" if security.redemptions_stopped else "trading"
     for asset, issued in books.ever_issued.items():
         yield ("supply", asset), issued and (issued, books.supply[asset])
     for id_, value in books.asset_values.items():

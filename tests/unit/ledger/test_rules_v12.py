@@ -1,5 +1,5 @@
-"""Rules version 12: an attestation says when the vault counted, and nothing is accepted that names
-no commodity, currency or series of the ledger."""
+"""Rules version 12: an attestation says when the vault counted, a halt can stop redemptions,
+and nothing is accepted that names no commodity, currency or series of the ledger."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from nodes.ledger.transactions import body_of
+from nodes.ledger.transactions import SeriesHalt, body_of
 from nodes.ledger.values import details
 from tests.unit.ledger.holders import desk_with, leg, propose, transfer
 from tests.unit.ledger.samples import dvp_body
@@ -21,6 +21,11 @@ RULES_11 = replace(GENESIS, rules_version=11)
 
 def attest(desk: Desk, units: int, **fields: Any) -> str:
     return desk.do("vault", "VAULT_ATTEST", series="gold", bars=[bar("b", units)], **fields).code
+
+
+def halt(desk: Desk, redemptions: str = "", series: str = "gold") -> str:
+    fields = {"redemptions": redemptions} if redemptions else {}
+    return desk.do("sbp", "SERIES_HALT", "mof", series=series, **fields).code
 
 
 def stock(desk: Desk) -> int:
@@ -139,3 +144,35 @@ def test_order_beyond_a_balance_does_not_state_the_rest() -> None:
     moved = leg("ann", "bob", 901, "PKR")
     refused = desk_with(12).do("pvara", "FORCED_TRANSFER", "sbp", order="court", **moved)
     assert refused.detail == "ann/main has too little PKR"
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "code", "redemption"),
+    [
+        ("", "", "E_STATE", "OK"),
+        ("", "allow", "E_STATE", "OK"),
+        ("", "stop", "OK", "E_HALTED"),
+        ("allow", "stop", "OK", "E_HALTED"),
+        ("stop", "", "E_STATE", "E_HALTED"),
+        ("stop", "stop", "E_STATE", "E_HALTED"),
+        ("stop", "allow", "OK", "OK"),
+    ],
+)
+def test_second_halt_changes_only_redemptions_that_it_names(first, second, code, redemption):
+    desk = minted()
+    assert (halt(desk, first), halt(desk, second)) == ("OK", code)
+    assert (redeem(desk, 1, "vault"), mint(desk, 1)) == (redemption, "E_HALTED")
+    desk.ok("sbp", "SERIES_RESUME", "mof", series="gold")
+    assert redeem(desk, 1, "vault") == halt(desk) == redeem(desk, 1, "vault") == "OK"
+
+
+def test_no_halt_stops_the_repayment_of_debt() -> None:
+    desk = Desk()
+    assert (halt(desk, "stop", PIB.id), halt(desk, "allow", PIB.id)) == ("E_TERMS", "OK")
+
+
+def test_earlier_rules_stop_no_redemptions_and_keep_the_bytes_of_a_halt() -> None:
+    desk = minted(Desk(RULES_11))
+    assert (halt(desk, "stop"), halt(desk, "allow"), halt(desk)) == ("E_SCHEMA", "E_SCHEMA", "OK")
+    assert msgspec.to_builtins(desk.ledger.get("halted", "gold")) == {"by": ("sbp", "mof")}
+    assert msgspec.to_builtins(SeriesHalt(series="g")) == {"type": "SERIES_HALT", "series": "g"}
