@@ -17,6 +17,7 @@ from msgspec.structs import astuple
 
 Map = dict[str, Any]
 MAX_BYTES = 64 * 2**20
+SILENT = "the proof is silent on any halt or shortfall"
 
 
 def record(name: str, **fields: Any) -> Any:
@@ -53,7 +54,7 @@ Branch = record("Branch", levels=list[Level], neighbour=(tuple[str, bytes] | Non
 Entry = record("Entry", key=tuple[str, ...], value=bytes | None, path=Branch)
 Claim = record("Claim", receipt=(bytes | None, None), holdings=(list[tuple[str, str]], []),
                asset=(str | None, None))
-Proof = record("Proof", format=Literal["chainsim-proof"], version=Literal[1], chain=bytes,
+Proof = record("Proof", format=Literal["chainsim-proof"], version=Literal[1, 2], chain=bytes,
                claim=Claim, segments=list[Segment], entries=list[Entry])
 # fmt: on
 
@@ -277,6 +278,18 @@ class Ledger:
         return name in self.assets or (bool(name) and self.need("series", name) is not None)
 
 
+def token_facts(token: str, ledger: Ledger) -> Map:
+    """Return whether a token is halted and, if a vault has reported, how much of it is backed."""
+    facts: Map = {"halted": ledger.need("halted", token) is not None}
+    facts["paused"] = ledger.need("paused") is not None
+    if (report := ledger.need("attestation", token)) is not None:
+        issued, redeemed = ledger.need("supply", token) or (0, 0)
+        stock, outstanding = report["fine_units"], issued - redeemed
+        facts |= {"stock": stock, "outstanding": outstanding, "reported_on": report["date"]}
+        facts["missing"] = max(0, outstanding - stock)
+    return facts
+
+
 def holdings_facts(claim: Claim, ledger: Ledger) -> Map:
     """Check a claim of holdings and return them."""
     rows = []
@@ -360,6 +373,7 @@ def transaction_facts(receipts: list[Receipt], request: Request, ledger: Ledger)
         "deal": deal,
         "owners": owners,
         "quoted_request": body,
+        "tokens": SILENT,
     }
 
 
@@ -384,6 +398,10 @@ def check_proof(proof: Proof, genesis: Map) -> Map:
     if claim.receipt is None:
         require(claim.holdings and not receipts, "the claim needs holdings and no evidence")
         facts |= holdings_facts(claim, ledger)
+        tokens = sorted({asset for _, asset in claim.holdings} - set(genesis["currencies"]))
+        facts["tokens"] = {
+            token: token_facts(token, ledger) if proof.version >= 2 else SILENT for token in tokens
+        }
     else:
         require(not claim.holdings and claim.asset is None, "the claim is of two kinds")
         require(

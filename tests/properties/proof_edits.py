@@ -133,3 +133,5 @@ def _holding_keys(proof, chain):
             yield "account", account
         if asset not in ("", *genesis.currencies, *(it.id for it in genesis.series)):
             yield "series", asset
+        if proof["version"] == 2 and asset not in genesis.currencies:
+            yield from (("halted", asset), ("paused",), ("attestation", asset))

@@ -6,7 +6,7 @@ has already verified them, and this module interprets them. A *deal* is a queued
 anything into a request, so the *proven* line uses only names that the ledger has checked.
 
 A proof carries exactly the state entries that this module looks up. A new required lookup would
-therefore invalidate existing proofs, and must use ``optional`` instead.
+therefore invalidate existing proofs, so it needs a new version of the file, or ``optional``.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 from msgspec.structs import asdict, replace
 
-from chainsim.chain.proofs.file import Claim
+from chainsim.chain.proofs.file import VERSION, Claim
 from chainsim.chain.proofs.names import ACCOUNT_FIELDS, FREE_FIELDS, is_id, named, text_fields
 from chainsim.support.text.amounts import Units, unit_of
 from chainsim.support.text.refusals import refusal
@@ -75,6 +75,25 @@ class AccountAmount(msgspec.Struct, frozen=True):
     is_barred: bool = False
 
 
+class ProvenBacking(msgspec.Struct, frozen=True):
+    """A vault's stock against its commodity's tokens, in minor units."""
+
+    stock: int
+    outstanding: int
+    reported_on: datetime.date
+    """The business day of the vault's last report that the ledger accepted."""
+
+
+class TokenStatus(msgspec.Struct, frozen=True):
+    """A token's halt and backing, as of the checkpoint."""
+
+    is_halted: bool
+    is_paused: bool
+    """Whether the whole ledger is paused, which stops the token as well."""
+    backing: ProvenBacking | None = None
+    """None if no vault has reported a stock, as for all debt."""
+
+
 class ProvenTransaction(msgspec.Struct, frozen=True, kw_only=True):
     """A transaction, or an action of the ledger itself, whose ``id`` is empty."""
 
@@ -117,6 +136,10 @@ class Fact(msgspec.Struct, frozen=True):
     """The supply of the holdings' asset, which they add up to; None if they may be incomplete."""
     owners: dict[str, str | None]
     """The owners of a transaction's accounts; None where the proof doesn't show one."""
+    tokens: dict[str, TokenStatus | None]
+    """The status of each token that is held or dealt in: `is_halted`, `is_paused` (the whole
+    ledger) and, for a commodity, `backing`: the vault's `stock`, the tokens `outstanding` and the
+    day `reported_on`. None where the proof is silent."""
 
 
 def _decode_transaction(executed: Executed) -> tx.Transaction | None:
@@ -200,7 +223,12 @@ class _ProvenSubjects(Subjects):
 
 
 def read_fact(
-    claim: Claim, receipts: Sequence[Executed], genesis: Genesis, lookup: Lookup, optional: Lookup
+    claim: Claim,
+    receipts: Sequence[Executed],
+    genesis: Genesis,
+    lookup: Lookup,
+    optional: Lookup,
+    version: int = VERSION,
 ) -> Fact:
     """Reads the fact that ``claim`` is about. ``optional`` looks up entries that a proof may lack.
     Raises ``Unproven`` if the receipts and the state don't support the claim."""
@@ -213,9 +241,16 @@ def read_fact(
     holdings = tuple(_holding(*pair, subjects, lookup) for pair in sorted(set(claim.holdings)))
     supply = None if claim.asset is None else _proven_supply(claim.asset, holdings, lookup)
     transaction = _proven_transaction(receipts, subjects, lookup) if receipts else None
+    assets = {transaction.asset} if transaction else {holding.asset for holding in holdings}
+    has_status = version >= 2 and transaction is None
+    tokens = {
+        id_: _token_status(id_, lookup) if has_status else None
+        for id_ in sorted(assets & subjects.assets)
+        if id_ not in genesis.currencies
+    }
     day = lookup(kinds.DAY)
     date = day.date if day else None
-    return Fact(transaction, holdings, date, subjects.units, supply, subjects.mentioned)
+    return Fact(transaction, holdings, date, subjects.units, supply, subjects.mentioned, tokens)
 
 
 def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup) -> AccountAmount:
@@ -231,6 +266,19 @@ def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup
     is_frozen = any(lookup((kinds.FROZEN, *scope)) is not None for scope in scopes)
     is_barred = lookup((kinds.BARRED, owner)) is not None
     return AccountAmount(account, asset, balance.total, owner, parts, is_frozen, is_barred)
+
+
+def _token_status(token: str, lookup: Lookup) -> TokenStatus:
+    """Reads a token's halt and backing. Each entry is required even if the state lacks it, so that
+    only a proof of absence can show that there is no halt, or no vault."""
+    is_halted = lookup((kinds.HALTED, token)) is not None
+    is_paused = lookup(kinds.PAUSED) is not None
+    report = lookup((kinds.ATTESTATION, token))
+    if report is None:
+        return TokenStatus(is_halted, is_paused)
+    supply = lookup((kinds.SUPPLY, token)) or Supply()
+    backing = ProvenBacking(report.fine_units, supply.issued - supply.redeemed, report.date)
+    return TokenStatus(is_halted, is_paused, backing)
 
 
 def _proven_supply(asset: str, holdings: Sequence[AccountAmount], lookup: Lookup) -> int:

@@ -23,7 +23,8 @@ from nodes.ledger.store.kinds import Key
 from scenarios.support.unicode_files import unicode_encoding
 
 FORMAT: Final = "chainsim-proof"
-VERSION: Final = 1
+VERSION: Final = 2
+"""The latest version, in which a proof of holdings must also show the status of their tokens."""
 MAX_BYTES: Final = 1 << 26
 
 
@@ -122,7 +123,7 @@ def read_proof(path: Path) -> Proof | None:
         head = decode_json(text, _Head)
         if head.format != FORMAT:
             return None  # the mark was in a nested object
-        if head.version != VERSION:
+        if not 1 <= head.version <= VERSION:
             raise Refused(f"{path} is a proof of version {head.version}; it needs a later chainsim")
         return decode_json(text, Proof)
     except (msgspec.DecodeError, UnicodeError) as error:

@@ -144,9 +144,11 @@ class _Collector:
 
         genesis = self._genesis
         # Called for its side effect: `lookup` records each state entry that a verifier will read.
-        read_fact(claim, self._receipts, genesis, lookup, lookup)
+        fact = read_fact(claim, self._receipts, genesis, lookup, lookup)
+        # A proof that needs nothing of the latest version stays readable for older verifiers.
+        version = VERSION if any(fact.tokens.values()) else 1
         segments = tuple(self._segments)
-        return Proof(FORMAT, VERSION, genesis.hash, claim, segments, tuple(entries.values()))
+        return Proof(FORMAT, version, genesis.hash, claim, segments, tuple(entries.values()))
 
 
 def _state_value(state: StateTree, key: Key) -> Any:

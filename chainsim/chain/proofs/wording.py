@@ -14,16 +14,23 @@ from collections.abc import Iterator
 from typing import Final
 
 from chainsim.chain.proofs.checking import SignedFact
-from chainsim.chain.proofs.facts import UNAUTHENTICATED, AccountAmount, Fact, ProvenTransaction
+from chainsim.chain.proofs.facts import (
+    UNAUTHENTICATED,
+    AccountAmount,
+    Fact,
+    ProvenTransaction,
+    TokenStatus,
+)
 from chainsim.chain.proofs.names import named, quoted
 from chainsim.support.text.accounts import account_label
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.prose import join_with_and
-from chainsim.support.text.quantities import plural
+from chainsim.support.text.quantities import format_ppm_percent, plural
 from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.market_records import BidEntry, Instruction, Lot
+from scenarios.support.rng import PPM
 from scenarios.support.short_lists import capped
 
 DEMONSTRATION: Final = (
@@ -55,7 +62,8 @@ _ORDERS: Final = types_of("bid", "order")
 
 
 def sentence(signed: SignedFact) -> str:
-    """Says what is proven, as of which block, who signed, and whether a list is complete."""
+    """Says what is proven, as of which block, who signed, the status of the tokens, and whether a
+    list is complete."""
     fact = signed.fact
     if fact.transaction is not None:
         what = _transaction_text(fact.transaction, fact)
@@ -67,13 +75,45 @@ def sentence(signed: SignedFact) -> str:
         share += f", after {plural(signed.epoch, 'change')} of the validator set"
     return _escape_line_breaks(
         f"As of block {signed.height:,} of chain {signed.chain[:8]}{day}, {what}, as signed by "
-        f"{join_with_and([named(id_) for id_ in signed.signers])} ({share}).{_completeness(fact)}"
+        f"{join_with_and([named(id_) for id_ in signed.signers])} ({share})."
+        f"{''.join(f' {text}' for text in _token_sentences(fact))}{_completeness(fact)}"
     )
 
 
 def _escape_line_breaks(text: str) -> str:
     """Escapes line breaks: an id that ends with one must not look like the id without it."""
     return sanitise_line(text.replace("\n", "\\n"))
+
+
+def _token_sentences(fact: Fact) -> Iterator[str]:
+    """Yields a sentence on each token that is halted or has a vault, then one on all others. Unlike
+    the list of holdings, these are never cut short."""
+    if any(status and status.is_paused for status in fact.tokens.values()):
+        yield "The whole ledger was paused."
+    others, silent = [], []
+    for id_, status in fact.tokens.items():
+        if status is None:
+            silent.append(named(id_))
+        elif status.is_halted or status.backing:
+            yield _status_text(id_, status, fact.units)
+        else:
+            others.append(named(id_))
+    if others:
+        yield f"There was no halt of {', '.join(others)}."
+    if silent:
+        yield f"The proof is silent on any halt or shortfall of {', '.join(silent)}."
+
+
+def _status_text(id_: str, status: TokenStatus, units: Units) -> str:
+    text = f"{named(id_)} was {'halted' if status.is_halted else 'not halted'}"
+    if (backing := status.backing) is None:
+        return f"{text}."
+    cover = "fully backed"
+    if (missing := backing.outstanding - backing.stock) > 0:
+        # The share is rounded down, so that no shortfall reads as 100 %.
+        share = format_ppm_percent(backing.stock * PPM // backing.outstanding)
+        cover = f"only {share} backed, with {units.text(missing, id_)} missing"
+    return f"{text}. By the vault's last accepted report, of {backing.reported_on}, it was {cover}."
 
 
 def _completeness(fact: Fact) -> str:

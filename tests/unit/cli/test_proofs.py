@@ -224,7 +224,7 @@ def test_each_refusal_names_its_reason_or_remedy(chainsim, runs, monkeypatch):
 
     assert "export RUN --format genesis" in refusal("verify", "proof.json")
     text = Path("proof.json").read_text()
-    Path("proof.json").write_text(text.replace('"version":1', '"version":2'))
+    Path("proof.json").write_text(text.replace('"version":1', '"version":3'))
     assert "needs a later chainsim" in refusal(*VERIFY)
     Path("proof.json").write_text(text[:500])
     assert "is damaged" in refusal(*VERIFY)
