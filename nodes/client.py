@@ -3,7 +3,8 @@
 Up to f validators may answer falsely, so a result is *final* only once f+1 agree on it. A request
 first goes to the protocol's contacts (in PBFT the primary). After a request time-out it is
 retransmitted to every validator, so that they can replace a primary that ignores it (rule 21,
-``client_retries``).
+``client_retries``). A client learns of a new epoch, and so of changed time-outs, from the first
+reply in that epoch.
 
 Requests are numbered from 1, and the ledger executes each number once, which makes retransmission
 safe. Outstanding numbers stay less than ``window`` apart, because validators forget those below a
@@ -31,7 +32,15 @@ from consensus.crypto import Signer
 from consensus.effects import Broadcast, Compute, Effect, Send
 from consensus.events import Boot, Event, Receive, Submit, TimerFired
 from consensus.idle import Idle, Skip
-from consensus.messages import CoSignature, FetchProof, Reply, Request, StateProof, signed
+from consensus.messages import (
+    CertifiedState,
+    CoSignature,
+    FetchProof,
+    Reply,
+    Request,
+    StateProof,
+    signed,
+)
 from consensus.replica_state.configurations import Configurations
 from consensus.support.elapsed import Elapsed
 from consensus.types import Committee, NodeId, View
@@ -87,6 +96,7 @@ class Client:
         self._padding: Final = padding(spec.clients.payload_bytes)
         self._elapsed: Final = Elapsed()
         self._view: View = 0
+        self._first_parameters: Final = spec.parameters
         self._limits: Final = spec.parameters.limits
         self._log: Final = ClientLog(self._limits.client_rewrite_after)
         self._claimed = False
@@ -206,7 +216,7 @@ class Client:
         log.read(boot.log)
         self._ticket = log.ticket
         for certified in log.ends:
-            self._configurations.learn(certified)
+            self._enter_epoch(certified)
         effects: list[Effect] = []
         for number, opened in log.open.items():
             self._outstanding[number] = Outstanding(opened.request, now_us)
@@ -392,12 +402,18 @@ class Client:
                 break
             if not self._configurations.is_valid(certified):
                 break
-            if self._configurations.learn(certified):
+            if self._enter_epoch(certified):
                 effects.append(self._log.followed(certified))
             effects += self._recount_replies(now_us)
         if verifications:
             effects.append(Compute(verifications=verifications))
         return effects
+
+    def _enter_epoch(self, certified: CertifiedState) -> bool:
+        """Adopt the committee and time-outs that a verified checkpoint names, if they are new."""
+        is_new = self._configurations.learn(certified)
+        self._retries.configure(self.committee.settings.over(self._first_parameters))
+        return is_new
 
     def _recount_replies(self, now_us: int) -> list[Effect]:
         """After a committee change, discard the old replies and count the buffered new ones."""

@@ -89,11 +89,7 @@ class RetrySchedule:
 
     def __init__(self, parameters: Parameters, outstanding: Mapping[int, Outstanding]) -> None:
         """``outstanding`` is the client's own table of requests by number, oldest first."""
-        self.timeout_us: Final = parameters.request_timeout_us
-        assert self.timeout_us > 0, "a client that never waits floods"
-        self._max_retry_us: Final = max_retry_us(parameters)
-        grows = self._max_retry_us > self.timeout_us << MAX_DOUBLINGS
-        self._time_to_max_interval_us: Final = self._max_retry_us * (SILENCE_SHARE if grows else 1)
+        self.configure(parameters)
         self._outstanding: Final = outstanding
         self.timer_due_us: int | None = None
         self._highest_answered_number = 0
@@ -103,6 +99,14 @@ class RetrySchedule:
         self._has_skipped = self._has_backed_off = False
         self._timer_delay_us = 0
         """How late the timer fired, the last time that the oldest request was due."""
+
+    def configure(self, parameters: Parameters) -> None:
+        """Adopt the time-outs of an epoch, from each request's next transmission on."""
+        self.timeout_us = parameters.request_timeout_us
+        assert self.timeout_us > 0, "a client that never waits floods"
+        self._max_retry_us = max_retry_us(parameters)
+        grows = self._max_retry_us > self.timeout_us << MAX_DOUBLINGS
+        self._time_to_max_interval_us = self._max_retry_us * (SILENCE_SHARE if grows else 1)
 
     def on_sent(self, now_us: int) -> list[Effect]:
         """Set the timer for new requests, unless it fires by their due time anyway."""

@@ -144,7 +144,8 @@ class Batch(msgspec.Struct, frozen=True, dict=True, omit_defaults=True):
     time_us: int
     requests: tuple[Request, ...]
     proposer: NodeId = ""
-    """The original proposer, in protocols where it determines the next leader (not PBFT)."""
+    """The original proposer, where it determines the next leader: in every batch of QBFT, and in a
+    batch of PBFT that may end an epoch."""
 
     @lazy
     def digest(self) -> Digest:

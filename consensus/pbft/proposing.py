@@ -160,6 +160,10 @@ class Proposer:
                 batch = NULL_BATCH
             else:
                 break
+            # The next epoch begins with the leader that this one's last batch names (rule 27). Only
+            # the highest open slot can be that last one, even before the change is known here.
+            if self._next == core.high and core.keeps_leader():
+                batch = Batch(batch.time_us, batch.requests, core.id)
             proposal = core.sign(
                 PrePrepare(*core.origin, core.view, self._next, batch.digest, batch=batch)
             )

@@ -114,7 +114,13 @@ class Ledger:
         # time: its digest covers no time, so validators have not agreed on one (rule 8).
         time_us = max(parent_time_us, batch.time_us) if batch.requests else parent_time_us
         block = BlockScope(
-            self.genesis, self._state, height, time_us, self._verifier, self._protocol
+            self.genesis,
+            self._state,
+            height,
+            time_us,
+            self._verifier,
+            self._protocol,
+            batch.proposer,
         )
         replies = self._replies.scope()
         # Trades (DvP: delivery versus payment) expire first. So no request can settle a trade after

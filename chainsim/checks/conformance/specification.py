@@ -21,7 +21,7 @@ from chainsim.checks.conformance.reminders import SENT_TYPES, Reminders
 from chainsim.checks.conformance.translation import (
     Translation,
     checkpoint_statement,
-    next_epoch_validators,
+    next_epoch,
     statement,
     to_spec_block,
     to_spec_votes,
@@ -63,7 +63,6 @@ from chainsim.trace.records import Final as Confirmed
 from consensus.causes import Cause, parse_cause
 from consensus.declaring.lookup import has_own_leader_rule
 from consensus.messages import NULL_DIGEST
-from consensus.types import Member
 
 _VOTES: Final = frozenset((PROPOSAL, PREPARE, COMMIT))
 _TYPE_FILTERS: Final[dict[type[Record], Iterable[str]]] = {
@@ -92,6 +91,7 @@ class FollowsSpecification(Check):
         super().__init__(context)
         self._signatures: Final = Signatures(context.chain, context.verifier.verify)
         self._signatures.add_epoch(0, {m.id: m.public_key for m in context.committee.members})
+        self._committees: Final = {0: context.committee}
         self._facts: Final = Facts(
             context.committee.ids,
             context.honest,
@@ -120,12 +120,9 @@ class FollowsSpecification(Check):
         context.roster.on_join.append(self._track_validator)
         context.roster.on_turn.append(self._release)
 
-    def _declared_primary(self, epoch: int, members: tuple[str, ...], view: int) -> str:
+    def _declared_primary(self, epoch: int, view: int) -> str:
         """Returns the primary of ``view`` in a user's protocol that has its own rule for that."""
-        committee = later_committee(
-            self.context.committee, epoch, (Member(m, b"") for m in members)
-        )
-        return self.context.protocol.leader_of(committee, view)
+        return self.context.protocol.leader_of(self._committees[epoch], view)
 
     def _track_validator(self, name: str) -> None:
         if not self._rejected:
@@ -255,9 +252,9 @@ class FollowsSpecification(Check):
         fault = self._specification.executes(tracked.node, translation, record.replayed)
         if translation.requests:
             self._reminders.executed(block)
-        if translation.successors and not fault:
-            epoch = self._facts.era_at(translation.sequence + 1).epoch
-            self._signatures.add_epoch(epoch, next_epoch_validators(block))
+        if translation.successors and not fault and (coming := next_epoch(block)):
+            self._committees[coming.epoch] = later_committee(self.context.committee, coming)
+            self._signatures.add_epoch(coming.epoch, {m.id: m.public_key for m in coming.members})
         self._judge(record, translation.sequence, fault)
         self._on_step_traced(tracked)
 

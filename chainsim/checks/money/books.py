@@ -95,6 +95,12 @@ class Books:
         self.revoked: Final[set[str]] = set()
         """Firms whose licence the chain has revoked; their validators must leave."""
         self.next_members: dict[str, str] | None = None
+        self.settings: dict[str, object] = {}
+        """The consensus settings that the chain has changed, including a scheduled change."""
+        self.listed_leaders: tuple[str, ...] = genesis.leaders or ()
+        """The list of leaders in force, members or not; empty if all may lead."""
+        self.first_leader = ""
+        """The first leader of the current epoch, if the ledger has named one."""
         self.epoch_ends = 0
         """The height after which ``next_members`` take over."""
 

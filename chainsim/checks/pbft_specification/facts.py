@@ -99,8 +99,8 @@ class Moment(msgspec.Struct, frozen=True):
     durable: int = 0
 
 
-OwnOrder = Callable[[int, tuple[str, ...], int], str]
-"""Maps (epoch, members, view) to the primary, for a user's protocol that doesn't rotate as PBFT
+OwnOrder = Callable[[int, int], str]
+"""Maps (epoch, view) to the primary, for a user's protocol that doesn't rotate as PBFT
 does."""
 
 
@@ -125,22 +125,25 @@ class Era:
         members: tuple[str, ...],
         listed: tuple[str, ...] = (),
         own_order: OwnOrder | None = None,
+        first_leader: str | None = None,
     ) -> None:
         """``first`` is the epoch's first sequence number. ``listed`` names the validators that may
-        lead, and is empty if all may."""
+        lead, and is empty if all may. Their turns begin with ``first_leader``, if it is given."""
         self.epoch: Final = epoch
         self.first: Final = first
         self.members: Final = members
         self.names: Final = frozenset(members)
         self.own_order: Final = own_order
-        self.leaders: Final = tuple(name for name in listed if name in members) or members
+        turns = tuple(name for name in listed if name in members) or members
+        start = turns.index(first_leader) if first_leader in turns else 0
+        self.leaders: Final = turns[start:] + turns[:start]
         self.quorum: Final = quorum(len(members))
         self.weak_quorum: Final = weak_quorum(len(members))
 
     def primary(self, view: int) -> str:
         """The primary of ``view``: the members that may lead take turns."""
         if self.own_order is not None:
-            return self.own_order(self.epoch, self.members, view)
+            return self.own_order(self.epoch, view)
         return self.leaders[view % len(self.leaders)]
 
 

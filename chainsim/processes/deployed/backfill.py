@@ -157,7 +157,9 @@ def committees_by_epoch(spec: ChainSpec, states: Iterable[CheckpointState]) -> d
     """The validator sets of genesis and of trusted checkpoints, by epoch."""
     first = spec.genesis.committee
     members = {state.epoch: state.members for state in states}
-    return {epoch: first.successor(epoch, ids) for epoch, ids in members.items()} | {0: first}
+    return {
+        epoch: first.successor(epoch, ids, first.settings) for epoch, ids in members.items()
+    } | {0: first}  # SETTINGS?
 
 
 def is_valid_block(block: Block, committee: Committee, spec: ChainSpec) -> bool:

@@ -234,7 +234,9 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
     try:
         committee = Committee(content.epoch, content.committee, bound, content.leaders or ())
         before = content.committee_before
-        earlier = committee.successor(content.epoch - 1, before) if before else None
+        earlier = (
+            committee.successor(content.epoch - 1, before, committee.settings) if before else None
+        )  # SETTINGS?
     except ValueError as error:
         return Verdict(False, f"the file's committee is invalid: {error}")
     rules = _protocol_declaration(content.protocol).evidence_rules(

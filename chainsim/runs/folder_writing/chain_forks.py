@@ -87,7 +87,8 @@ def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
         msgspec.msgpack.encode(stored)  # raises for integers too large for a message
         first = keyless_committee(scenario)
         committees = {
-            epoch: first.successor(epoch, members) for epoch, members in stored.committees.items()
+            epoch: first.successor(epoch, members, first.settings)  # SETTINGS?
+            for epoch, members in stored.committees.items()
         }
         f = committees[0].f
     except (OSError, msgspec.MsgspecError, ValueError, KeyError, RecursionError, OverflowError):

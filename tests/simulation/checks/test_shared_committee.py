@@ -25,7 +25,7 @@ def is_about_the_leader(categories):
 
 @PROTOCOLS
 def test_a_later_committee_that_loses_the_list_of_leaders_is_found(protocol, monkeypatch):
-    def successor(self, epoch, members):
+    def successor(self, epoch, members, settings):
         return Committee(epoch, members, self.fault_bound)
 
     monkeypatch.setattr(Committee, "successor", successor)
@@ -39,8 +39,8 @@ def test_a_later_committee_that_loses_the_list_of_leaders_is_found(protocol, mon
 def test_a_committee_that_misreads_the_list_of_leaders_is_found(protocol, misread, monkeypatch):
     create = Committee.__init__
 
-    def create_wrongly(self, epoch, members, bound="byzantine", listed=(), rule=None):
-        create(self, epoch, members, bound, misread(listed), rule)
+    def create_wrongly(self, epoch, members, bound="byzantine", listed=(), *others):
+        create(self, epoch, members, bound, misread(listed), *others)
 
     monkeypatch.setattr(Committee, "__init__", create_wrongly)
     assert is_about_the_leader(pay_and_check(cluster(protocol=protocol, settings=LISTED)))

@@ -68,8 +68,8 @@ def refusal(source, **settings):
 def test_listed_members_take_turns_and_all_lead_once_none_is_left():
     first = Committee(0, (Member(id_, b"") for id_ in "abcd"), listed_leaders="ceb")
     assert [first.primary(view) for view in range(3)] == ["c", "b", "c"]
-    assert first.keyless_successor(1, "abcde").leaders == ("c", "e", "b")
-    assert first.keyless_successor(1, "ad").leaders == ("a", "d")
+    assert first.keyless_successor(1, "abcde", first.settings).leaders == ("c", "e", "b")
+    assert first.keyless_successor(1, "ad", first.settings).leaders == ("a", "d")
 
 
 @both

@@ -27,6 +27,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.support.exit_codes import Refused
+from consensus.settings import UNCHANGED
 from consensus.types import Bound, Committee, FaultBound, max_byzantine, quorum_size
 from nodes.chain_spec import Clients
 from nodes.ledger.governance.validators import FEWEST
@@ -174,7 +175,7 @@ def require_correct_quorum(scenario: Scenario, command: str) -> None:
 
 def leaders_among(scenario: Scenario, ids: Iterable[str]) -> tuple[str, ...]:
     """The validators among ``ids`` that may lead, in the order in which they take turns."""
-    return keyless_committee(scenario).keyless_successor(0, ids).leaders
+    return keyless_committee(scenario).keyless_successor(0, ids, UNCHANGED).leaders  # SETTINGS?
 
 
 def to_halt(n: int, fault_model: Bound = "byzantine") -> int:
@@ -218,7 +219,7 @@ def attack_thresholds(scenario: Scenario, n: int) -> dict[Goal, Threshold]:
     silence = to_halt(n, bound)
     fork = to_fork(n, bound)
     lead = to_hold_lead(scenario, n)
-    committee = keyless_committee(scenario).keyless_successor(0, map(str, range(n)))
+    committee = keyless_committee(scenario).keyless_successor(0, map(str, range(n)), UNCHANGED)
     replies = (scenario.clients or Clients()).replies_needed(committee)
     # Under every protocol, the ledger wants a Byzantine quorum to sign a change of membership.
     signatures = quorum_size(n)
