@@ -227,7 +227,7 @@ class Planner:
             # upgrade may fail, so every such verb plans one. The dispatcher drops a needless one.
             return [self.governance.upgrade(version, parts[0].sender, at_us), *parts]
         if self.governance.rules_before(at_us) < version:
-            problem = f"{kind.name} needs rules version {version}"
+            problem = f"{verb if verb.redemptions else kind.name} needs rules version {version}"
             pinned = f"genesis.rules_version is {first_version}"
             remedy = "remove that setting, or send RULES_UPGRADE before this step"
             raise VerbError(kind.name, f"{problem}, but {pinned}; {remedy}")

@@ -80,6 +80,11 @@ _ROWS: tuple[Row, ...] = (
         "restraints",
         ((conditions, "check_transfer_rules", "check_not_halted(ctx, asset)", _ONLY_NEW_DEALS),),
     ),
+    (
+        "a redemption ignores the halt that stops it",
+        "restraints",
+        ((commodity, "redeem", "check_redeemable(ctx, series.id)", "pass"),),
+    ),
 )
 
 FIRST = 601

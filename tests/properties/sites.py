@@ -196,7 +196,8 @@ def _add_shortfalls(draw: Stream, market: Table) -> None:
         verb = draw.pick((report, report, sale, sale, *others))
         timed.append((draw.between(OPENS + 5, CLOSES - 10), verb))
     series, minute = draw.pick((RICE, "BOND")), draw.between(OPENS + 5, CLOSES - 50)
-    timed.append((minute, {"halt": series}))
+    stop = {"redemptions": "stop"} if series == RICE and minute % 2 else {}
+    timed.append((minute, {"halt": series} | stop))
     if draw.below(3):
         timed.append((minute + draw.between(1, 40), {"resume": series}))
     steps = []

@@ -25,6 +25,7 @@ from nodes.ledger.transactions import (
     PaymentQueue,
     RulesUpgrade,
     SeriesDefine,
+    SeriesHalt,
     Transaction,
     VaultAttest,
     decode,
@@ -119,7 +120,7 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
-        case VaultAttest(redeemed=int()):
+        case VaultAttest(redeemed=int()) | SeriesHalt(redemptions=str()):
             return RULES_V12
         case SeriesDefine() if has_limits(body.rules):
             return RULES_V10

@@ -60,6 +60,7 @@ def _placeholder_values(run: LiveRun) -> dict[str, list[str]]:
         "ROLE": list(NEW_ROLES),
         # "noc" is a no-objection certificate, which precedes a full licence.
         "LICENCE": ["noc", "full"],
+        "stop|allow": ["stop", "allow"],
         "CREDENTIAL": [
             entry.topic for entry in genesis.policies.claim_topics if entry.topic != APPROVAL
         ],

@@ -13,6 +13,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from msgspec.structs import replace
+
 from nodes.ledger import transactions as tx
 from nodes.ledger.rules import RuleSet
 from scenarios.workload.market.cycle import ISSUER, Cycle, Feature
@@ -40,12 +42,21 @@ def halt_amid_deals(cycle: Cycle, lot: Lot) -> None:
     authorities = [id_ for id_ in map(plan.participants.first, ("sbp", "mof", "pvara")) if id_]
     sender, cosigner = plan.stream.sample(authorities, 2)
     halt, resumption = tx.SeriesHalt(series=series), tx.SeriesResume(series=series)
+    may_stop_redemptions = plan.genesis.rules.redemption_stops and bool(lot.series.metal)
+    if may_stop_redemptions and plan.one_in(2):
+        halt = replace(halt, redemptions="stop")
     _begin_deals(cycle, lot)
     cycle.wrong(sender, [resumption], cosigner)
     cycle.wait(plan.pick(0, 1, 2, 3))
     cycle.send(sender, halt, cosigner)
     cycle.wrong(cosigner, [halt], sender)
     _begin_deals(cycle, lot)
+    if may_stop_redemptions and plan.one_in(2):
+        # A second halt tightens or loosens the first, or is refused because it changes nothing.
+        change = plan.pick(replace(halt, redemptions="stop"), replace(halt, redemptions="allow"))
+        cycle.send(cosigner, change, sender)
+    elif plan.genesis.rules.redemption_stops and not lot.series.metal:
+        cycle.wrong(cosigner, [replace(halt, redemptions="stop")], sender)
     cycle.wait(plan.pick(1, 2, 6))
     if not plan.one_in(5):
         cycle.send(cosigner, resumption, sender)

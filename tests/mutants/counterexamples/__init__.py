@@ -115,6 +115,7 @@ _MONEY = {"base": "explore-money"}
 _LIMITS = _one_cycle("limits", rules_version=10)
 _SHORTFALLS = _one_cycle("shortfalls", rules_version=11)
 _HALTS = _one_cycle("halts", rules_version=11)
+_STOPS = _one_cycle("shortfalls", rules_version=12)
 _UNJUSTIFIED = {"category": "unjustified-proposal", "settings": (QBFT,)}
 _LOCKED_OUT = {"check": "no-needless-view-change", "strategy": "random"}
 _ATTACKS = (_only(*ATTACKS), "explore.slow_network=0")
@@ -154,6 +155,7 @@ COUNTEREXAMPLES = (
     _mutant(".ledger", 611, check="securities", words="COMMODITY_MINT", **_SHORTFALLS),
     _mutant(".ledger", 612, check="securities", words="in the vault", **_SHORTFALLS),
     _mutant(".ledger", 613, check="restraints", words="DVP_SETTLE", **_HALTS),
+    _mutant(".ledger", 614, check="restraints", words="COMMODITY_REDEEM", **_STOPS),
     _mutant(".conformance", 701, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 702, check="liveness", settings=(QBFT,)),
     _mutant(".conformance", 703, check=BROKEN, settings=(QBFT,)),

@@ -45,6 +45,52 @@ def test_the_kit_upgrades_once_and_its_saved_run_repeats():
     assert saved_digest(net) == net.digest
 
 
+@pytest.mark.parametrize(
+    ("subject", "value", "version", "message"),
+    [
+        ("BOND", "stop", 12, "BOND is debt"),
+        ("ledger", "allow", 12, "always stops redemptions"),
+        ("WHEAT", "no", 12, "stop"),
+        ("WHEAT", "stop", 11, "halt WHEAT redemptions stop needs rules version 12"),
+    ],
+)
+def test_redemptions_that_no_halt_can_stop_are_an_error(subject, value, version, message):
+    document = with_vault(HALT | {"halt": subject, "redemptions": value})
+    document["genesis"]["rules_version"] = version
+    with pytest.raises(chainsim.Refused, match=message):
+        chainsim.load(document)
+
+
+def test_the_kit_tightens_loosens_and_lifts_a_halt_after_upgrading_the_rules():
+    document = with_vault()
+    document["genesis"]["rules_version"] = 11
+    net = after("4s", document)
+    central_bank, north = net.party("cb"), net.party("north")
+    redemptions = []
+    for value in (None, "stop", "allow", "stop"):
+        assert central_bank.halt("WHEAT", redemptions=value).ok
+        redemptions.append(north.redeem("1 tonne WHEAT").code)
+    assert redemptions == ["OK", "E_HALTED", "OK", "E_HALTED"]
+    assert central_bank.resume("WHEAT").ok
+    assert north.redeem("1 tonne WHEAT").ok
+    assert saved_digest(net) == net.digest
+
+
+def test_a_redemption_can_overtake_the_halt_that_stops_it():
+    halt = {"at": "3s", "halt": "WHEAT", "redemptions": "stop", "by": "regulator"}
+    redemption = {"at": "5s", "redeem": "1 tonne WHEAT", "from": "north"}
+    summary = ran(with_vault(halt, redemption, faults=[REGULATOR_AWAY])).summary
+    assert "untested-order" in summary.outcome.concerns
+
+
+def test_a_redemption_waits_for_a_delayed_end_of_the_stop_if_asked_to():
+    stop = {"at": "3s", "halt": "WHEAT", "redemptions": "stop"}
+    allow = {"at": "7s", "halt": "WHEAT", "redemptions": "allow", "by": "regulator"}
+    redemption = {"at": "9s", "redeem": "1 tonne WHEAT", "from": "north", "wait": True}
+    document = with_vault(stop, allow, redemption, faults=[REGULATOR_AWAY | {"at": "6s"}])
+    assert codes(after("55s", document), "COMMODITY_REDEEM") == ["OK"]
+
+
 @pytest.mark.parametrize("reference", [{}, {"reference": "r"}])
 @pytest.mark.parametrize("absence", ["4s", "30s"])
 def test_a_sale_after_a_delayed_resume_succeeds(absence, reference):

@@ -172,7 +172,10 @@ class Conditions:
         yield Change("pause", [pause], [resume])
         if self._state.rules.halts:
             for series in self._series:
-                halt = Draft(sbp, tx.SeriesHalt(series=series.id), (licensor,))
+                order_to_halt = tx.SeriesHalt(series=series.id)
+                if series.metal and self._state.rules.redemption_stops:
+                    order_to_halt = replace(order_to_halt, redemptions="stop")
+                halt = Draft(sbp, order_to_halt, (licensor,))
                 resumption = replace(halt, body=tx.SeriesResume(series=series.id))
                 yield Change("halt", [halt], [resumption])
         targets = [(account.id, "") for account in self._accounts]

@@ -94,8 +94,9 @@ def _settles_anyway(order: RequestRow, row: Movement, table: SettlementTable) ->
 
 
 def _halted_party(order: tx.SeriesHalt, row: Movement, table: SettlementTable) -> str:
-    """The party whose delivery or issue of a series the halt would have stopped; else empty."""
-    if row.kind not in _HALTED:
+    """The party whose business in a series the halt would have stopped; else empty."""
+    is_stopped_redemption = row.kind == "burn" and order.redemptions == "stop"
+    if row.kind not in _HALTED and not is_stopped_redemption:
         return ""
     for account in row.amounts:
         for leg in row.legs(account):
