@@ -1,0 +1,57 @@
+"""A new epoch keeps its leader, and replicas and clients adopt its settings."""
+
+from __future__ import annotations
+
+import pytest
+
+import chainsim
+
+pytestmark = pytest.mark.slow
+
+SECOND = 1_000_000
+
+
+def stops_us(steps, faults, rate="5/s", **consensus):
+    """Run payments for 30 s, and return the start and length of each stop of over half a second."""
+    run = chainsim.run(
+        {
+            "duration": "40s",
+            "validators": 6,
+            "consensus": {"signatures": "fast", **consensus},
+            "workload": [{"kind": "transfers", "rate": rate, "stop": "30s"}],
+            "steps": steps,
+            "faults": faults,
+        }
+    )
+    run.check()
+    periods = [period for period in run.summary.service.periods if period.state != "serving"]
+    lengths = [(period.from_us, period.until_us - period.from_us) for period in periods]
+    return [(from_us, length_us) for from_us, length_us in lengths if length_us > SECOND // 2]
+
+
+@pytest.mark.parametrize(
+    "change", [{"admit": "new"}, {"expel": "v1"}, {"configure": {"block_max_txs": 50}}]
+)
+@pytest.mark.parametrize("leaders", [None, ["v0", "v1", "v2"]])
+def test_a_new_epoch_does_not_return_the_lead_to_a_replaced_leader(change, leaders):
+    listed = {"leaders": leaders} if leaders else {}
+    step = {"at": "15s", "by": "v3", **change}
+    (stop,) = stops_us([step], ["crash node=v0 at=2s"], **listed)
+    assert stop[0] < 3 * SECOND
+
+
+def test_the_leader_stays_when_it_proposes_the_last_block_before_it_knows_of_the_change():
+    # Blocks of one transaction fill the whole window while the first of them is still undecided.
+    step = {"at": "15s", "by": "v3", "configure": {"request_timeout": "3s"}}
+    small = {"block_max_txs": 1, "checkpoint_interval": 1, "window": 2}
+    (stop,) = stops_us([step], ["crash node=v0 at=2s"], rate="30/s", **small)
+    assert stop[0] < 3 * SECOND
+
+
+@pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+def test_a_failover_after_a_change_is_as_quick_as_with_those_settings_from_the_start(protocol):
+    quick = {"request_timeout": "400ms", "view_change_timeout": "400ms"}
+    crash = ["crash node=leader at=20s"]
+    changed = stops_us([{"at": "5s", "configure": quick}], crash, protocol=protocol)
+    assert changed
+    assert max(length_us for _, length_us in changed) < 1.3 * SECOND
