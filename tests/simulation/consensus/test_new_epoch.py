@@ -11,14 +11,14 @@ pytestmark = pytest.mark.slow
 SECOND = 1_000_000
 
 
-def stops_us(steps, faults, rate="5/s", **consensus):
+def stops_us(steps, faults, *workloads, **consensus):
     """Run payments for 30 s, and return the start and length of each stop of over half a second."""
     run = chainsim.run(
         {
             "duration": "40s",
             "validators": 6,
             "consensus": {"signatures": "fast", **consensus},
-            "workload": [{"kind": "transfers", "rate": rate, "stop": "30s"}],
+            "workload": [{"kind": "transfers", "rate": "5/s", "stop": "30s"}, *workloads],
             "steps": steps,
             "faults": faults,
         }
@@ -41,10 +41,11 @@ def test_a_new_epoch_does_not_return_the_lead_to_a_replaced_leader(change, leade
 
 
 def test_the_leader_stays_when_it_proposes_the_last_block_before_it_knows_of_the_change():
-    # Blocks of one transaction fill the whole window while the first of them is still undecided.
-    step = {"at": "15s", "by": "v3", "configure": {"request_timeout": "3s"}}
+    # The burst of payments fills the window while the change is still undecided.
+    steps = [{"at": "15s", "by": "v3", "wait": False, "configure": {"request_timeout": "3s"}}]
+    burst = {"kind": "transfers", "rate": "2000/s", "start": "15s", "stop": "15020ms"}
     small = {"block_max_txs": 1, "checkpoint_interval": 1, "window": 2}
-    (stop,) = stops_us([step], ["crash node=v0 at=2s"], rate="30/s", **small)
+    (stop,) = stops_us(steps, ["crash node=v0 at=2s"], burst, **small)
     assert stop[0] < 3 * SECOND
 
 
