@@ -26,12 +26,10 @@ class RunChain(Chain):
     """The chain in a run's folder: its blocks, transactions, accounts and assets."""
 
     def __init__(self, folder: Path, summary: RunSummary | None, owner: object = None) -> None:
-        """``owner`` is kept alive, because an unsaved run deletes its folder when it is freed."""
         name = summary.scenario if summary else folder.name
         genesis = partial(_earlier_genesis, folder)
-        super().__init__(Source(folder / run_folder.CHAIN, name, genesis, summary))
+        super().__init__(Source(folder / run_folder.CHAIN, name, genesis, summary), owner)
         self._folder: Final = folder
-        self._owner: Final = owner
 
     def verify(self) -> Verification:
         """Checks the chain as ``chainsim verify`` does. The result is true if it is intact."""

@@ -6,6 +6,7 @@ format     ``schema`` has the tables, ``rows`` the rows of a block, ``packing`` 
            ``state`` packs, reads and checks the ledger's final state.
 writing    ``writer``
 reading    ``database`` opens the file; ``entries`` and ``queries`` read it for other packages.
+           ``truncation`` makes it end at an earlier block.
 verifying  ``walk`` checks a ``source`` of blocks and gives a ``verdict``. ``run_source`` is the
            source for a run's database; ``processes/`` has the one for a validator's folder.
 comparing  ``comparison`` finds the first difference between two databases.

@@ -174,7 +174,8 @@ def receipts_in_account_blocks(database: Database, account: str) -> list[Receipt
 
 def postings(database: Database, **columns: object) -> list[PostingRow]:
     """The postings that have these values in their columns, in their stored order."""
-    query = f"SELECT * FROM postings WHERE {_equal(columns)} ORDER BY rowid"
+    fields = ", ".join(PostingRow._fields)
+    query = f"SELECT {fields} FROM postings WHERE {_equal(columns)} ORDER BY rowid"
     return list(map(PostingRow._make, database.select(query, *columns.values())))
 
 

@@ -49,7 +49,7 @@ class Days:
         opened = bisect_right(self._openings, at_us, key=lambda opening: opening[0])
         return self._openings[max(opened - 1, 0)][1]
 
-    def date_text(self, at_us: int, end_us: int) -> str:
+    def date(self, at_us: int, end_us: int) -> datetime.date | None:
         """The date at a time, if there is one. The chain is known up to ``end_us``."""
         clock = self.clock
         # A deadline may lie after the end, when only the plan knows the day.
@@ -58,7 +58,11 @@ class Days:
         # are shortened, use it only where the ledger has no date, and not far beyond the run's end.
         is_planned = clock.is_real or (not signed and at_us <= 2 * end_us + clock.day_us)
         planned = clock.date(at_us) if is_planned else None
-        if signed and planned and planned > signed:
-            return f"{planned:%A %Y-%m-%d} (business day {signed})"
-        day = signed or planned
+        return max(signed, planned) if signed and planned else signed or planned
+
+    def date_text(self, at_us: int, end_us: int) -> str:
+        """``date`` with its weekday, and with the business day if that is an earlier one."""
+        day, signed = self.date(at_us, end_us), self._business_day(at_us)
+        if day and signed and at_us <= end_us and day > signed:
+            return f"{day:%A %Y-%m-%d} (business day {signed})"
         return f"{day:%A %Y-%m-%d}" if day else ""

@@ -16,6 +16,7 @@ from typing import Final, TypeVar
 from msgspec.structs import replace
 
 from chainsim.chain.browse import values
+from chainsim.chain.browse.as_of import When, source_as_of
 from chainsim.chain.browse.blocks import BlockReader
 from chainsim.chain.browse.entries import Entries
 from chainsim.chain.browse.holder_limits import stored_history
@@ -30,17 +31,27 @@ from chainsim.support.text.hints import GivesHints
 
 S = TypeVar("S", bound=values.Shown)
 F = TypeVar("F", bound=Found)
+_OF_ANY_BLOCK: Final = (values.Account, values.Asset, Programme, values.Balances, values.Matches)
+"""The values that follow from the blocks and the state. The others also draw on the trace, the
+summary or the requests that are in no block, which describe the whole run."""
 
 
 class Chain(GivesHints):
     """A stored chain. Its methods raise ``Refused`` for an unknown name or an unreadable file."""
 
-    def __init__(self, source: Source) -> None:
+    def __init__(self, source: Source, owner: object = None) -> None:
+        """``owner`` is kept alive, because an unsaved run deletes its folder when it is freed."""
+        self._owner: Final = owner
         self._source: Final = source
         self._entries: Final = Entries(source)
         self._blocks: Final = BlockReader(self._entries)
         self._lives: Final = Lives(self._entries, self._blocks)
         self._search: Final = Search(self._entries, self._blocks)
+
+    def at(self, when: When) -> Chain:
+        """The chain as of a block, a time or the end of a date, as with ``show --at``."""
+        with self._source.reading():
+            return Chain(source_as_of(self._source, when), self._owner)
 
     @cached_property
     def blocks(self) -> values.Blocks:
@@ -131,6 +142,11 @@ class Chain(GivesHints):
 
     def _printable(self, value: S) -> S:
         """Attaches the function with which a value prints itself, and returns the value."""
+        if self._source.as_of and not isinstance(value, _OF_ANY_BLOCK):
+            raise NotFound(
+                "only a party, an account, an asset or the programme can be shown as of a block or "
+                "a time; name one, or look blocks and transactions up in the whole chain"
+            )
         value.draw_with(self._screen)
         return value
 
@@ -138,8 +154,11 @@ class Chain(GivesHints):
         with self._source.reading():
             return screen_of(value, self._entries, self._blocks, limit)
 
+    def _overview(self) -> values.Shown:
+        return self.programme() if self._source.as_of else self.blocks
+
     def __repr__(self) -> str:
-        return repr(self.blocks)
+        return repr(self._overview())
 
     def _repr_html_(self) -> str:
-        return self.blocks._repr_html_()
+        return self._overview()._repr_html_()

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from datetime import datetime
+from datetime import date, datetime
 from functools import cached_property
 from pathlib import Path
 from threading import RLock
@@ -30,6 +30,7 @@ from chainsim.chain.lookup import HeaderRow, ReceiptRow, RequestRow
 from chainsim.chain.origin import Origin, read_origin
 from chainsim.chain.schema import NO_LEDGER
 from chainsim.chain.state import LedgerState, NoState, read_state
+from chainsim.chain.truncation import truncate
 from chainsim.results.storage import run_folder
 from chainsim.results.values.fork import Fork
 from chainsim.results.values.summary import RunSummary
@@ -48,7 +49,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Party, Series
 from scenarios.syntax.party_names import name_key
 from scenarios.tables.genesis_spec import plain_role
-from scenarios.values.units import CLOCK_DAY_US
+from scenarios.values.units import CLOCK_DAY_US, UnitError
 
 _DAMAGE: Final = (msgspec.MsgspecError, LookupError, TypeError, ValueError, OverflowError)
 """The errors that values of the wrong type or form in a database lead to."""
@@ -81,10 +82,13 @@ class Source:
         began_us: int | None = None,
         damage: Sequence[str] = (),
         present: Present | None = None,
+        as_of: LedgerState | None = None,
     ) -> None:
         """``path`` is the database, and ``old_genesis`` is called if that has no genesis. For a
         deployment, ``began_us`` is the block time 0 in microseconds since 1970, and ``damage``
-        describes the damaged files of its validator."""
+        describes the damaged files of its validator. With ``as_of``, the state after some block,
+        the chain ends at that block."""
+        self.as_of: Final = as_of
         self._damage: Final = damage
         self.name: Final = name
         self.summary: Final = summary
@@ -92,13 +96,18 @@ class Source:
         self.trace: Final = path.with_name(run_folder.TRACE)
         self.is_collected: Final = path.with_name(run_folder.GENESIS).is_file()
         """Whether this is a collected run. Its trace and its blocks have different times 0."""
-        # A run with a ``schedule`` tests consensus without a ledger. Release 0.9.0 stored no
-        # database for such a run.
-        self._path: Final = None if summary and summary.schedule else path
+        self.is_deployed: Final = self.is_collected or began_us is not None
+        """Whether real validators made the chain."""
+        self._path: Final = path
         self._old_genesis: Final = old_genesis
         self._began_us: Final = began_us
         self._lock: Final = RLock()
         self._is_open = False
+
+    def ending_with(self, state: LedgerState) -> Source:
+        """The same chain without the blocks that came after the ledger had this state."""
+        run = self.summary, self._began_us, self._damage, self.present
+        return Source(self._path, self.name, self._old_genesis, *run, as_of=state)
 
     @contextmanager
     def reading(self) -> Iterator[None]:
@@ -107,7 +116,12 @@ class Source:
             if self._is_open:
                 yield
                 return
-            with open_database(self._path, *_DAMAGE, check=None) as self.database:
+            # A run with a ``schedule`` tests consensus without a ledger. Release 0.9.0 stored no
+            # database for such a run.
+            path = None if self.summary and self.summary.schedule else self._path
+            with open_database(path, *_DAMAGE, check=None) as self.database:
+                if self.as_of:
+                    truncate(self.database, self.as_of)
                 self._is_open = True
                 try:
                     yield
@@ -126,7 +140,7 @@ class Source:
     @cached_property
     def _state(self) -> LedgerState | NoState:
         try:
-            return read_state(self.database, self.origin)
+            return self.as_of or read_state(self.database, self.origin)
         except NoState as reason:
             return reason
 
@@ -166,10 +180,12 @@ class Source:
     @property
     def end_us(self) -> int:
         """The latest block time up to which the chain is known."""
+        if self.as_of:
+            return self._last_block_us
         if self.present:
             return self.present.at_us
         if self.summary and not self.is_collected:
-            return self.summary.virtual_time_us
+            return max(self.summary.virtual_time_us, self._last_block_us)
         return self._last_block_us
 
     @property
@@ -194,11 +210,13 @@ class Source:
         """The caveats that apply to everything in this chain, such as a fork or missing blocks."""
         notes, summary = [], self.summary
         run = summary or self.present
+        if self.as_of:
+            notes.append(f"as of block {self.height:,}, at {self.moment_text(self.end_us)}")
         if run is None and self._began_us is None:
             notes.append(f"without a readable {run_folder.SUMMARY}, forks and faults are unknown")
         elif summary and summary.schedule:
             notes.append(f"there are no blocks, because {NO_LEDGER}")
-        elif run and run.fork:
+        elif run and run.fork and not (self.as_of and self.height < run.fork.height):
             where = scope_with_holders(run.fork)
             notes.append(f"{fork_headline(run.fork)}. This shows it {where}")
         elif summary and summary.has_unrecorded_fork:
@@ -315,7 +333,7 @@ class Source:
             rows = map(RequestRow._make, self.database.rows("requests", RequestRow._fields))
             return [row for row in rows if row.outcome != "not-due"]
         # The databases of the first releases have no such table, so read the trace instead.
-        return traced.requests(self.trace)
+        return [] if self.as_of else traced.requests(self.trace)
 
     @cached_property
     def request_of(self) -> dict[str | None, RequestRow]:
@@ -352,12 +370,31 @@ class Source:
             real = datetime.fromtimestamp((began_us + at_us) / 10**6).astimezone()
             return f"{real:%A %Y-%m-%d}", f"{real:%H:%M:%S.%f}"[:-3]
         # A simulation has times of day only if its days last 24 hours (``is_real``).
-        date = self._days.date_text(at_us, max(self.end_us, self._last_block_us))
+        day = self._days.date_text(at_us, max(self.end_us, self._last_block_us))
         if self._days.clock.is_real:
-            return date, self._days.clock.time(at_us, exact=True)[:-3]
+            return day, self._days.clock.time(at_us, exact=True)[:-3]
         if is_traced and self.is_collected:  # such a time can't be compared with a block's
-            date = ""
-        return date, f"{at_us // 1000 / 1000:,.3f} s"
+            day = ""
+        return day, f"{at_us // 1000 / 1000:,.3f} s"
+
+    def moment_text(self, at_us: int) -> str:
+        """A block time with its date, if it has one."""
+        day, time = self.moment(at_us)
+        return f"{time} on {day}" if day else time
+
+    def date(self, at_us: int) -> date | None:
+        """The date that ``moment`` gives a block time; None if the chain has no dates."""
+        if self._began_us is not None:
+            return datetime.fromtimestamp((self._began_us + at_us) / 10**6).astimezone().date()
+        return self._days.date(at_us, self.end_us)
+
+    def time_of(self, local: datetime) -> int:
+        """The block time at a local date and time. Raises ``UnitError``."""
+        if self._began_us is not None:
+            return round(local.timestamp() * 10**6) - self._began_us
+        if self._days.clock.first is None:
+            raise UnitError("its times of day are unknown; expected a date, or a time like 90s")
+        return self._days.clock.timetable.time_of(local)
 
     @cached_property
     def _days(self) -> Days:

@@ -18,6 +18,12 @@ from scenarios.support.data_files import shipped
 @click.command("show")
 @click.argument("scenario", metavar="RUN|NAME|FILE", shell_complete=complete)
 @click.argument("what", nargs=-1, metavar="[WHAT]")
+@click.option(
+    "--at",
+    metavar="WHEN",
+    help="Show a party, an account, an asset or the programme as it was after a block (12), at a "
+    "time (90s, 2027-11-15T10:30), or at the end of a date (2027-11-15).",
+)
 @options.as_json
 @click.option("--all", "is_whole", is_flag=True, help="Don't cut the long lists of a chain.")
 @options.file(
@@ -29,6 +35,7 @@ from scenarios.support.data_files import shipped
 def command(
     scenario: str,
     what: tuple[str, ...],
+    at: str | None,
     as_json: bool,
     is_whole: bool,
     proof: Path | None,
@@ -51,7 +58,10 @@ def command(
     For a scenario's NAME or FILE, it shows the participants, load and faults, and who can halt or
     fork the network.
     """
-    folder = _chain_folder(scenario, wants_chain=bool(what or proof) or as_json or is_whole)
+    if proof is not None and at is not None:
+        raise Refused("--proof can't be combined with --at; leave one of them out")
+    wants_chain = bool(what or proof) or at is not None or as_json or is_whole
+    folder = _chain_folder(scenario, wants_chain=wants_chain)
     if folder is None:
         _show_scenario(scenario, overrides, toml=toml)
     elif overrides or toml or own_protocol.COMMAND.get():
@@ -60,8 +70,9 @@ def command(
     else:
         from chainsim.chain.source import Damage
 
+        name = " ".join(what)
         try:
-            _browse(folder, scenario, " ".join(what), proof, as_json=as_json, is_whole=is_whole)
+            _browse(folder, scenario, name, at, proof, as_json=as_json, is_whole=is_whole)
         except Damage as damage:
             output.note(f"The chain in {folder} fails verification:")
             other = "validator's folder" if run_folder.is_node_folder(folder) else "copy of the run"
@@ -99,7 +110,7 @@ def _chain_folder(argument: str, *, wants_chain: bool) -> Path | None:
     except run_folder.RunNotFound:
         if is_scenario and not has_runs:
             raise Refused(
-                f"{argument} is a scenario, but WHAT, --json, --all and --proof need a run. "
+                f"{argument} is a scenario, but WHAT, --at, --json, --all and --proof need a run. "
                 f"Run it, and then use: {output.invocation()} show {shell.quote(run_folder.LAST)}"
             ) from None
         if wants_chain or has_runs or run_folder.means_last_run(argument) or is_folder:
@@ -108,7 +119,14 @@ def _chain_folder(argument: str, *, wants_chain: bool) -> Path | None:
 
 
 def _browse(
-    folder: Path, argument: str, what: str, proof: Path | None, *, as_json: bool, is_whole: bool
+    folder: Path,
+    argument: str,
+    what: str,
+    at: str | None,
+    proof: Path | None,
+    *,
+    as_json: bool,
+    is_whole: bool,
 ) -> None:
     """Looks ``what`` up in a folder's chain, and prints it or writes a proof of it."""
     from chainsim.api.browsing import chain_of_run, chain_of_validator
@@ -123,7 +141,7 @@ def _browse(
         else:
             chain = chain_of_run(folder)
         stack.enter_context(gc_disabled())  # the rows of a long chain all stay in use
-        value = chain.find(what)
+        value = (chain if at is None else chain.at(at)).find(what)
         if proof is not None:
             from chainsim.cli.common.proofs import write_proof
 

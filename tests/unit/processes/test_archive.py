@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import os
 import shutil
+from datetime import datetime
 from pathlib import Path
 
 import msgspec
@@ -25,6 +26,7 @@ from chainsim.processes.deployed.keys import renew_node_key
 from chainsim.processes.deployed.service import Service, validator_role
 from chainsim.processes.deployed.stored_chain import StoredChain
 from chainsim.processes.deployed.submit import operation_of
+from chainsim.support.exit_codes import Refused
 from chainsim.trace.recorder import Recorder
 from tests.cases import sized
 from tests.unit.chain.edits import overpaid
@@ -140,6 +142,18 @@ def test_export_names_a_gap_and_still_gives_the_right_balances(root, capsys) -> 
     assert verify_folder(path).problem.height == 1
     with chain_of_validator(path) as chain:
         assert f"lacks 1 of {PAYMENTS} blocks" in repr(chain.account("dealer-d"))
+        with pytest.raises(Refused, match=r"lacks block 1\. Use the folder of a validator"):
+            chain.at(2)
+
+
+def test_a_pruned_validator_shows_an_account_as_of_a_block_or_a_real_time(root) -> None:
+    with chain_of_validator(root / "v1") as chain:
+        [whole] = [each for each in chain.account("dealer-d").statements if each.lines]
+        [third] = [each for each in chain.at(3).account("dealer-d").statements if each.lines]
+        assert (third.lines, third.closing) == (whole.lines[:3], whole.lines[2].balance)
+        began_us = Folder(root / "v1").began_us
+        moment = datetime.fromtimestamp((began_us + whole.lines[2].time_us) / 10**6).astimezone()
+        assert chain.at(moment.replace(tzinfo=None)).programme().height == 3
 
 
 @pytest.mark.parametrize("height", [1, PAYMENTS - 4])
