@@ -138,7 +138,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
         for id_ in self.without or ():
             if id_ not in parties:
                 yield ScenarioError("without", f'unknown party "{id_}"{did_you_mean(id_, parties)}')
-        if len(set(_traders(context)).difference(self.without or ())) < 2:
+        if len(set(traders_of(context)).difference(self.without or ())) < 2:
             who = "banks, licensed exchanges or their investors"
             yield ScenarioError("", f"trades need at least two {who}, each with an account")
         if not _prices_e4(context):
@@ -155,7 +155,7 @@ class _Market:
         self._planned: Final = planner_after(context, len(context.workloads)).names
         """Resolves names to accounts, taking moves into account. ``_names`` and the books below
         ignore moves: they keep each holding under its account in the genesis."""
-        self._traders: Final = _traders(context)
+        self._traders: Final = traders_of(context)
         self._prices_e4: Final = _prices_e4(context)
         self._free: Final[Counter[Holding]] = Counter()
         """The minor units that each holding may still spend."""
@@ -272,7 +272,7 @@ class _Market:
         return tx.Leg(source, target, goods), tx.Leg(payer, payee, cash)
 
 
-def _traders(context: Context) -> list[str]:
+def traders_of(context: Context) -> list[str]:
     """The parties that have an account, and that the ledger lets trade from the start."""
     genesis = context.genesis
     parties = {party.id: party for party in genesis.parties}

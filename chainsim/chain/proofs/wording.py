@@ -30,8 +30,8 @@ from chainsim.support.text.quantities import format_ppm_percent, plural
 from nodes.ledger.outcomes.deals import types_of
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.market_records import BidEntry, Instruction, Lot
-from scenarios.support.rng import PPM
 from scenarios.support.short_lists import capped
+from scenarios.values.units import PPM
 
 DEMONSTRATION: Final = (
     "A proof from a simulated or --real run is only a demonstration: its keys derive from the seed."

@@ -169,6 +169,51 @@ def test_costs_refuses_dvp_without_securities(chainsim: Chainsim) -> None:
     assert "genesis.include=market" in done.stderr
 
 
+MARKET = """
+schema = 6
+name = "market"
+duration = "60s"
+validators = 4
+calendar.start = 2028-02-29
+[genesis]
+include = "none"
+currencies = ["EUR", "JPY"]
+series = [{ id = "B", instrument = "bill", currency = "JPY", maturity_date = 2028-06-01 }]
+parties = [
+  { id = "mof", role = "ministry" },
+  { id = "cb", role = "central-bank" },
+  { id = "ash", role = "bank", balance = ["9000 JPY"] },
+  { id = "ann", role = "investor", custodian = "ash" },
+]
+"""
+DVP_MARKETS = {
+    "issued by a step": ['steps=[{at="1s", issue="100 JPY B", to="ash", price=99}]'],
+    "limits and no cash": [
+        "genesis.series[0].rules={max_investors=1, hold_days=30, approval=true}",
+        'genesis.parties[2].balance=["5 JPY B"]',
+        'genesis.parties[3].balance=["1 JPY B"]',
+    ],
+    "own workload without holdings": [
+        'workload=[{kind="dvp", series="B", between=["ash", "ann"], rate="1/s", stop="5s"}]'
+    ],
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("market", ["programme", *DVP_MARKETS])
+def test_every_dvp_trade_of_the_sample_settles(market: str) -> None:
+    is_shipped = market not in DVP_MARKETS
+    scenario = load(market) if is_shipped else load_text(MARKET, overrides=DVP_MARKETS[market])
+    costs = measure_trades(Trades(scenario, "dvp", 20))
+    assert (costs.failed, costs.sustained, costs.final) == (0, True, 3 * 20)
+
+
+def test_dvp_with_one_trader_is_refused_with_the_remedy() -> None:
+    alone = load_text(MARKET, overrides=["genesis.parties[3].verified=false"])
+    with pytest.raises(ValueError, match=r"add one to genesis\.parties"):
+        Trades(alone, "dvp", 20)
+
+
 @pytest.mark.parametrize("trades", ["many", "5/day", "10/s", "0/hour", "99999999999/day"])
 def test_costs_rejects_an_invalid_trade_rate(chainsim: Chainsim, trades: str) -> None:
     done = chainsim("costs", "quick", "--trades", trades)
