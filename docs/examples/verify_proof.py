@@ -280,8 +280,9 @@ class Ledger:
 
 def token_facts(token: str, ledger: Ledger) -> Map:
     """Return whether a token is halted and, if a vault has reported, how much of it is backed."""
-    facts: Map = {"halted": ledger.need("halted", token) is not None}
-    facts["paused"] = ledger.need("paused") is not None
+    halt = ledger.need("halted", token)
+    facts: Map = {"halted": halt is not None, "paused": ledger.need("paused") is not None}
+    facts["stops_redemptions"] = bool(halt and halt.get("stops_redemptions"))
     if (report := ledger.need("attestation", token)) is not None:
         issued, redeemed = ledger.need("supply", token) or (0, 0)
         stock, outstanding = report["fine_units"], issued - redeemed

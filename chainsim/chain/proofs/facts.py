@@ -92,6 +92,8 @@ class TokenStatus(msgspec.Struct, frozen=True):
     """Whether the whole ledger is paused, which stops the token as well."""
     backing: ProvenBacking | None = None
     """None if no vault has reported a stock, as for all debt."""
+    stops_redemptions: bool = False
+    """Whether the halt also keeps holders from redeeming at the vault."""
 
 
 class ProvenTransaction(msgspec.Struct, frozen=True, kw_only=True):
@@ -138,8 +140,8 @@ class Fact(msgspec.Struct, frozen=True):
     """The owners of a transaction's accounts; None where the proof doesn't show one."""
     tokens: dict[str, TokenStatus | None]
     """The status of each token that is held or dealt in: `is_halted`, `is_paused` (the whole
-    ledger) and, for a commodity, `backing`: the vault's `stock`, the tokens `outstanding` and the
-    day `reported_on`. None where the proof is silent."""
+    ledger) and, for a commodity, `stops_redemptions` and `backing`: the vault's `stock`, the tokens
+    `outstanding` and the day `reported_on`. None where the proof is silent."""
 
 
 def _decode_transaction(executed: Executed) -> tx.Transaction | None:
@@ -271,14 +273,12 @@ def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup
 def _token_status(token: str, lookup: Lookup) -> TokenStatus:
     """Reads a token's halt and backing. Each entry is required even if the state lacks it, so that
     only a proof of absence can show that there is no halt, or no vault."""
-    is_halted = lookup((kinds.HALTED, token)) is not None
-    is_paused = lookup(kinds.PAUSED) is not None
-    report = lookup((kinds.ATTESTATION, token))
-    if report is None:
-        return TokenStatus(is_halted, is_paused)
-    supply = lookup((kinds.SUPPLY, token)) or Supply()
-    backing = ProvenBacking(report.fine_units, supply.issued - supply.redeemed, report.date)
-    return TokenStatus(is_halted, is_paused, backing)
+    halt, pause, backing = lookup((kinds.HALTED, token)), lookup(kinds.PAUSED), None
+    if report := lookup((kinds.ATTESTATION, token)):
+        supply = lookup((kinds.SUPPLY, token)) or Supply()
+        backing = ProvenBacking(report.fine_units, supply.issued - supply.redeemed, report.date)
+    stops_redemptions = bool(halt and halt.stops_redemptions)
+    return TokenStatus(halt is not None, pause is not None, backing, stops_redemptions)
 
 
 def _proven_supply(asset: str, holdings: Sequence[AccountAmount], lookup: Lookup) -> int:

@@ -106,6 +106,8 @@ def _token_sentences(fact: Fact) -> Iterator[str]:
 
 def _status_text(id_: str, status: TokenStatus, units: Units) -> str:
     text = f"{named(id_)} was {'halted' if status.is_halted else 'not halted'}"
+    if status.stops_redemptions:
+        text += ", and its redemptions were stopped"
     if (backing := status.backing) is None:
         return f"{text}."
     cover = "fully backed"

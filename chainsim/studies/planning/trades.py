@@ -10,13 +10,13 @@ accounts that have enough of it and of cash.
 
 from __future__ import annotations
 
+import datetime
 from decimal import Decimal
 from typing import Final, Literal
 
 from msgspec.structs import replace
 
 from nodes.ledger.conventions.currencies import PKR
-from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.records import Series
 from scenarios.market.genesis import cheap_genesis, cheap_keys
 from scenarios.schema import Scenario
@@ -114,7 +114,9 @@ def _with_funded_dvp(scenario: Scenario, own: Dvp | None) -> tuple[Scenario, Dvp
             "DvP needs a security, but the market has none: add a bond to genesis.series, or "
             "--set genesis.include=market"
         )
-    bond = _stand_in_bond(model, genesis)
+    ministry = context.sender("mof")
+    issuer = AccountSpec(id=account_id(ministry, ACCOUNT), owner=ministry)
+    bond = _stand_in_bond(model, issuer.id, genesis.first_business_day)
     traders = _choose_traders(context, own.between if own else ())
     custodians = {party.id: party.custodian for party in genesis.parties}
     balance = tuple(show_amount(Amount(FUNDS, asset)) for asset in (bond.id, model.currency))
@@ -128,7 +130,9 @@ def _with_funded_dvp(scenario: Scenario, own: Dvp | None) -> tuple[Scenario, Dvp
         for id_ in traders
     )
     stated = scenario.genesis
-    funded = replace(stated, series=(*stated.series, bond), accounts=(*stated.accounts, *accounts))
+    funded = replace(
+        stated, series=(*stated.series, bond), accounts=(*stated.accounts, issuer, *accounts)
+    )
     workload = Dvp(
         rate=1, stop=0, series=bond.id, between=traders, securities=ACCOUNT, cash=ACCOUNT, units=1
     )
@@ -138,9 +142,9 @@ def _with_funded_dvp(scenario: Scenario, own: Dvp | None) -> tuple[Scenario, Dvp
     return replace(scenario, genesis=funded), workload
 
 
-def _stand_in_bond(model: Series, genesis: Genesis) -> SeriesSpec:
+def _stand_in_bond(model: Series, issuer_account: str, first_day: datetime.date) -> SeriesSpec:
     """A bond in the currency of ``model``, without limits on holders and outside the cap."""
-    issued = genesis.first_business_day.replace(day=1)
+    issued = first_day.replace(day=1)  # Every year has this date, unlike 29 February.
     id_ = fitted_id(model.id, "-x")  # Each trade stores the id, so its length is a cost too.
     return SeriesSpec(
         id=id_,
@@ -148,7 +152,7 @@ def _stand_in_bond(model: Series, genesis: Genesis) -> SeriesSpec:
         issue_date=issued,
         maturity_date=issued.replace(year=issued.year + 3),
         denomination=f"{DENOMINATION} {id_}",
-        issuer_account=model.issuer_account,
+        issuer_account=issuer_account,
         currency=model.currency,
         coupon=Decimal(5),
     )

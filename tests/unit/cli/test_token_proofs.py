@@ -30,7 +30,7 @@ steps = [
   { at = "1s", issue = "100 oz GOLD", to = "fund" },
   { at = "2s", issue = "500 oz SILVER", to = "fund" },
   { at = "4s", attest = "50 oz GOLD" },
-  { at = "5s", halt = "GOLD" },
+  { at = "5s", halt = "GOLD", redemptions = "stop" },
   { at = "6s", halt = "NOTE" },
 ]
 [genesis]
@@ -75,7 +75,7 @@ def without(proof, *keys):
 
 def test_both_verifiers_prove_the_halt_and_backing_of_each_token(chain):
     token, holder = chain.proofs[-2:]
-    gold = TokenStatus(is_halted=True, is_paused=False, backing=HALF)
+    gold = TokenStatus(is_halted=True, is_paused=False, backing=HALF, stops_redemptions=True)
     assert checked(token, chain).fact.tokens == {"GOLD": gold}
     signed = checked(holder, chain)
     assert signed.fact.tokens == {
@@ -85,13 +85,15 @@ def test_both_verifiers_prove_the_halt_and_backing_of_each_token(chain):
         "SILVER": TokenStatus(is_halted=False, is_paused=False, backing=FULL),
     }
     assert (
-        "GOLD was halted. By the vault's last accepted report, of 2027-03-01, it was only 50.00 % "
+        "GOLD was halted, and its redemptions were stopped. "
+        "By the vault's last accepted report, of 2027-03-01, it was only 50.00 % "
         "backed, with 50.000 fine ounces of GOLD missing. NOTE was halted. SILVER was not halted. "
         "By the vault's last accepted report, of 2027-03-01, it was fully backed. There was no "
         "halt of BILL."
     ) in sentence(signed)
     tokens = outsiders_facts(holder, chain.genesis)["tokens"]
     assert [id_ for id_, facts in tokens.items() if facts["halted"]] == ["GOLD", "NOTE"]
+    assert [id_ for id_, facts in tokens.items() if facts["stops_redemptions"]] == ["GOLD"]
     assert (tokens["GOLD"]["missing"], tokens["GOLD"]["reported_on"]) == (50_000, "2027-03-01")
 
 
