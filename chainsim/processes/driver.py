@@ -392,9 +392,14 @@ def node_reports(drivers: Iterable[Driver]) -> dict[NodeId, NodeReport]:
     for driver in drivers:
         node = driver.node
         if isinstance(node, Validator):
-            status, members = node_status(node, node.held()), node.committee.members
+            status, committee = node_status(node, node.held()), node.committee
             reports[node.id] = NodeReport(
-                status, members, node.changing, node.halted, *driver.backlog
+                status,
+                committee.members,
+                node.changing,
+                node.halted,
+                *driver.backlog,
+                committee.settings,
             )
         elif isinstance(node, Observer):
             status = NodeStatus(up=True, view=0, active=True, executed=node.height)

@@ -34,6 +34,7 @@ from chainsim.trace.records import (
 )
 from consensus.declaration import Declaration
 from consensus.misbehaviour import Misbehaviour
+from consensus.settings import UNCHANGED, EpochSettings
 from consensus.types import Member, NodeId
 from nodes.block import Block, Header
 from nodes.touched import Deeds
@@ -97,6 +98,8 @@ class NodeReport(msgspec.Struct, frozen=True, omit_defaults=True):
     """Number of events that wait to be handled."""
     writes: int = 0
     """Number of writes that wait for an fsync."""
+    settings: EpochSettings = UNCHANGED
+    """The changed consensus settings in the node's epoch."""
 
 
 class Report(msgspec.Struct, frozen=True, tag="report"):

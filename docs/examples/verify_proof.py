@@ -38,7 +38,10 @@ Receipt = record("Receipt", height=int, index=int, client=str, number=int, type=
                  data=(list[tuple[str, str]], []))
 Scheduled = record("Scheduled", effective=int, members=list[Member])
 State = record("State", sequence=int, header_hash=bytes, reply_root=bytes, epoch=int,
-               members=list[Member], scheduled=(Scheduled | None, None), proposer=(str, UNSET))
+               members=list[Member], scheduled=(Scheduled | None, None), proposer=(str, UNSET),
+               settings=(Map, UNSET))
+SETTINGS = ("leaders", "block_interval_us", "block_max_txs", "block_max_bytes",
+            "request_timeout_us", "view_change_timeout_us", "first_leader")
 Vote = record("Vote", type=(Literal["checkpoint"], UNSET), chain=bytes, epoch=int, sender=str,
               sequence=int, digest=bytes, signature=bytes)
 Request = record("Request", type=(Literal["request"], UNSET), chain=bytes, epoch=int, sender=str,
@@ -129,7 +132,10 @@ def check_votes(
     """Check that a quorum of the signers voted for the checkpoint's state."""
     state, votes, keys = checkpoint.state, checkpoint.proof, dict(roster(signers))
     scheduled = state.scheduled and [state.scheduled.effective, roster(state.scheduled.members)]
-    proposer = [] if state.proposer is UNSET else [state.proposer]
+    optional = [] if state.proposer is UNSET else [state.proposer]
+    if (settings := state.settings) is not UNSET:
+        require(settings.keys() <= set(SETTINGS), "a setting is unknown")
+        optional.append([[k, settings[k]] for k in SETTINGS if settings.get(k) is not None])
     digest = sha(
         tagged(
             "checkpoint-state",
@@ -139,7 +145,7 @@ def check_votes(
             roster(state.members),
             scheduled,
             state.sequence,
-            *proposer,
+            *optional,
         )
     )
     quorum = (len(keys) + (len(keys) - 1) // 3) // 2 + 1

@@ -16,8 +16,10 @@ from chainsim.chain.browse.entries import UNSETTLED, Entries, total_wait_us
 from chainsim.chain.browse.layout import Link, Screen, Section, TableRow
 from chainsim.chain.browse.values import BlockLine, Blocks
 from chainsim.chain.browse.wording import Dates, entry_link, link
+from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.names import names
 from chainsim.support.text.quantities import plural, seconds
+from chainsim.support.text.settings import describe_settings
 from scenarios.plan.probe import PROBE_EXPIRY
 
 
@@ -79,13 +81,17 @@ def _count_note(final: int, entries: Entries) -> str:
 
 
 def _changes(blocks: Blocks, entries: Entries, reader: BlockReader) -> dict[int, list[str]]:
-    """The changes of leader and of validators, by the height of the first block after them."""
+    """The changes of leader, validators and settings, by the height of the next block."""
     changes: dict[int, list[str]] = {}
     for block in blocks:
         parent = entries.source.headers.get(block.height - 1)
         if parent and parent.epoch != block.epoch:
-            members = names(reader.validators.get(block.epoch, ["unknown"]))
-            changes[block.height] = [f"epoch {block.epoch} begins, with the validators {members}"]
+            committee = reader.committees.get(block.epoch)
+            members = names(committee.ids if committee else ["unknown"])
+            text = f"epoch {block.epoch} begins, with the validators {members}"
+            if committee and (settings := describe_settings(committee.settings)):
+                text += sanitise_line(f"; {settings}")
+            changes[block.height] = [text]
     for change in blocks.leader_changes:
         text = f"the leader changes to {change.leader}" if change.leader else "the leader changes"
         text += f" in {entries.source.view_word} {change.view}"

@@ -14,6 +14,7 @@ from typing import Final
 
 from msgspec.structs import asdict
 
+from consensus.settings import Settings
 from nodes.ledger import transactions as tx
 
 FREE_FIELDS: Final = ("order", "name")
@@ -38,9 +39,11 @@ def named(*texts: str) -> str:
 
 
 def text_fields(fields: Mapping[str, object]) -> Iterator[tuple[str, str]]:
-    """Yields (field, text) for each text in ``fields``, and in their amounts and legs."""
+    """Yields (field, text) for each text in ``fields``, and in their amounts, legs and settings."""
     for field, value in fields.items():
         if isinstance(value, tx.Money | tx.Leg):
             yield from text_fields(asdict(value))
+        elif isinstance(value, Settings):
+            yield from (("leaders", leader) for leader in value.leaders or ())
         elif isinstance(value, str) and value:
             yield field, value

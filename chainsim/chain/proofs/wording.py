@@ -72,7 +72,7 @@ def sentence(signed: SignedFact) -> str:
     day = f" (business day {fact.business_day})" if fact.business_day else ""
     share = f"{len(signed.signers)} of {plural(len(signed.validators), 'validator')}"
     if signed.epoch:
-        share += f", after {plural(signed.epoch, 'change')} of the validator set"
+        share += f", after {plural(signed.epoch, 'change')} of validators or settings"
     return _escape_line_breaks(
         f"As of block {signed.height:,} of chain {signed.chain[:8]}{day}, {what}, as signed by "
         f"{join_with_and([named(id_) for id_ in signed.signers])} ({share})."

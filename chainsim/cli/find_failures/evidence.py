@@ -80,6 +80,8 @@ def _signature_scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple
             key_source += (
                 f", and its list of leaders ({', '.join(content.leaders)}) with the genesis"
             )
+        if content.epoch and not content.beginning:
+            key_source += f". Nothing in the file proves who leads in epoch {content.epoch}"
         return SCHEMES[content.signatures](), key_source
     keys = Keys(scenario.seed, content.signatures)
     for member in (*content.committee, *content.committee_before):
@@ -115,6 +117,8 @@ def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
         return Verdict(False, f"the file's consensus.quorum differs from that of {where}")
     if content.leaders != genesis.leaders:
         return Verdict(False, f"the file's consensus.leaders differs from that of {where}")
+    if content.epoch and genesis.rules.leader_stays and not content.beginning:
+        return Verdict(False, f"the file lacks the checkpoint that began epoch {content.epoch}")
     return None
 
 

@@ -10,10 +10,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+import msgspec
+
 from chainsim.cli.common import output
 from chainsim.support.text.amounts import genesis_units
+from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.quantities import seconds
 from chainsim.support.text.receipts import readable
+from chainsim.support.text.settings import describe_settings
+from consensus.settings import Settings
 from nodes.ledger.conventions.currencies import PKR, commodity_unit
 from nodes.ledger.outcomes.later_rules import upgrade_advice
 from nodes.ledger.transactions import decode
@@ -168,6 +173,8 @@ def _fields_text(fields: dict[str, Any], folder: Folder, subject: str) -> str:
     from chainsim.processes.deployed.cosigning.request_text import AMOUNTS, block_time
 
     def field(key: str, value: Any) -> str:
+        if key == "settings":  # its times are durations, not block times
+            return sanitise_line(describe_settings(msgspec.convert(value, Settings)))
         if key.endswith("_us") and isinstance(value, int):
             return f"{key.removesuffix('_us')} = {block_time(folder, value)}"
         if key in AMOUNTS and isinstance(value, int):

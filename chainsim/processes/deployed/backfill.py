@@ -156,10 +156,8 @@ class Backfill:
 def committees_by_epoch(spec: ChainSpec, states: Iterable[CheckpointState]) -> dict[int, Committee]:
     """The validator sets of genesis and of trusted checkpoints, by epoch."""
     first = spec.genesis.committee
-    members = {state.epoch: state.members for state in states}
-    return {
-        epoch: first.successor(epoch, ids, first.settings) for epoch, ids in members.items()
-    } | {0: first}  # SETTINGS?
+    later = (first.successor(state.epoch, state.members, state.settings) for state in states)
+    return {committee.epoch: committee for committee in (*later, first)}
 
 
 def is_valid_block(block: Block, committee: Committee, spec: ChainSpec) -> bool:

@@ -57,16 +57,21 @@ def checked_records(folder: Folder) -> tuple[tuple[Any, ...], tuple[Any, ...]]:
         areas.append(records)
     log, blocks = areas
     # If the vote log was compacted, all records may decode under both protocols. The blocks still
-    # tell them apart, because only QBFT's name their proposer.
-    writers = {
-        "qbft" if record.batch.proposer else "pbft"
-        for record in blocks
-        if isinstance(record, Block)
-    }
+    # tell them apart.
+    writers = {_writer_of(record, folder) for record in blocks if isinstance(record, Block)} - {""}
     if folder.spec.protocol in _BUILT_IN and writers and folder.spec.protocol not in writers:
         raise _wrong_protocol_error(folder, f'"{writers.pop()}"')
     _check_chain(folder, log, blocks)
     return log, blocks
+
+
+def _writer_of(block: Block, folder: Folder) -> str:
+    """The protocol that made a block; "" if both could have. QBFT names the proposer in each batch,
+    and PBFT at most in the last slot of its window, which may end an epoch."""
+    if not block.batch.proposer:
+        return "pbft"
+    interval, window = folder.spec.genesis.checkpoint_interval, folder.spec.genesis.window
+    return "" if block.header.height % interval in (0, window % interval) else "qbft"
 
 
 def disk_damage(folder: Folder, area: Area, *, may_run: bool = False) -> str:

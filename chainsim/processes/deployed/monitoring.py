@@ -20,6 +20,7 @@ from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.archiving import ArchivingDriver
 from chainsim.processes.gate import RELEASE
 from chainsim.support import event_loop
+from chainsim.support.text.settings import describe_settings
 from consensus.types import NodeId
 
 REQUEST_TIMEOUT_S: Final = 5
@@ -177,7 +178,9 @@ class Monitor:
             f"observer {id_} {'is current' if lag.is_current else 'lags'} at height {lag.height}\n"
             for id_, lag in sorted((self._service.gate.own_followers() or {}).items())
         )
-        details = observers + release
+        changed = describe_settings(node.committee.settings)
+        settings = f"in epoch {node.committee.epoch}, {changed}\n" if changed else ""
+        details = observers + settings + release
         if problems := health_problems(self._service):
             reasons = "; ".join((*problems, *warnings))
             return (HTTPStatus.SERVICE_UNAVAILABLE, plain, f"not ok: {where}: {reasons}\n{details}")

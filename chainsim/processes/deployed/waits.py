@@ -29,6 +29,7 @@ from chainsim.results.values.service.periods import (
 from chainsim.results.values.service.reasons import Reason
 from chainsim.results.values.spans import Spans
 from chainsim.trace import records
+from chainsim.trace.epochs import Epochs
 from chainsim.trace.records import Executed, NodeChanged, Record, Refused, Submitted
 from consensus.messages import Batch
 from consensus.types import NodeId
@@ -51,7 +52,9 @@ class Waits:
         self._validators: Final = frozenset(validators)
         self._unrecorded: Final = unrecorded
         self._origin_us: Final = origin_us
-        self._interval_us: Final = context.parameters.block_interval_us
+        self._epochs: Final = Epochs(context.committee)
+        self._interval_us = context.parameters.block_interval_us
+        """The block interval in force after the last block."""
         self._sent_us: Final[defaultdict[NodeId, dict[int, int]]] = defaultdict(dict)
         """By client and request number: the time of sending, while no block has the request."""
         self._orphaned_us: Final[dict[tuple[NodeId, int], int]] = {}
@@ -60,8 +63,9 @@ class Waits:
         self._height = 0
         self._served_us = 0
         """The time of the last block that had requests and was not full, so left no backlog."""
-        self._suspected: Final[list[Period]] = []
-        """The waits for requests that were executed while no client was watching."""
+        self._suspected: Final[list[tuple[Period, int]]] = []
+        """The waits for requests that were executed while no client was watching, each with the
+        block interval of its time."""
         self._orphaned: Final[list[Period]] = []
         """The waits of those orphaned requests. A request may never have reached a validator, so
         its wait counts as an outage only while the leader was down or paused."""
@@ -84,6 +88,9 @@ class Waits:
             case Executed(block=block) if block is not None and record.sequence > self._height:
                 self._height = record.sequence
                 self._on_batch(block.batch, record.at_us)
+                self._epochs.learn(block)
+                settings = self._epochs.all()[-1].settings
+                self._interval_us = settings.over(self._context.parameters).block_interval_us
 
     def leave(self, client: NodeId, numbers: Iterable[int]) -> None:
         """Notes that a call of ``client`` has ended without results for these requests."""
@@ -103,8 +110,8 @@ class Waits:
         # Keep a wait if it exceeds the limit for a late answer, or overlaps a known fault.
         slow = [
             wait
-            for wait in self._suspected
-            if wait.length_us + self._interval_us > service.late_us
+            for wait, interval_us in self._suspected
+            if wait.length_us + interval_us > service.late_us
             or any(spans.within(wait.from_us, wait.until_us) > 0 for spans in faults)
         ]
         # A missing leader is an outage only while an orphaned request waits, so find the rest.
@@ -127,10 +134,11 @@ class Waits:
             if number in self._unrecorded.get(client, ()):
                 due_us = self._due_us(number - self._origin_us)
                 reason = Reason("unrecorded", subject=request.sender)
-                self._suspected.append(Period("unknown", due_us, at_us, reason=reason))
+                wait = Period("unknown", due_us, at_us, reason=reason)
+                self._suspected.append((wait, self._interval_us))
             elif sent_us is not None and client in self._away:
-                span = self._due_us(sent_us), at_us
-                self._suspected.append(Period("stalled", *span, reason=Reason("unanswered")))
+                wait = Period("stalled", self._due_us(sent_us), at_us, reason=Reason("unanswered"))
+                self._suspected.append((wait, self._interval_us))
         if batch.requests and not self._context.block_limit(batch):
             self._served_us = at_us
 

@@ -114,9 +114,7 @@ class Machine(SimHost):
         assert self.node is not None
         committee = self.node.committee
         if report.members and report.status.epoch != committee.epoch:
-            committee = committee.successor(
-                report.status.epoch, report.members, committee.settings
-            )  # SETTINGS?
+            committee = committee.successor(report.status.epoch, report.members, report.settings)
         self.node = Remote(self.id, report, committee)
         # Mirror the child's queues: events that it hasn't handled, and writes that aren't synced.
         self.ingress.waiting = report.events

@@ -27,6 +27,7 @@ from chainsim.processes.local.commands import REPORT_US, Prepare, Start
 from chainsim.processes.local.merge import Merge
 from chainsim.support import wall_clock
 from chainsim.trace.records import NodeChanged, Record
+from consensus.settings import UNCHANGED
 from consensus.types import NodeId
 from scenarios.plan.newcomers import all_ledger_nodes
 from scenarios.schema import Scenario
@@ -57,8 +58,7 @@ class Supervisor:
         """The run's time 0 on the monotonic clock; None before the start."""
         self._past = Traffic()
         """Message counts of terminated processes."""
-        timeout_us = min(scenario.consensus.request_timeout, scenario.consensus.view_change_timeout)
-        self._pause_threshold_us: Final = min(PAUSE_THRESHOLD_US, timeout_us // 2)
+        self._epoch, self._settings = 0, UNCHANGED  # the newest that a validator has reported
         self._polled_us = 0
         self.stood_us = 0
         """The longest unplanned pause of a process, as when the machine slept."""
@@ -161,6 +161,9 @@ class Supervisor:
                         self._record_unplanned_pause(child, entry)
                         self.merge.advance(child, entry.at_us)
                     child.report = entry
+                    for node in entry.nodes.values():
+                        if node.status.epoch > self._epoch:
+                            self._epoch, self._settings = node.status.epoch, node.settings
                 case Connected():
                     child.connected = True
                 case Snapshot():
@@ -178,7 +181,11 @@ class Supervisor:
             return
         since_us = self.merge.sources[child]
         paused_us = report.at_us - since_us - REPORT_US - (report.cpu_us - child.report.cpu_us)
-        if paused_us >= self._pause_threshold_us:
+        timeout_us = min(
+            self._settings.request_timeout_us or self._scenario.consensus.request_timeout,
+            self._settings.view_change_timeout_us or self._scenario.consensus.view_change_timeout,
+        )
+        if paused_us >= min(PAUSE_THRESHOLD_US, timeout_us // 2):
             self.stood_us = max(self.stood_us, paused_us)
             for node in child.nodes:
                 self.merge.add(NodeChanged(since_us, node, "paused"))

@@ -22,6 +22,8 @@ from chainsim.processes.files import Files, lock_exclusively, replace_file
 from chainsim.processes.recovery.salvage import Doubt, Salvage
 from chainsim.support.stopping import signals_postponed
 from chainsim.support.text.json_input import decode_json
+from chainsim.support.text.settings import describe_settings
+from consensus.settings import Settings
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis, Seat
 from nodes.ledger.governance.validators import FEWEST
@@ -29,7 +31,8 @@ from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.succession import successor_of
 from scenarios.derived_facts import ledger_nodes
 from scenarios.loader import resolved_toml
-from scenarios.schema import Observer, Scenario, Validator
+from scenarios.schema import Consensus, Observer, Scenario, Validator
+from scenarios.tables.settings import settable
 from scenarios.tables.table import Name
 
 SUCCESSOR: Final = "successor.json"
@@ -185,6 +188,16 @@ def define_successor(
     observers = tuple(Observer(**node) for id_, node in nodes.items() if id_ not in seated)
     seats = tuple(Seat(id=v.id, public_key=peers[v.id].key, role=v.role) for v in validators)
     genesis = successor_of(salvage.ledger.genesis, salvage.predecessor, seats, party_keys)
+    # The successor's first epoch has no changes, so the changed settings become its first ones.
+    settings = salvage.settings
+    if settings.leaders is not None:
+        genesis = replace(genesis, leaders=settings.leaders or msgspec.UNSET)
+    if changed := describe_settings(settings):
+        salvage.notes.append(f"The changed settings stay: {changed}.")
+    # The genesis has the whole list of leaders. A scenario may name only the nodes that it knows.
+    leaders = tuple(id_ for id_ in genesis.leaders or () if id_ in nodes)
+    consensus = replace(_with_settings(scenario.consensus, settings), leaders=leaders or None)
+    scenario = replace(scenario, validators=validators, observers=observers, consensus=consensus)
     if problems := genesis.problems():
         raise Unusable(f"the successor network is invalid: {'; '.join(problems)}")
     return Definition(
@@ -194,10 +207,17 @@ def define_successor(
         notes=tuple(salvage.notes),
         began=began,
         peers=peers,
-        scenario=resolved_toml(replace(scenario, validators=validators, observers=observers)),
+        scenario=resolved_toml(scenario),
         genesis=genesis,
         replies=tuple(sorted(salvage.ledger.trees[1].items())),  # trees are (state, replies)
     )
+
+
+def _with_settings(consensus: Consensus, settings: Settings) -> Consensus:
+    """Returns a scenario's ``[consensus]`` with the changed ``settings`` written into it."""
+    values = {name: getattr(settings, field.name) for name, field in settable(Settings).items()}
+    stated = {name: value for name, value in values.items() if value is not None}
+    return replace(consensus, **stated)
 
 
 def read_disk_image(folder: Folder) -> dict[str, bytes]:

@@ -4,12 +4,14 @@ A proof consists of messages that the validator signed, such as two conflicting 
 verified without its run, because it contains the chain's id, the keys of the *committee* (the
 validator set) and PBFT's window size. The verifier must confirm that these are authentic; the chain
 id is the hash of the genesis, which contains the first committee's keys. An *epoch* is a period
-with one committee.
+with one committee and one order of leaders. Under a false order, an honest validator's message
+could look bogus, so a later epoch's order comes from the signed checkpoint that began the epoch.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from functools import partial
 from hashlib import sha256
 from pathlib import Path
 from typing import Final, Generic, Literal, Self
@@ -21,11 +23,14 @@ from chainsim.results.values.summary import MisbehaviourLine
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import write_file
 from consensus.accountability.evidence import Rules, Verdict, verify
+from consensus.certificates import certified_state_is_valid, signed_by_member
 from consensus.crypto import Scheme
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import DEFAULT, PROTOCOLS, declaration_of
+from consensus.messages import CertifiedState
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
+from consensus.settings import UNCHANGED
 from consensus.types import Committee, FaultBound, Member, Quorum
 
 MAX_EVIDENCE_BYTES: Final = 1 << 26
@@ -55,6 +60,8 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
     window: int
     scheme: Scheme
     protocol: str = DEFAULT
+    beginnings: Mapping[int, CertifiedState] = {}
+    """The signed checkpoint with which each later epoch began."""
 
     def rules(self, epoch: int) -> Rules:
         """Verification rules for ``epoch``. Raises ``KeyError`` if its committee is unknown."""
@@ -82,7 +89,7 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     chain: bytes
     """The chain id: hash of the genesis."""
     epoch: int
-    """The number of changes of the validator set before the misbehaviour."""
+    """The number of changes of validators or settings before the misbehaviour."""
     committee: tuple[Member, ...]
     """The validators of ``epoch`` in proposer order, with their public keys."""
     committee_before: tuple[Member, ...] = ()
@@ -96,7 +103,10 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     quorum: Quorum | msgspec.UnsetType = msgspec.UNSET
     """The run's ``consensus.quorum``. A validator that follows it does not misbehave."""
     leaders: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The validators that the chain lets lead; unset if all may."""
+    """The validators that the genesis lets lead; unset if all may."""
+    beginning: CertifiedState | msgspec.UnsetType = msgspec.UNSET
+    """The checkpoint that began ``epoch``, signed by ``committee_before``. It has the epoch's
+    changed leaders and its first leader. Unset in epoch 0, and before release 0.19.0."""
     sha256: str = ""
     """Checksum of the other fields. Detects corruption, not forgery."""
 
@@ -129,7 +139,8 @@ def evidence_file(misbehaviour: Misbehaviour, origin: Origin) -> EvidenceFile | 
         misbehaviour=misbehaviour,
         protocol=_protocol_field(origin.protocol),
         quorum=origin.committees[epoch].fault_bound.quorum or msgspec.UNSET,
-        leaders=origin.committees[epoch].listed_leaders or msgspec.UNSET,
+        leaders=origin.committees[0].listed_leaders or msgspec.UNSET,
+        beginning=origin.beginnings.get(epoch, msgspec.UNSET),
     ).sealed()
 
 
@@ -234,11 +245,16 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
     try:
         committee = Committee(content.epoch, content.committee, bound, content.leaders or ())
         before = content.committee_before
-        earlier = (
-            committee.successor(content.epoch - 1, before, committee.settings) if before else None
-        )  # SETTINGS?
+        # The previous committee only verifies signatures, so its settings don't matter.
+        earlier = committee.successor(content.epoch - 1, before, UNCHANGED) if before else None
     except ValueError as error:
         return Verdict(False, f"the file's committee is invalid: {error}")
+    if content.beginning:
+        state = content.beginning.state
+        is_signed = earlier is not None and _is_signed(content.beginning, earlier, content, scheme)
+        if not is_signed or (state.epoch, state.members) != (content.epoch, content.committee):
+            return Verdict(False, f"no quorum signed the file's beginning of epoch {content.epoch}")
+        committee = committee.successor(state.epoch, state.members, state.settings)
     rules = _protocol_declaration(content.protocol).evidence_rules(
         content.chain, committee, earlier, content.window, scheme.verifier()
     )
@@ -246,6 +262,15 @@ def judge(content: EvidenceFile, scheme: Scheme) -> Verdict:
     if verdict.holds and verdict.why != content.proven:
         return Verdict(False, f"the file's claim differs from what it proves: {verdict.why}")
     return verdict
+
+
+def _is_signed(
+    checkpoint: CertifiedState, signers: Committee, content: EvidenceFile, scheme: Scheme
+) -> bool:
+    """Whether a quorum of ``signers`` signed ``checkpoint``. A variant may collect more votes."""
+    votes = max(len(checkpoint.proof), signers.quorum)
+    authentic = partial(signed_by_member, content.chain, signers, scheme.verifier().verify)
+    return certified_state_is_valid(checkpoint, signers.under(FaultBound(quorum=votes)), authentic)
 
 
 def _pretty_json(content: EvidenceFile) -> bytes:

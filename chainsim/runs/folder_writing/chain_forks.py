@@ -15,15 +15,16 @@ from msgspec.structs import replace
 
 from chainsim.checks.safety.agreement import Agreement
 from chainsim.results.figures.run_result import RunResult
-from chainsim.results.history.evidence import Origin, evidence_file, write_found
+from chainsim.results.history.evidence import Origin, evidence_file, judge, write_found
 from chainsim.results.history.validator_logs import Investigation, Logs
 from chainsim.results.storage.run_folder import FORENSICS
 from chainsim.results.values.fork import Fork
 from chainsim.support.output_files import write_file
 from consensus.accountability import forensics
-from consensus.messages import Message
+from consensus.messages import CertifiedState, Message
 from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
+from consensus.settings import UNCHANGED
 from consensus.types import Member, NodeId
 from scenarios.derived_facts import protocol_declaration
 from scenarios.market.committee import keyless_committee
@@ -42,6 +43,8 @@ class StoredForks(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     forks: tuple[forensics.Fork, ...]
     """The conflicting decisions, without their votes."""
     proofs: tuple[Misbehaviour[M_co], ...]
+    beginnings: dict[int, CertifiedState] = {}
+    """The signed checkpoint that began each later epoch, which has that epoch's settings."""
 
 
 def store_forks(folder: Path, logs: Logs, result: RunResult) -> Fork | None:
@@ -75,6 +78,7 @@ def _to_stored_forks(investigation: Investigation) -> StoredForks[Message]:
         honest=investigation.honest,
         forks=forks,
         proofs=findings.proofs,
+        beginnings=dict(origin.beginnings),
     )
 
 
@@ -86,8 +90,9 @@ def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
         stored = msgspec.json.decode(text, type=StoredForks[message])  # type: ignore[valid-type]
         msgspec.msgpack.encode(stored)  # raises for integers too large for a message
         first = keyless_committee(scenario)
+        changed = {epoch: began.state.settings for epoch, began in stored.beginnings.items()}
         committees = {
-            epoch: first.successor(epoch, members, first.settings)  # SETTINGS?
+            epoch: first.successor(epoch, members, changed.get(epoch, UNCHANGED))
             for epoch, members in stored.committees.items()
         }
         f = committees[0].f
@@ -101,11 +106,14 @@ def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
     origin = Origin(
         chain=stored.chain,
         committees=committees,
+        beginnings=stored.beginnings,
         window=settings.window,
         scheme=keys.scheme,
         protocol=settings.protocol,
     )
-    if any(evidence_file(proof, origin) is None for proof in stored.proofs):
-        return None
+    for proof in stored.proofs:
+        content = evidence_file(proof, origin)
+        if content is None or not judge(content, origin.scheme).holds:
+            return None
     findings = forensics.Findings(forks=stored.forks, proofs=stored.proofs)
     return Investigation(findings=findings, honest=stored.honest, f=f, origin=origin)

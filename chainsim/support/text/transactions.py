@@ -29,13 +29,16 @@ from chainsim.support.text.accounts import account_label
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.holder_limits import describe_limit_changes
 from chainsim.support.text.quantities import plural
+from chainsim.support.text.settings import describe_settings
 from chainsim.support.text.subjects import Subjects
+from consensus.settings import Settings
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import OUNCES
 from nodes.ledger.outcomes.custody import is_move
 from nodes.ledger.request_checks.references import shown_code
 from nodes.ledger.values import receipts
 from nodes.ledger.values.codes import OK
+from nodes.ledger.values.next_epoch import NextEpoch
 from scenarios.tables.genesis_spec import plain_role
 
 _DELIVERY: Final = "transfer {amount}[ from {source:foreign}] to {target:owner}"
@@ -138,6 +141,8 @@ def _field(body: tx.Body, name: str, form: str, sender: str, subjects: Subjects)
     if isinstance(value, tx.Leg):  # one side of a trade
         giver = subjects.owners.get(value.source, value.source)
         return f"{subjects.units.text(value.amount.amount, value.amount.asset)} from {giver}"
+    if isinstance(value, Settings):
+        return describe_settings(value) or None
     if isinstance(value, tx.Money):
         return subjects.units.text(value.amount, value.asset)
     if name == "role" and value != "validator":  # plain_role would call that role "client"
@@ -162,7 +167,14 @@ def system_line(type_name: str, data: Mapping[str, str], subjects: Subjects) -> 
     if payer == payee:
         payer, payee = (account_label(fields[end], subjects.owners) for end in ("source", "target"))
     fields.update(source=payer, target=payee)
-    return sanitise_line(SYSTEM_LINES[type_name].format_map(fields))
+    line = SYSTEM_LINES[type_name].format_map(fields)
+    if type_name == receipts.EPOCH_END:
+        settings = NextEpoch.of(data.items()).settings
+        if settings.first_leader:
+            line += f", led first by {settings.first_leader}"
+        if changed := describe_settings(settings):
+            line += f", with {changed}"
+    return sanitise_line(line)
 
 
 def refusal_line(code: str, detail: str, body: tx.Body | None, subjects: Subjects) -> str:

@@ -16,6 +16,8 @@ import msgspec
 
 from chainsim.processes.deployed.folder import Folder
 from chainsim.support.text.amounts import amount, genesis_units
+from chainsim.support.text.settings import setting_texts
+from consensus.settings import Settings
 from nodes.ledger.conventions.currencies import PLAIN_UNITS
 from nodes.ledger.transactions import Money, SeriesDefine, Transaction
 from nodes.ledger.values.records import LIMITS
@@ -59,6 +61,9 @@ def _rows(
     label = path.removesuffix("_e4").removesuffix("_us")
     if isinstance(value, Money):
         yield label, _format_quantity(folder, value.amount, value.asset)
+    elif isinstance(value, Settings):  # its times are durations, not block times
+        for name, text in setting_texts(value).items():
+            yield name, escape_control_chars(text)
     elif isinstance(value, msgspec.Struct):
         for name, item in msgspec.structs.asdict(value).items():
             yield from _rows(folder, transaction, f"{path}.{name}".lstrip("."), item)
