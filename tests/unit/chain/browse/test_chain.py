@@ -156,12 +156,20 @@ def test_the_slowest_life_tells_the_crash_and_the_new_leader(tmp_path, protocol)
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("faults", "leaders"), [([], []), (["crash node=v0 at=2s for=8s"], ["v1", "v0"])]
+    ("rules", "faults", "leaders"),
+    [
+        (11, [], []),
+        (11, ["crash node=v0 at=2s for=8s"], ["v1", "v0"]),
+        (12, ["crash node=v0 at=2s for=8s"], ["v1"]),
+    ],
 )
-def test_a_new_epoch_is_a_change_of_leader_if_it_hands_the_lead_back(tmp_path, faults, leaders):
+def test_a_new_epoch_is_a_change_of_leader_if_it_hands_the_lead_back(
+    tmp_path, rules, faults, leaders
+):
     path = tmp_path / "admission.toml"
     path.write_text(
         f"""parties = ["ann"]
+        genesis.rules_version = {rules}
         faults = {faults}
         steps = [
           {{ at = "3s", issue = "5 USD", to = "ann" }},
