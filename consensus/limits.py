@@ -22,9 +22,6 @@ BATCH_BYTES: Final = 1 << 18
 """Maximum total size of the operations and payloads in an honest batch of several requests, unless
 ``block_max_bytes`` is set: 256 KiB. Two hundred payments take a tenth of that."""
 
-MAX_BLOCK_BYTES: Final = MAX_MESSAGE_BYTES - (1 << 20)
-"""The highest ``block_max_bytes``. It leaves room in a message for the block's justification."""
-
 MAX_PAYLOAD_BYTES: Final = 1 << 16
 """Maximum padding of one request, with which a scenario models larger transactions."""
 

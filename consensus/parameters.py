@@ -13,10 +13,12 @@ from typing import Annotated, Final
 
 import msgspec
 
-from consensus.limits import MAX_BLOCK_BYTES
-
 CLOCK_DRIFT_US: Final = 500_000
 """The drift bound: a validator whose clock is wrong by more counts as Byzantine."""
+
+MAX_BLOCK_BYTES: Final = 7 << 20
+"""The highest ``block_max_bytes``. It leaves 1 MiB of the largest message for the block's
+justification."""
 
 OPTIONAL: Final = "optional"
 """Marks a setting that is written to a *resolved* scenario (one with its defaults filled in) only
@@ -26,6 +28,7 @@ FIXED: Final = "fixed"
 """Marks a field that scenarios cannot set."""
 
 Positive = Annotated[int, msgspec.Meta(ge=1, le=10**9)]
+BlockBytes = Annotated[int, msgspec.Meta(ge=1, le=MAX_BLOCK_BYTES)]
 Limit = Annotated[int, msgspec.Meta(ge=1, le=10**9), OPTIONAL]
 
 
@@ -154,7 +157,7 @@ class Parameters(msgspec.Struct, frozen=True, kw_only=True):
     block_max_txs: Positive = 200
     """Maximum number of transactions in one block. More gives more throughput under load; fewer
     gives shorter blocks when a queue has built up."""
-    block_max_bytes: Annotated[int, msgspec.Meta(ge=1, le=MAX_BLOCK_BYTES)] | None = None
+    block_max_bytes: BlockBytes | None = None
     """Maximum size of the signed transactions in one block, as sent, up to 7 MiB; a larger
     transaction gets a block of its own. Only the leader applies it; other validators accept larger
     blocks. More gives more throughput with large blocks or payloads; smaller blocks take less time

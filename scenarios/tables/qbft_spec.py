@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import msgspec
 
 from consensus.declaring.lookup import PROTOCOLS
-from consensus.limits import MAX_BLOCK_BYTES
+from consensus.parameters import MAX_BLOCK_BYTES
 from consensus.protocol import QbftOptions
 from scenarios.errors import ScenarioError
 from scenarios.tables.settings import with_settings

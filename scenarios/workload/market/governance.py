@@ -1,8 +1,8 @@
 """Generates governance transactions for the ``market`` workload, a fuzzer for the ledger.
 
 It plans holidays and upgrades of the ledger's rules. It also plans changes of the validator set and
-evidence of misbehaviour, but only invalid ones that the ledger must refuse. Valid ones need the
-validators' keys, so they come from membership faults and the ``evidence`` workload.
+its settings, and evidence of misbehaviour, but only invalid ones that the ledger must refuse. Valid
+ones need the validators' keys, so they come from verbs, faults and the ``evidence`` workload.
 
 ``cycle`` is a cursor in the plan's rounds: ``add`` and ``put`` plan a transaction, with any
 co-signers last, and ``wrong`` and ``wrong_first`` sometimes plan invalid ones. ``sbp`` is the
@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from consensus.encoding import encode
 from consensus.messages import Checkpoint
 from consensus.misbehaviour import Misbehaviour
+from consensus.settings import Settings
 from nodes.ledger import transactions as tx
 from nodes.ledger.versions import RULES_V2, RULES_V5
 from scenarios.workload.evidence import EvidenceDesk
@@ -104,6 +105,18 @@ def validators(cycle: Cycle) -> None:
         cycle.add(outsider, removal, *others[:2])
 
 
+def settings(cycle: Cycle) -> None:
+    """Plan changes of the consensus settings that must be refused: a leader that is listed twice,
+    or too few signatures."""
+    plan = cycle.plan
+    members = [seat.id for seat in plan.genesis.validators if seat.id in plan.participants.parties]
+    if len(members) < 2:
+        return
+    *others, proposer = members
+    cycle.add(proposer, tx.SettingsUpdate(settings=Settings(leaders=(proposer, proposer))), *others)
+    cycle.add(proposer, tx.SettingsUpdate(settings=Settings(leaders=(proposer,))))
+
+
 def accusations(cycle: Cycle) -> None:
     """Plan invalid evidence against a validator: unreadable, unsigned or of an unknown epoch."""
     plan = cycle.plan
@@ -119,6 +132,9 @@ def accusations(cycle: Cycle) -> None:
 FEATURES: Final = {
     "holidays": Feature(holidays, "HOLIDAYS_ADD", rounds=12),
     "validators": Feature(validators, "VALIDATOR_UPDATE", rounds=1, succeeds=False),
+    "settings": Feature(
+        settings, "SETTINGS_UPDATE", rounds=1, succeeds=False, since=tx.SettingsUpdate.SINCE
+    ),
     "upgrades": Feature(upgrades, "RULES_UPGRADE", rounds=2),
     "accusations": Feature(accusations, "EVIDENCE", rounds=1, succeeds=False),
 }

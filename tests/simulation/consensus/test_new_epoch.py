@@ -5,20 +5,21 @@ from __future__ import annotations
 import pytest
 
 import chainsim
+from chainsim.testing import cluster
 
 pytestmark = pytest.mark.slow
 
 SECOND = 1_000_000
 
 
-def stops_us(steps, faults, *workloads, **consensus):
+def stops_us(steps, faults, **consensus):
     """Run payments for 30 s, and return the start and length of each stop of over half a second."""
     run = chainsim.run(
         {
             "duration": "40s",
             "validators": 6,
             "consensus": {"signatures": "fast", **consensus},
-            "workload": [{"kind": "transfers", "rate": "5/s", "stop": "30s"}, *workloads],
+            "workload": [{"kind": "transfers", "rate": "5/s", "stop": "30s"}],
             "steps": steps,
             "faults": faults,
         }
@@ -40,13 +41,15 @@ def test_a_new_epoch_does_not_return_the_lead_to_a_replaced_leader(change, leade
     assert stop[0] < 3 * SECOND
 
 
-def test_the_leader_stays_when_it_proposes_the_last_block_before_it_knows_of_the_change():
-    # The burst of payments fills the window while the change is still undecided.
-    steps = [{"at": "15s", "by": "v3", "wait": False, "configure": {"request_timeout": "3s"}}]
-    burst = {"kind": "transfers", "rate": "2000/s", "start": "15s", "stop": "15020ms"}
+def test_a_primary_names_itself_in_the_last_slot_of_its_window_although_it_knows_no_change():
     small = {"block_max_txs": 1, "checkpoint_interval": 1, "window": 2}
-    (stop,) = stops_us(steps, ["crash node=v0 at=2s"], burst, **small)
-    assert stop[0] < 3 * SECOND
+    c = cluster(4, settings={f"consensus.{name}": value for name, value in small.items()})
+    with c.hold("commit"):
+        c.submit("first")
+        c.submit("second")
+        c.run_for("500ms")
+    c.settle()
+    assert [block.batch.proposer for block in c.chain("r1")] == ["", "r0"]
 
 
 @pytest.mark.parametrize("protocol", ["pbft", "qbft"])

@@ -323,6 +323,11 @@ def remove_validator(desk: Desk) -> Sample:
     return "node-1", body, ("node-3", "node-4", "node-5")
 
 
+def change_settings(desk: Desk) -> Sample:
+    body = _body("SETTINGS_UPDATE", settings={"leaders": ["node-2"], "block_max_txs": 7})
+    return "node-1", body, ("node-3", "node-4", "node-5")
+
+
 def upgrade_rules(desk: Desk) -> Sample:
     return "node-1", _body("RULES_UPGRADE", version=2), ("node-3", "node-4", "node-5")
 
@@ -542,6 +547,7 @@ SAMPLES: dict[str, tuple[Callable[[Desk], Sample], ...]] = {
     "CLAIM_REVOKE": (revoke_claim,),
     "FORCED_TRANSFER": (forced_transfer,),
     "VALIDATOR_UPDATE": (remove_validator,),
+    "SETTINGS_UPDATE": (change_settings,),
     "ASSET_REGISTER": (register_asset,),
     "BID_COMMIT": (commit_bid,),
     "BID_REVEAL": (reveal_bid,),

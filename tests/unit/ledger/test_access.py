@@ -159,7 +159,12 @@ def test_transaction_without_its_required_cosigner_is_refused(
     desk = Desk()
     sender, body, _ = make(desk)
     before = desk.ledger.state_root
-    codes = {"KEY_ROTATE": "E_KEY", "VALIDATOR_UPDATE": "E_QUORUM", "RULES_UPGRADE": "E_QUORUM"}
+    codes = {
+        "KEY_ROTATE": "E_KEY",
+        "VALIDATOR_UPDATE": "E_QUORUM",
+        "SETTINGS_UPDATE": "E_QUORUM",
+        "RULES_UPGRADE": "E_QUORUM",
+    }
     wanted = codes.get(type_name, "E_ROLE")
     assert desk.send(sender, body).code == wanted
     stranger = "secp" if sender != "secp" else "mof"

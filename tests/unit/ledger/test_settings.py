@@ -10,7 +10,7 @@ from consensus.messages import Batch
 from consensus.settings import EpochSettings
 from nodes.ledger.values.next_epoch import NextEpoch
 from tests.unit.ledger.support import Desk, key
-from tests.unit.ledger.test_validators import QUICK, ask
+from tests.unit.ledger.votes import QUICK, ask
 
 QUORUM = ("node-2", "node-3", "node-4")
 

@@ -25,7 +25,7 @@ from scenarios.workload.market.terms import TERMS
 from tests.cases import sized
 from tests.unit.scenarios.bare_market import GENERATED, receipts_of
 
-ALWAYS_REFUSED = {"VALIDATOR_UPDATE", "EVIDENCE"}
+ALWAYS_REFUSED = {"VALIDATOR_UPDATE", "SETTINGS_UPDATE", "EVIDENCE"}
 """Valid ones come from membership faults and the ``evidence`` workload."""
 
 
