@@ -118,6 +118,10 @@ def shortfalls_are_told(trial: Trial) -> Iterator[str]:
         for each in summary.shortfalls
     ]
     yield "" if Counter(told) == Counter(expected) else f"the summary has {told}, not {expected}"
+    acts = [act for act in summary.highlights.all_acts if act.kind == "redemption"]
+    listed = sum(act.amounts[0].amount for act in acts)
+    if listed != sum(shortfall[5] for shortfall in expected):
+        yield f"the events list redemptions of {listed}, despite {expected}"
     if bool(expected) != ("shortfall" in summary.outcome.concerns):
         yield f"{len(expected)} shortfalls give the concerns {summary.outcome.concerns}"
     figure = summary.measured["lowest_share_backed_ppm"].value

@@ -28,6 +28,7 @@ from chainsim.chain.browse.reserves import (
     recorded_backing,
     refused_backing,
     stored_statements,
+    uncovered_shares,
 )
 from chainsim.chain.browse.restrictions import Restrictions
 from chainsim.chain.browse.statements import Statements
@@ -165,8 +166,14 @@ class Holdings:
             statements = stored_statements(source.database)
             if excess := overdrawn_quantity(statements, name, attestation.redeemed or 0):
                 asset = replace(asset, overdrawn=quantity(excess))
-        if state and state.get(kinds.HALTED, name) is not None:
-            asset = replace(asset, is_halted=True)
+            if backing and backing.is_short:
+                price, currency = state.get(kinds.PRICE, series.metal), state.genesis.currency
+                shares = uncovered_shares(
+                    asset.holders, backing.missing, price, source.amount, currency
+                )
+                asset = replace(asset, uncovered=shares, priced_on=price.date if price else None)
+        if state and (halt := state.get(kinds.HALTED, name)):
+            asset = replace(asset, is_halted=True, stops_redemptions=bool(halt.stops_redemptions))
         if state and (in_force := state.get(kinds.SERIES, name)):
             history = partial(stored_history, source.database)
             asset = replace(asset, limits=holder_limits_in(state, in_force, source.amount, history))

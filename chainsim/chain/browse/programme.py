@@ -17,6 +17,7 @@ import msgspec
 
 from chainsim.chain.browse.holder_limits import holder_limits_in
 from chainsim.chain.browse.reserves import recorded_backing, refused_backing
+from chainsim.chain.browse.token_order import series_in_order
 from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.state import LedgerState
 from chainsim.results.figures.money.shortfalls import StockStatement
@@ -87,7 +88,9 @@ class Programme(Shown, frozen=True, kw_only=True):
     cap_unused: Amount | None
     """The rest of the cap."""
     tokens: tuple[Token, ...]
-    """Every series."""
+    """Every series, by id."""
+    order: tuple[str, ...]
+    """Their ids as tables list them: the short or halted, then the largest, and the repaid last."""
     exchanges: tuple[Exchange, ...]
     """Every exchange, with the state of its ``licence``."""
     custody: tuple[Custody[Amount], ...]
@@ -96,8 +99,13 @@ class Programme(Shown, frozen=True, kw_only=True):
     don't count."""
 
     @property
+    def tokens_in_order(self) -> list[Token]:
+        by_id = {token.id: token for token in self.tokens}
+        return [by_id[id_] for id_ in self.order]
+
+    @property
     def limits(self) -> list[HolderLimit[Amount]]:
-        return [limit for token in self.tokens for limit in token.limits]
+        return [limit for token in self.tokens_in_order for limit in token.limits]
 
     @property
     def units(self) -> dict[str, str]:
@@ -143,6 +151,7 @@ def programme_of(
         cap_used=used,
         cap_unused=unused,
         tokens=tuple(_token(state, series, sums[series.id], history, stated) for series in listed),
+        order=tuple(series.id for series in series_in_order(state, stated)),
         exchanges=tuple(Exchange(firm.id, firm.name, firm.licence) for firm in firms),
         custody=custody_in(state),
     )

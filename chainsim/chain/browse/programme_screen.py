@@ -24,7 +24,7 @@ from nodes.ledger.outcomes.custody import Custody
 
 def programme_screen(value: Programme, limit: int | None) -> Screen:
     """Returns the screen of the cap, tokens, exchanges and the assets kept for investors."""
-    tokens, omitted = cut(value.tokens, limit)
+    tokens, omitted = cut(value.tokens_in_order, limit)
     columns = ("token", ">outstanding", ">of cap", ">holders", ">abroad", "turnover")
     remarks = [(remark,) for remark in _remarks(value)]
     firms, more_firms = cut(value.exchanges, limit)
@@ -32,7 +32,7 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
     sections = [
         Section("", [(_cap_usage_text(value),)]),
         Section("Tokens", list(map(_token_row, tokens)), columns, omitted),
-        *warning_sections(value.tokens),
+        *warning_sections(value.tokens_in_order),
         Section("", remarks),
         *limit_sections(value.limits, value.units, limit),
         Section("Exchanges", licences, ("exchange", "licence", "name"), more_firms),

@@ -7,17 +7,19 @@ minor units, which the ``amount`` parameters turn into an ``Amount``. "ppm" is p
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from fractions import Fraction
 
 from chainsim.chain import lookup
-from chainsim.chain.browse.values import Amount
+from chainsim.chain.browse.values import Amount, Holding, Uncovered
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES, StockStatement, statement_of
 from chainsim.results.values.reserves import Backing, backing_of
 from chainsim.support.text.quantities import format_ppm_percent
+from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.store import kinds
-from nodes.ledger.values.records import Supply
+from nodes.ledger.values.records import PriceFix, Supply
 
 
 def stored_statements(database: Database) -> Iterator[StockStatement]:
@@ -59,6 +61,37 @@ def overdrawn_quantity(statements: Iterable[StockStatement], series: str, redeem
         return 0
     # A statement's ``redeemed`` is the total that had been redeemed at the time of its count.
     return max(0, redeemed - of_series[-1].redeemed - of_series[-1].stock)
+
+
+def uncovered_shares(
+    holders: Sequence[Holding],
+    missing: Amount,
+    price: PriceFix | None,
+    amount: Callable[[int, str], Amount],
+    currency: str,
+) -> tuple[Uncovered, ...]:
+    """Each holding's share of the ``missing`` quantity, and its value at ``price``, which is in
+    ``currency``. Both are rounded so that they add up to the whole."""
+    shares = _apportion(missing.minor, [holding.balance.minor for holding in holders])
+    values: list[Amount | None] = [None] * len(shares)
+    if price:
+        minor_unit = Fraction(amount(1, currency).major)
+        total = round(Fraction(missing.major) * Fraction(price.price_e4, UNIT_E4) / minor_unit)
+        values = [amount(minor, currency) for minor in _apportion(total, shares)]
+    return tuple(
+        Uncovered(holding.account, holding.owner, amount(share, missing.asset), value)
+        for holding, share, value in zip(holders, shares, values, strict=True)
+    )
+
+
+def _apportion(total: int, weights: Sequence[int]) -> list[int]:
+    """Splits ``total`` in proportion to ``weights``, and rounds up the largest remainders."""
+    whole = sum(weights) or 1  # Only a damaged database has a shortfall without holdings.
+    parts = [total * weight // whole for weight in weights]
+    by_remainder = sorted(range(len(parts)), key=lambda index: -(total * weights[index] % whole))
+    for index in by_remainder[: total - sum(parts)]:
+        parts[index] += 1
+    return parts
 
 
 def shortfall_text(backing: Backing[Amount] | None, unit: str) -> str:

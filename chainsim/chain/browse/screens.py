@@ -221,14 +221,17 @@ def _customer_holdings_section(value: values.Account, source: Source, limit: int
 def _asset_screen(asset: values.Asset, source: Source, limit: int | None) -> Screen:
     shown, omitted = cut(asset.holders, limit)
     rows = []
+    uncovered_columns, uncovered_cells = _uncovered_columns(asset)
     for holding in shown:
         share = f"{100 * holding.balance.minor / max(1, asset.supply.minor):.1f} %"
         remarks = [party(source, holding.owner), restricted_parts_text(holding.partitions)]
         amount, owner = f"{holding.balance.major:,f}", "; ".join(filter(None, remarks))
         country = holding.country or "unknown"
-        rows.append((link(holding.account, "account"), amount, share, country, owner))
+        figures = amount, share, *uncovered_cells.get(holding.account, ())
+        rows.append((link(holding.account, "account"), *figures, country, owner))
     title = f"Holders after block {source.height}, in {unit(source, asset.id)}"
-    holders = Section(title, rows, ("account", ">balance", ">share", "country", "owner"), omitted)
+    columns = ("account", ">balance", ">share", *uncovered_columns, "country", "owner")
+    holders = Section(title, rows, columns, omitted)
     supply = f"{money(source, asset.supply)} in {plural(len(asset.holders), 'account')}"
     terms = facts([("supply", supply), *_term_rows(asset, source)])
     limits = limit_sections(asset.limits, source.subjects.units.series, None)
@@ -236,17 +239,43 @@ def _asset_screen(asset: values.Asset, source: Source, limit: int | None) -> Scr
     return Screen(f"Asset {asset.id}: {instrument}", [terms, *limits, holders])
 
 
+def _uncovered_columns(asset: values.Asset) -> tuple[list[str], dict[str, list[str]]]:
+    """The headings that a shortfall adds to the table of holders, and the cells by account."""
+    headings, cells = [], {}
+    for part in asset.uncovered:
+        headings, cells[part.account] = [">uncovered"], [f"{part.amount.major:,f}"]
+        if part.value:
+            headings.append(f">worth {part.value.asset}")
+            cells[part.account].append(f"{part.value.major:,f}")
+    return headings, cells
+
+
+def _uncovered_text(asset: values.Asset, source: Source) -> str:
+    """The value of a shortfall, and how the table of holders shares it; empty without one."""
+    if not asset.uncovered:
+        return ""
+    worth = "of unknown value, since the ledger has no price"
+    if valued := [part.value for part in asset.uncovered if part.value]:
+        total = source.amount(sum(value.minor for value in valued), valued[0].asset)
+        worth = f"worth {money(source, total)} at the price of {asset.priced_on}"
+    return f"{worth}; shared below in proportion to the holdings"
+
+
 def _term_rows(asset: values.Asset, source: Source) -> Iterator[tuple[str, Cell]]:
     """Yields (label, value) for the terms of a series; nothing for a currency."""
     if not (terms := asset.terms):
         return
     if asset.is_halted:
-        yield "halted", "an authority has stopped its transfers, trades and issues"
+        stopped = "trades and issues"
+        if asset.stops_redemptions:
+            stopped = "trades, issues and redemptions"
+        yield "halted", f"an authority has stopped its transfers, {stopped}"
     if asset.reserves is not None:
         origin = f"last count, less later redemptions; recorded on {asset.attested}"
         yield "reserves", f"{money(source, asset.reserves)} ({origin})"
     series_unit = source.subjects.units.series.get(asset.id, "")
     yield "shortfall", shortfall_text(asset.backing, series_unit)
+    yield "uncovered", _uncovered_text(asset, source)
     if asset.overdrawn:
         excess = money(source, asset.overdrawn)
         yield "overdrawn", f"the ledger allowed {excess} more to be redeemed than the vault had"

@@ -37,6 +37,7 @@ from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.holdings import Holdings
 from chainsim.chain.browse.programme import asset_class_of, programme_of
 from chainsim.chain.browse.reserves import stored_statements
+from chainsim.chain.browse.token_order import series_in_order
 from chainsim.chain.browse.values import Match, Matches, Outcome, Shown, ShownEntry, Transactions
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import to_valid_unicode
@@ -244,6 +245,12 @@ class Search:
         return self._holdings.asset(ids[0]) if len(ids) == 1 else self._asset_matches(name, ids)
 
     def _asset_matches(self, name: str, ids: Iterable[str]) -> Matches | None:
+        source, ids = self._source, list(ids)
+        # The order needs the state, but is not worth executing a chain that stored none.
+        if (source.as_of or source.database.columns("state")) and source.state:
+            ordered = series_in_order(source.state, list(stored_statements(source.database)))
+            places = {series.id: place for place, series in enumerate(ordered)}
+            ids.sort(key=lambda id_: places.get(id_, -1))  # Currencies come first.
         matches = []
         for asset in map(self._holdings.holders, ids):
             supply = self._source.subjects.units.text(asset.supply.minor, asset.id)

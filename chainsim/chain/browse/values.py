@@ -279,6 +279,16 @@ class Account(Shown, frozen=True, kw_only=True):
     """The owner's country, if it is known."""
 
 
+class Uncovered(msgspec.Struct, frozen=True):
+    """An account's share of a vault's shortfall, in proportion to its holding."""
+
+    account: str
+    owner: str | None
+    amount: Amount
+    value: Amount | None
+    """In the home currency, at the ledger's latest price; None if it has no price."""
+
+
 class Asset(Shown, frozen=True, kw_only=True):
     """A currency or a series, with its holders from the largest down."""
 
@@ -303,6 +313,13 @@ class Asset(Shown, frozen=True, kw_only=True):
     """Whether an authority has halted the series."""
     overdrawn: Amount | None = None
     """The quantity that was redeemed beyond the vault's last count, before its report arrived."""
+    stops_redemptions: bool = False
+    """Whether the halt also stops redemptions from the vault."""
+    uncovered: tuple[Uncovered, ...] = ()
+    """During a shortfall, the share of each of the ``holders``. The amounts add up to
+    ``backing.missing``."""
+    priced_on: datetime.date | None = None
+    """The date of the price at which ``uncovered`` is valued."""
 
 
 class Balances(Shown, frozen=True, kw_only=True):

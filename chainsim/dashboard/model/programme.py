@@ -7,7 +7,7 @@ The values are the same as in ``chainsim show``.
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable
 from typing import Final
 
@@ -41,16 +41,13 @@ class Register:
             for account in ledger.genesis.accounts
             if account.cash_account
         }
-        classes = defaultdict(list)
-        for token in self.programme.tokens:
-            classes[asset_class_of(self.series[token.id])].append(token)
         self.groups: Final[dict[str, list[Token]]] = {}
-        """The tokens of each row of the table, by their id or class. Debt comes first."""
-        for name in sorted(classes, key=lambda name: (name == "commodity", name)):
-            if len(self.series) > MAX_SERIES:
-                self.groups[name] = classes[name]
-            else:
-                self.groups.update({token.id: [token] for token in classes[name]})
+        """The tokens of each row of the table, by their id or class. A class has the place of its
+        first token in the programme."""
+        is_by_class = len(self.series) > MAX_SERIES
+        for token in self.programme.tokens_in_order:
+            name = asset_class_of(self.series[token.id]) if is_by_class else token.id
+            self.groups.setdefault(name, []).append(token)
 
     def can_add(self, tokens: list[Token]) -> bool:
         """Whether the tokens' quantities can be added up: they have the same unit and commodity."""

@@ -44,6 +44,7 @@ from chainsim.trace.records import (
 from consensus.types import Committee, NodeId, Sequence
 from nodes.block import Block
 from nodes.ledger.compliance.limits import limit_lapses
+from nodes.ledger.transactions import SeriesHalt, decode_body
 from nodes.ledger.values.codes import E_DUP, OK
 from scenarios.plan.probe import PROBE
 
@@ -239,6 +240,9 @@ class ViewModel:
             if receipt.type in HALTS and receipt.code == OK:
                 series = dict(receipt.data)["series"]
                 text = f"{series} {HALTS[receipt.type]}"
+                body = decode_body(block.batch.requests[receipt.index].operation)
+                if isinstance(body, SeriesHalt) and body.redemptions == "stop":
+                    text += ", also for redemptions"
                 self.milestones.append(notices.Notice(at_us, "", text, series))
             # The ledger accepts an attestation only if the stock suffices, so it is no shortfall.
             is_covered = (receipt.type, receipt.code) == ("VAULT_ATTEST", OK)

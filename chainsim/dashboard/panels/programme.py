@@ -59,7 +59,7 @@ def licences(scene: Scene, width: int, *, lost: bool | None = None) -> list[Row]
 def warnings(scene: Scene, width: int) -> list[Row]:
     """One line on the tokens that are short of stock or halted; none if there is no such token."""
     clauses = []
-    for token in scene.register.programme.tokens:
+    for token in scene.register.programme.tokens_in_order:
         states = []
         if token.backing and token.backing.is_short:
             states.append(f"{format_ppm_percent(token.backing.backed_ppm)} backed")
@@ -76,7 +76,7 @@ def warnings(scene: Scene, width: int) -> list[Row]:
 
 def limits(scene: Scene, width: int) -> list[Row]:
     """Lists each token's limits on holders; tokens with an excess come first."""
-    tokens = [token for token in scene.register.programme.tokens if token.limits]
+    tokens = [token for token in scene.register.programme.tokens_in_order if token.limits]
     tokens.sort(key=lambda token: not any(limit.is_above for limit in token.limits))
     rows: list[Row] = []
     for token in tokens[:MAX_SERIES]:

@@ -93,10 +93,10 @@ def _cap_note(scene: Scene, width: int) -> Row:
 
 
 def _table_rows(scene: Scene, width: int) -> list[Row]:
-    """Return a row for each token or group of tokens, with those that have a problem first."""
+    """Return a row for each token or group of tokens."""
     table = []
     groups = scene.register.groups
-    for name in sorted(groups, key=lambda name: not _describe_problem(groups[name])):
+    for name in groups:
         _, outstanding, _, *others = figures_of(scene, name, groups[name])
         line = [span(name, "lead"), span(outstanding)]
         if cap := scene.register.programme.cap:

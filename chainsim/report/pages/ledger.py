@@ -105,7 +105,7 @@ def read_ledger_measures(folder: Path, scenario: Scenario) -> LedgerMeasures | N
         programme=programme_screen(programme, None).sections if programme and series_ids else (),
         custody=custody,
         limits=limit_sections(programme.limits, programme.units, None) if programme else (),
-        warnings=warning_sections(programme.tokens) if programme else (),
+        warnings=warning_sections(programme.tokens_in_order) if programme else (),
     )
 
 

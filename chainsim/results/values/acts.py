@@ -1,7 +1,8 @@
 """The notable transactions of a run, as its summary stores them. Similar ones form one ``Act``.
 
 They are *rulings* (orders of an authority, such as a freeze), *refusals* by the ledger, *moves* (an
-investor changes custodian) and *lapses* (an allotment that is cancelled by a limit on holders).
+investor changes custodian), *lapses* (an allotment that is cancelled by a limit on holders) and
+*redemptions* from a vault during its shortfall.
 
 A *limit on holders* restricts who may hold how much of a *series* (a bond or other security), for
 example by capping foreign ownership.
@@ -41,7 +42,7 @@ class Act(msgspec.Struct, frozen=True, kw_only=True):
     """A group of ``count`` similar transactions in the chain. A field that names a party is empty
     unless all of them have the same party."""
 
-    kind: Literal["ruling", "refusal", "move", "lapse"]
+    kind: Literal["ruling", "refusal", "move", "lapse", "redemption"]
     """For a lapse, ``subject`` is the buyer whose allotment was cancelled."""
     type: str
     code: str
@@ -55,12 +56,12 @@ class Act(msgspec.Struct, frozen=True, kw_only=True):
     """The limit that caused a refusal, if ``code`` doesn't identify it."""
     sender: str = ""
     subject: str = ""
-    """The account or party that a ruling is aimed at, the investor who moved, or the buyer whom
-    a limit on holders stopped."""
+    """The account or party that a ruling is aimed at, the party that moved or redeemed, or the
+    buyer whom a limit on holders stopped."""
     custodian: str = ""
     """The custodian to which the investor moved."""
     amounts: tuple[AssetTotal, ...] = ()
-    """For each asset, the total that was moved, seized, frozen or blocked by a limit."""
+    """For each asset, the total that was moved, redeemed, seized, frozen or blocked by a limit."""
     series: str | msgspec.UnsetType = msgspec.UNSET
     """The series that the transactions halted or resumed, whose stock they reported, whose limits
     on holders they changed, or whose limit blocked them."""

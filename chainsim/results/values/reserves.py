@@ -72,3 +72,11 @@ class Shortfall(msgspec.Struct, frozen=True, kw_only=True):
     """The quantity that the ledger allowed to be redeemed beyond the vault's stock."""
     is_undelivered: bool = False
     """Whether the shortfall is known only from a count whose report never reached the ledger."""
+    first_redemption: tuple[int, int] | None = None
+    """The height of the block with the period's first redemption, and its index there."""
+    last_redemption: tuple[int, int] | None = None
+
+    def has_redemption_at(self, position: tuple[int, int]) -> bool:
+        """Whether a redemption of its series at (height, index) was made during the period."""
+        first, last = self.first_redemption, self.last_redemption
+        return first is not None and last is not None and first <= position <= last

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import tomllib
+from datetime import date
 
 import pytest
 
@@ -12,6 +13,7 @@ from chainsim.api.loading import load
 from chainsim.dashboard.app import App
 from chainsim.report.pages.ledger import read_ledger_measures
 from chainsim.report.wording.summary.overview import overview_of
+from chainsim.results.figures.highlights.acts import MAX_REDEMPTIONS
 from chainsim.results.values.reserves import backing_of
 from chainsim.support.text.quantities import format_ppm_percent
 from tests.unit.dashboard.support import box, live, screen, until
@@ -192,3 +194,56 @@ def test_a_token_is_shown_as_halted_until_it_is_resumed(tmp_path, is_resumed):
     assert ["halted" in page for page in pages(document, run)] == [not is_resumed] * 4
     acts = [(act.verb, act.series) for act in run.summary.highlights.all_acts]
     assert acts == [("halt", "TEA"), ("resume", "TEA")][: len(steps)]
+
+
+def test_the_holders_uncovered_amounts_and_values_add_up_to_the_shortfall(tmp_path):
+    stop = {"at": "20s", "halt": "TEA", "redemptions": "stop"}
+    document = market(sale("5s", 333), {"at": "10s", "attest": "899.999 tonnes TEA"}, stop)
+    run = chainsim.run(document, out=tmp_path)
+    token = run.chain.holders("TEA")
+    shares = [(part.owner, part.amount.minor, part.value.minor) for part in token.uncovered]
+    assert shares == [("treasury", 66_701, 6_670_100), ("north", 33_300, 3_330_000)]
+    assert (token.backing.missing.minor, token.stops_redemptions) == (100_001, True)
+    page = " ".join(repr(token).split())
+    assert "worth 100,001.00 LKR at the price of 2027-07-01" in page
+    assert "333.000 33.3 % 33.300 33,300.00" in page
+
+
+def test_a_shortfall_of_a_commodity_without_a_price_has_no_value(tmp_path):
+    document = market({"at": "10s", "attest": "400 tonnes TEA"})
+    del document["genesis"]["series"][0]["price"]
+    token = chainsim.run(document, out=tmp_path).chain.holders("TEA")
+    assert [(part.amount.minor, part.value) for part in token.uncovered] == [(600_000, None)]
+    assert "600.000" in repr(token).splitlines()[-1]
+
+
+def test_the_events_list_the_first_redemptions_of_a_shortfall_and_add_up_the_rest():
+    during = [redemption(f"{12_000 + 100 * n}ms", 1) for n in range(MAX_REDEMPTIONS + 5)]
+    short, full = ({"attest": f"{tonnes} tonnes TEA"} for tonnes in (400, 1000))
+    before = sale("5s", 300), redemption("7s", 9), short | {"at": "10s"}
+    summary = chainsim.run(
+        market(*before, *during, full | {"at": "40s"}, redemption("45s", 7))
+    ).summary
+    acts = [act for act in summary.highlights.all_acts if act.kind == "redemption"]
+    told = [(act.subject, act.count, act.amounts[0].amount) for act in acts]
+    assert told == [("north", 1, TONNE)] * MAX_REDEMPTIONS + [("north", 5, 5 * TONNE)]
+
+
+def test_tables_of_tokens_lead_with_troubled_then_large_ones_and_end_with_repaid_ones(tmp_path):
+    prices = {"GONE": 9000, "NONE": 9000, "CHEAP": 1, "DEAR": 5000, "HALTED": 2}
+    tonnes = {"GONE": 1, "CHEAP": 9000, "DEAR": 10, "HALTED": 1}
+    steps = [{"issue": f"{count} tonnes {id_}", "to": "north"} for id_, count in tonnes.items()]
+    steps += [{"issue": "20000 LKR BOND", "to": "north"}, {"attest": "1 tonne TEA"}]
+    steps += [{"redeem": "1 tonne GONE", "from": "north"}, {"halt": "GONE"}, {"halt": "HALTED"}]
+    document = market(*steps)
+    series = document["genesis"]["series"]
+    series += [series[0] | {"id": id_, "price": f"{price} LKR"} for id_, price in prices.items()]
+    series.append(
+        {"id": "BOND", "instrument": "bond", "coupon": "7%", "maturity_date": date(2030, 7, 1)}
+    )
+    chain = chainsim.run(document, out=tmp_path).chain
+    expected = ["TEA", "HALTED", "DEAR", "BOND", "CHEAP", "NONE", "GONE"]
+    assert list(chain.programme().order) == expected
+    rows = repr(chain.programme()).split("turnover\n")[1].splitlines()
+    assert [row.split()[0] for row in rows[: len(expected)]] == expected
+    assert [match.name for match in chain.find("assets").matches] == ["LKR", *expected]

@@ -1,8 +1,8 @@
 """Lists a run's business events as the rows of one table in its summary.
 
 The events are changes of licences and of the validator set, transactions that the ledger refused,
-*rulings* (orders of an authority, such as a freeze) and *moves* (an investor's change of
-custodian).
+*rulings* (orders of an authority, such as a freeze), *moves* (an investor's change of
+custodian) and redemptions from a vault that is short.
 """
 
 from __future__ import annotations
@@ -119,7 +119,7 @@ def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:
 
 def _act_event(act: Act, summary: RunSummary, names: Names) -> _Timed:
     """Describes an ``Act``, which is a group of similar transactions: rulings, moves, refused
-    requests, or *lapses* (cancellations of the bonds that were allotted to a buyer)."""
+    requests, redemptions, or *lapses* (cancellations of the bonds allotted to a buyer)."""
     parties = [names.party(act.subject)]
     if act.custodian:
         parties = [f"{parties[0]} to {names.party(act.custodian)}".lstrip()]
@@ -134,6 +134,8 @@ def _act_event(act: Act, summary: RunSummary, names: Names) -> _Timed:
         event = RULINGS[act.type]
         if act.series:
             what = f"{act.series} {detail}".rstrip()
+    elif act.kind == "redemption":
+        event, what = "redemption", f"{what} during the shortfall"
     elif act.kind in ("lapse", "refusal"):
         noun = VERBS[act.verb].noun if act.verb else tx.NOUNS.get(act.type, act.type)
         event = f"refused {noun or 'request'}"  # A malformed request has no type.

@@ -1,9 +1,10 @@
 """Collects from a run's chain the notable events that its summary mentions, each as an ``Act``.
 
 An act is a *ruling* (an authority's order, such as a freeze), a *refusal* by the ledger, a *move*
-(an investor's change of custodian), or a *lapse*. A lapse is an allotment of bonds that was
-cancelled because it would break a *limit on holders* (``HOLDERS``), such as a cap on one investor's
-share. A *verb* is the scenario's action, such as ``pay``, that sent the transaction.
+(an investor's change of custodian), a *redemption* from a vault that is short, or a *lapse*. A
+lapse is an allotment of bonds that was cancelled because it would break a *limit on holders*
+(``HOLDERS``), such as a cap on one investor's share. A *verb* is the scenario's action, such as
+``pay``, that sent the transaction.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
+from chainsim.results.values.reserves import Shortfall
 from chainsim.support.text.amounts import Units, amount
 from chainsim.support.text.holder_limits import describe_limit_changes
 from chainsim.support.text.receipts import readable
@@ -39,6 +41,9 @@ from scenarios.plan.probe import PROBE
 
 MAX_ALIKE: Final = 8
 """Larger groups of similar acts are merged, so that the summary doesn't grow with the run."""
+MAX_REDEMPTIONS: Final = 50
+"""The number of a series' redemptions that are listed singly, before the rest are merged. The first
+ones matter most, because they were paid in full from the other holders' stock."""
 _RULING_VERBS: Final = ("freeze", "unfreeze", "seize", "decertify", "halt", "resume")
 """The verbs whose purpose is an authority's ruling."""
 
@@ -52,7 +57,11 @@ def notable_acts_of(result: RunResult, attackers: Container[str]) -> tuple[Act, 
         groups[key, act.series].append(act)
     acts: list[Act] = []
     for alike in groups.values():
-        if len(alike) <= MAX_ALIKE:
+        if alike[0].kind == "redemption":
+            acts += alike[:MAX_REDEMPTIONS]
+            if later := alike[MAX_REDEMPTIONS:]:
+                acts.append(_merge_acts(later))
+        elif len(alike) <= MAX_ALIKE:
             acts += alike
         elif alike[0].limit == HOLDERS:  # The summary gives the first one's buyer and amount.
             acts += (alike[0], _merge_acts(alike[1:]))
@@ -76,6 +85,7 @@ def _single_acts(result: RunResult, attackers: Container[str]) -> Iterator[Act]:
                 continue
             at_us, verb = row.executed_us if row else None, verb_of(row)
             act = _act(request, receipt, verb, table)
+            act = act or _redemption_in_shortfall(request, receipt, result.shortfalls)
             if act and act.limit == HOLDERS:
                 act = _with_purchase(act, deliveries.of(request), table)
             acts = act, *_lapses(request, receipt, verb, table, deliveries)
@@ -164,6 +174,9 @@ def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) 
     body = transaction_body_of(request)
     if isinstance(body, tx.SeriesRestrict):
         return replace(act, series=body.series, detail=describe_limit_changes(body))
+    if isinstance(body, tx.SeriesHalt) and body.redemptions:
+        state = "stopped" if body.redemptions == "stop" else "allowed"
+        return replace(act, series=body.series, detail=f"with redemptions {state}")
     if isinstance(body, tx.SeriesHalt | tx.SeriesResume):
         return replace(act, series=body.series)
     if isinstance(body, tx.VaultReport):
@@ -175,6 +188,22 @@ def _act(request: Request, receipt: Receipt, verb: str, table: SettlementTable) 
     # Other verbs may send the same types of transaction as mere preparation, which is not notable.
     if receipt.type in RULINGS and verb in ("", *_RULING_VERBS):
         return act
+    return None
+
+
+def _redemption_in_shortfall(
+    request: Request, receipt: Receipt, shortfalls: Iterable[Shortfall]
+) -> Act | None:
+    """The act of a redemption that was made while its vault was short; else None."""
+    if (receipt.type, receipt.code) != ("COMMODITY_REDEEM", OK):
+        return None
+    body, position = transaction_body_of(request), (receipt.height, receipt.index)
+    assert isinstance(body, tx.CommodityRedeem)
+    for shortfall in shortfalls:
+        stock = shortfall.lowest.stock
+        if stock.asset == body.series and shortfall.has_redemption_at(position):
+            act = Act(kind="redemption", type=receipt.type, code=OK, subject=request.sender)
+            return replace(act, series=body.series, amounts=(replace(stock, amount=body.amount),))
     return None
 
 

@@ -242,7 +242,13 @@ class _Vaults:
             if deal.kind in ("trade", "allotment"):
                 shortfall = replace(shortfall, sold=shortfall.sold + deal.quantity)
             elif receipt.type == "COMMODITY_REDEEM":
-                shortfall = replace(shortfall, redeemed=shortfall.redeemed + deal.quantity)
+                position = receipt.height, receipt.index
+                shortfall = replace(
+                    shortfall,
+                    redeemed=shortfall.redeemed + deal.quantity,
+                    first_redemption=shortfall.first_redemption or position,
+                    last_redemption=position,
+                )
             self.lasting[deal.asset] = shortfall
 
     def _update_shortfall(self, series: str, at_us: int | None) -> None:
