@@ -79,7 +79,7 @@ class EmptyBlocks:
         """The number of looks so far; these events are not part of the simulated system."""
         self.busy_until_us = -1
         """The time at which the next block is decided, unless another event comes first."""
-        self._sampler: Final = Sampler(world.settings, self._repetition)
+        self._sampler: Final = Sampler(self._repetition)
         self._from_us = self._height = self._phase = 0
         self._conditions: tuple[int, int] | None = None
         """The number of fault changes and the epoch for which the sample holds."""
@@ -134,7 +134,7 @@ class EmptyBlocks:
             self._sampler.cancel()
         if self._sample is None:
             for block in node.chain.last(1):
-                self._sample = self._sampler.add(now_us, block, len(members))
+                self._sample = self._sampler.add(now_us, block, len(members), self._world.settings)
         if self._sample is not None:
             self._take_over_timers(now_us, members)
 

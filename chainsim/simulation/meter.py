@@ -62,8 +62,7 @@ class Meter:
     ) -> None:
         self._node: Final = node
         self._resource: Final = resource
-        self._timeout_us: Final = timeout_us
-        self._notable_us: Final = timeout_us // DELAY_RESOLUTION
+        self.scale_to(timeout_us)
         self._emit: Final = emit
         self._reported: Final[dict[Queue, Delayed]] = {}
         self._total_us = self._free_us = self._saturated_us = 0
@@ -78,6 +77,12 @@ class Meter:
         self._waits = [0]
         self.known_wait_us = 0
         """A wait already seen in this window. For speed, callers skip ``wait`` for shorter ones."""
+
+    def scale_to(self, timeout_us: int) -> None:
+        """Measure delays against this time-out from now on."""
+        self._timeout_us = timeout_us
+        self._notable_us = timeout_us // DELAY_RESOLUTION
+        self.known_wait_us = 0
 
     def work(self, now_us: int, start_us: int, end_us: int) -> None:
         """Account for work that is queued now and occupies the resource from start to end."""

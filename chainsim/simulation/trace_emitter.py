@@ -111,6 +111,7 @@ class TraceEmitter:
         faults = self._world.faults
         if event == "epoch-entered":
             faults.in_force(sequence)
+            self._world.epoch_entered()
         if event in faults.awaited:
             faults.happened(now_us, event, host, view, sequence)
 

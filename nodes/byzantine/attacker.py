@@ -89,7 +89,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
     draws: Draws
     options: Options = Options()
     parameters: Parameters = Parameters()
-    """The public consensus parameters."""
+    """The public consensus parameters of the current epoch."""
     keys: Callable[[], tuple[Signer, ...]] | None = None
     """Returns all of the attacker's current keys, oldest first; None means only ``signer``."""
     protocol: Declaration = msgspec.field(default_factory=lambda: declaration_of(DEFAULT))
@@ -148,10 +148,11 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         return opens((self.chain, view_changes[0].epoch, self.id), view, view_changes, self.sign)
 
     def for_committee(self, committee: Committee) -> Attacker:
-        """A copy of this attacker for another committee, with the key that is listed there."""
+        """A copy of this attacker for another committee, with its key and settings there."""
         keys = (self.signer,) if self.keys is None else self.keys()
         signer = _key_in(committee, self.id, keys) or keys[-1]
-        return msgspec.structs.replace(self, committee=committee, signer=signer)
+        current = committee.settings.over(self.parameters)
+        return msgspec.structs.replace(self, committee=committee, signer=signer, parameters=current)
 
     def sign_for(self, message: M) -> M:
         """Sign ``message`` with its sender's key. Raises ``KeyError`` unless the sender is the

@@ -133,7 +133,11 @@ class Causes:
         self._cluster: Final = cluster
         self._context: Final = cluster.context
         self._connectivity: Final = cluster.connectivity
-        self._timeout: Final = leader_timeout(self._context.protocol, self._context.parameters)
+        self._timings: Final = cluster.bounds.timings
+
+    @property
+    def _timeout(self) -> LeaderTimeout:
+        return leader_timeout(self._context.protocol, self._timings.parameters)
 
     def find(self, wait: Wait) -> Cause:
         """The first cause that explains ``wait``; validators and clients have different rules."""
@@ -291,7 +295,8 @@ class Causes:
         """Blame a long wait on a time-out that failed views had doubled, if that explains it."""
         grown_us = self._grown_us(wait)
         # The time-out must have grown, and must account for over a third of the wait.
-        if grown_us <= max(self._cluster.bounds.timeout_us, (wait.now_us - wait.since_us) // 3):
+        configured_us = self._timings.since(wait.since_us).timeout_us
+        if grown_us <= max(configured_us, (wait.now_us - wait.since_us) // 3):
             return None
         if overload := self._overload_cause(wait):  # the views failed for this reason
             return overload._replace(clause=f"{overload.clause}, so that time-outs expired")
@@ -368,14 +373,15 @@ class Causes:
 
     def _build_limit_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if a proposer has no time to put even one transaction in a block."""
-        if self._context.conduct.block_txs(1, self._context.cpu_us):
+        conduct = self._context.protocol.conduct(self._timings.parameters)
+        if conduct.block_txs(1, self._context.cpu_us):
             return None
         clause = "one transaction takes longer than a proposer may spend on a block"
         return Cause("block-limit", clause, "consensus.qbft.max_build_percent")
 
     def _full_blocks_cause(self, wait: Wait) -> Cause | None:
         last = self._cluster.last_batch
-        limit = self._context.block_limit(last) if last else ""
+        limit = self._context.block_limit(last, self._cluster.top) if last else ""
         if limit and self._still_fills_blocks(wait):
             clause = "blocks were full, because requests arrived faster than they were decided"
             return Cause("block-limit", clause, f"consensus.{limit}")
@@ -416,7 +422,7 @@ class Causes:
     def _block_interval_cause(self, wait: Wait) -> Cause | None:
         """The cause of a wait if the block interval alone is at least half of it."""
         waited_us = wait.now_us - wait.since_us
-        interval_us = self._context.parameters.block_interval_us
+        interval_us = self._timings.since(wait.since_us).interval_us
         if 2 * interval_us >= waited_us:
             clause = f"blocks were at least {seconds(interval_us)} apart"
             return Cause("block-interval", clause, "consensus.block_interval")

@@ -23,12 +23,13 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.base import Awaited, Finding, Pending, format_exact_time, seconds
 from chainsim.checks.context import RunEnd
-from chainsim.checks.liveness.bounds import FOREVER_US, Conditions
+from chainsim.checks.liveness.bounds import Conditions
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.connectivity import Quorum
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.progress_bound import ProgressBound
 from chainsim.checks.liveness.rules import LivenessRules
+from chainsim.checks.liveness.timing import FOREVER_US
 from chainsim.support.text.names import names
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, NodeChanged, Proven, Reached

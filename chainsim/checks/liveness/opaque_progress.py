@@ -127,7 +127,7 @@ class OpaqueLiveness(Liveness):
         # deadline, up to the time that the largest backlog needs.
         served_us = max(0, self.cluster.requests.ordered_us - start_us)
         due_us = start_us + self._bound_us(quorum, step_us, since_us)
-        due_us += min(served_us, self._backlog_us(step_us)) + self.cluster.detour_us(node)
+        due_us += min(served_us, self._backlog_us(step_us)) + self.cluster.detour_us(node, since_us)
         if due_us >= now_us:
             self._next_due_us = min(self._next_due_us, due_us)
             return None

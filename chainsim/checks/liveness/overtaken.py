@@ -122,7 +122,7 @@ class OvertakenRequests(LivenessRules):
         if conditions.delivery_ppm < PPM or not self._context.lossless:
             return None
         extensions = cluster.requests.served_since(since_us) // CROWD
-        sending_us = self._context.client_retry_us + cluster.detour_us(client)
-        sending_us += self._context.link_recovery_us
+        sending_us = bounds.timings.since(since_us, client).retry_us
+        sending_us += cluster.detour_us(client, since_us) + self._context.link_recovery_us
         delays_us = STEPS * conditions.step_us + bounds.request_queue_us(quorum.members, since_us)
         return sending_us + (2 + extensions) * cluster.timeout_us(quorum, since_us) + delays_us

@@ -18,6 +18,7 @@ from chainsim.checks.liveness.causes import (
     RoundCauses,
 )
 from chainsim.checks.liveness.diagnosis import Diagnosis, OpaqueDiagnosis
+from chainsim.checks.liveness.epoch_settings import FollowsSettings
 from chainsim.checks.liveness.lost_evidence import LostEvidence, LostRoundEvidence
 from chainsim.checks.liveness.overrides import Overrides
 from chainsim.checks.liveness.overtaken import OvertakenRequests
@@ -52,15 +53,17 @@ VIEWS: Final = LivenessProfile(
     ProgressBound, (ClientTimers, ViewsSettle, ViewTimeouts), ViewChanges, Causes
 )
 ROUNDS: Final = LivenessProfile(RoundBound, (ClientTimers, RoundsSettle), None, RoundCauses)
+REPLICA_RULES: Final = (Invariants, FollowsSettings, Overrides, WayBack)
+"""The rules that PBFT and QBFT share."""
 PBFT: Final = LivenessProfile(
     PbftBound,
-    (*VIEWS.rules, Invariants, Overrides, WayBack, LostEvidence, OvertakenRequests),
+    (*VIEWS.rules, *REPLICA_RULES, LostEvidence, OvertakenRequests),
     ViewChanges,
     PbftCauses,
 )
 QBFT: Final = LivenessProfile(
     RoundBound,
-    (*ROUNDS.rules, RoundRules, Invariants, Overrides, WayBack, LostRoundEvidence),
+    (*ROUNDS.rules, RoundRules, *REPLICA_RULES, LostRoundEvidence),
     RoundChanges,
     QbftCauses,
 )

@@ -139,7 +139,7 @@ class Waits:
             elif sent_us is not None and client in self._away:
                 wait = Period("stalled", self._due_us(sent_us), at_us, reason=Reason("unanswered"))
                 self._suspected.append((wait, self._interval_us))
-        if batch.requests and not self._context.block_limit(batch):
+        if batch.requests and not self._context.block_limit(batch, self._height):
             self._served_us = at_us
 
     def _due_us(self, sent_us: int) -> int:

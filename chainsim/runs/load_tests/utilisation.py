@@ -138,7 +138,7 @@ class Utilisation:
         self._height, batch = record.sequence, record.block.batch
         if batch.requests and self.since_us <= record.at_us < self.until_us:
             self.blocks += 1
-            if limit := self.simulation.context.block_limit(batch):
+            if limit := self.simulation.context.block_limit(batch, record.sequence):
                 self.block_limits[limit] += 1
 
     def _on_moved(self, record: MessageMoved) -> None:
@@ -205,5 +205,6 @@ class Utilisation:
             self.proposers.add(node)
             # Did the oldest request that is still waiting arrive before the batch was made?
             arrived_us = next(iter(waiting.values()), batch.time_us)
-            if arrived_us < batch.time_us and not self.simulation.context.block_limit(batch):
+            is_full = self.simulation.context.block_limit(batch, proposal.sequence)
+            if arrived_us < batch.time_us and not is_full:
                 self.paced_blocks += 1

@@ -83,7 +83,7 @@ class DispatchDriver:
         self._availability: Availability | None = None
         self._honest: Collection[NodeId] = ()
         self._censored: Censored | None = None
-        self._block_limit: Callable[[Batch], str] = lambda _batch: ""
+        self._block_limit: Callable[[Batch, int], str] = lambda _batch, _height: ""
         self._on_withheld: Callable[[int, NodeId], None] = lambda _now_us, _client: None
         self._planned = self._height = 0
         self._candidates: Final[set[NodeId]] = set()
@@ -115,7 +115,7 @@ class DispatchDriver:
         availability: Availability,
         censored: Censored,
         recorder: Recorder,
-        block_limit: Callable[[Batch], str],
+        block_limit: Callable[[Batch, int], str],
         on_withheld: Callable[[int, NodeId], None],
     ) -> None:
         """Also report the state of the network to the dispatcher. It needs that to decide whether a
@@ -173,7 +173,7 @@ class DispatchDriver:
         """Show the dispatcher each block once, when an honest validator first executes it."""
         if record.sequence > self._height and record.block and record.node in self._honest:
             self._height = record.sequence
-            is_full = bool(self._block_limit(record.block.batch))
+            is_full = bool(self._block_limit(record.block.batch, record.sequence))
             self.handle(Appended(record.at_us, record.block, is_full))
         self.on_height(record)
 

@@ -30,6 +30,7 @@ from chainsim.simulation.draws import EVERYBODY, Draws, Key
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.latency import INDEX_MASK, SCALE_BITS, Table, fixed_latency
 from chainsim.simulation.links import Plan, Target
+from chainsim.simulation.meter import Meter
 from chainsim.simulation.network.gates import Gates
 from chainsim.simulation.network.transmission import Transmission
 from chainsim.simulation.scheduler import (
@@ -70,6 +71,9 @@ class Network:
         self._settings = settings
         self._draws = draws_
         self._recorder = recorder
+        self.waits: Final = Meter("", "link", settings.timeout_us, recorder.detail)
+        """Measures how long messages were blocked on working links that keep their order. The
+        checks allow for that time."""
         self.hosts: dict[str, SimHost] = {}
         """The hosts by every name that a ``Send`` may use: node ids and parties."""
         self.operator_clients: dict[str, NodeId] = {}

@@ -45,7 +45,6 @@ from chainsim.simulation.draws import ATTEMPT_SHIFT, Draws, Key
 from chainsim.simulation.host import SimHost
 from chainsim.simulation.links import LinkRule, Target
 from chainsim.simulation.mangling import Claims
-from chainsim.simulation.meter import Meter
 from chainsim.simulation.network import timing
 from chainsim.simulation.network.connections import Connections, Switch
 from chainsim.simulation.network.datagrams import Network
@@ -85,10 +84,7 @@ class OrderedNetwork(Network):
         self._paths = self.PATHS(self._heap, settings, draws, self.drop)
         self.transmission = self._paths
         self._paths.lost = self.count_loss
-        self._waits: Final = Meter("", "link", settings.timeout_us, recorder.detail)
-        """Measures how long messages were blocked on working links. The checks allow for that
-        time."""
-        self._connections = Connections(scheduler, draws, self._paths, self._waits, self)
+        self._connections = Connections(scheduler, draws, self._paths, self.waits, self)
         self._pairs: Final[dict[int, dict[int, tuple[Pair, int]]]] = defaultdict(dict)
         """Host index -> peer's index -> (their ``Pair``, the first host's side in it)."""
         self._undelivered: Final[dict[Segment, None]] = {}
@@ -283,7 +279,7 @@ class OrderedNetwork(Network):
         heappush(self._heap, (at_us, MESSAGE, event_id, self._arrive, segment))
         ahead_us = connection.last_arrival_us[side]
         if ahead_us > at_us:
-            self._waits.wait(now_us, at_us, ahead_us, "link")
+            self.waits.wait(now_us, at_us, ahead_us, "link")
         else:
             connection.last_arrival_us[side] = at_us
 
@@ -300,7 +296,7 @@ class OrderedNetwork(Network):
         is_late = now_us - segment.failed_us >= timing.RESET_AFTER_US
         if not any(blocking_rules(now_us, *pair.routes)):
             until_us = now_us + self.recovery_us() if is_late else at_us
-            self._waits.wait(now_us, segment.failed_us, until_us, "link")
+            self.waits.wait(now_us, segment.failed_us, until_us, "link")
         if is_late:
             self._connections.time_out(now_us, connection)
         else:

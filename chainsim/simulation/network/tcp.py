@@ -254,10 +254,10 @@ class TcpNetwork(OrderedNetwork):
         it."""
         failures_us = [hole.piece.failed_us or 0 for hole in flow.holes]
         if failures_us:
-            self._waits.wait(now_us, min(failures_us), flow.wake_us, "link")
+            self.waits.wait(now_us, min(failures_us), flow.wake_us, "link")
         if flow.queue:
             flow.stalled_us = now_us
-            meter = sender.link_meter if sender.kind == "validator" else self._waits
+            meter = sender.link_meter if sender.kind == "validator" else self.waits
             meter.wait(now_us, flow.queue[0].of.queued_us, flow.wake_us, "link")
 
     def _send_segments(self, now_us: int, flow: Flow, count: int) -> None:
@@ -311,7 +311,7 @@ class TcpNetwork(OrderedNetwork):
         is_late = failed_us is not None and now_us - failed_us >= timing.RESET_AFTER_US
         if is_late and count and ack_us is None:
             if not any(blocking_rules(now_us, there, back)):
-                self._waits.wait(now_us, segment.queued_us, now_us + self.recovery_us(), "link")
+                self.waits.wait(now_us, segment.queued_us, now_us + self.recovery_us(), "link")
                 self.count_loss(now_us)
             self._connections.time_out(now_us, flow.connection)
 
@@ -336,7 +336,7 @@ class TcpNetwork(OrderedNetwork):
         if segment.missing or not size:
             return
         if piece.failed_us is not None:
-            self._waits.wait(now_us, piece.failed_us, flow.sent_us, "link")
+            self.waits.wait(now_us, piece.failed_us, flow.sent_us, "link")
         segment.arrives_us, segment.leaves_ns = segment.latest_us, flow.sent_us * 1000
         if self._reports:
             self._in_order_delivery_us(now_us, flow, segment.latest_us)
@@ -355,7 +355,7 @@ class TcpNetwork(OrderedNetwork):
         """A message's time of delivery, which is never before that of an earlier message."""
         arrivals_us = flow.connection.last_arrival_us
         if arrivals_us[flow.side] > at_us:
-            self._waits.wait(now_us, at_us, arrivals_us[flow.side], "link")
+            self.waits.wait(now_us, at_us, arrivals_us[flow.side], "link")
         else:
             arrivals_us[flow.side] = at_us
         return arrivals_us[flow.side]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import msgspec
 
 from consensus.messages import Batch
-from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.forging.own_proposals import OwnProposals
 from nodes.byzantine.sampling import ALWAYS, Drawn, Sampling
 
@@ -28,13 +27,9 @@ class BadBlockTime(OwnProposals):
     AS_PRIMARY = True
     STEADY = True
 
-    def __init__(self, attacker: Attacker) -> None:
-        super().__init__(attacker)
-        parameters = attacker.parameters
-        ahead_us = parameters.clock_drift_us + 3 * parameters.request_timeout_us
-        self._ahead_us = attacker.options.delay_us or ahead_us
-
     def proposed(self, batch: Batch) -> Batch:
-        is_past = self.attacker.draws.chance(self.attacker.options.chance_ppm)
-        time_us = 0 if is_past else batch.time_us + self._ahead_us
+        parameters, options = self.attacker.parameters, self.attacker.options
+        default_us = parameters.clock_drift_us + 3 * parameters.request_timeout_us
+        is_past = self.attacker.draws.chance(options.chance_ppm)
+        time_us = 0 if is_past else batch.time_us + (options.delay_us or default_us)
         return msgspec.structs.replace(batch, time_us=time_us)

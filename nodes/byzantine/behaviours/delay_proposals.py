@@ -16,7 +16,7 @@ from nodes.touched import Act
 
 class DelayProposals(Behaviour):
     """Delays its proposals and new-view messages by ``delay``, keeping their order. The default is
-    three quarters of the request time-out, which leaves a quarter for the votes.
+    three quarters of the epoch's request time-out, which leaves a quarter for the votes.
 
     None of its messages is wrong, so with the default it is never replaced as the primary. That is
     no bug: the protocol only promises that a client's wait is bounded by the time-outs (rule 18).
@@ -33,12 +33,10 @@ class DelayProposals(Behaviour):
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        default_us = attacker.parameters.request_timeout_us * 3 // 4
         # ``changes[1:]`` are the messages that open a view, such as PBFT's NEW-VIEW.
         self._proposals: tuple[type[Message], ...] = (Proposal, *attacker.protocol.changes[1:])
         if attacker.protocol.opaque:  # its messages are unreadable, so any may be a proposal
             self._proposals = attacker.protocol.messages
-        self._delay_us = attacker.options.delay_us or default_us
         self._kept: deque[tuple[int, Send | Broadcast]] = deque()
         """Delayed sends, each with its due time."""
 
@@ -72,7 +70,8 @@ class DelayProposals(Behaviour):
             isinstance(message, self._proposals) and message.sender == self.attacker.id
         )
         if is_own_proposal:
-            self._kept.append((now_us + self._delay_us, effect))
+            default_us = self.attacker.parameters.request_timeout_us * 3 // 4
+            self._kept.append((now_us + (self.attacker.options.delay_us or default_us), effect))
         return is_own_proposal
 
     def _due(self, now_us: int) -> Iterable[Effect]:

@@ -40,13 +40,16 @@ class StallView(Behaviour):
 
     def __init__(self, attacker: Attacker) -> None:
         super().__init__(attacker)
-        parameters = attacker.parameters
-        timeout_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
-        self._interval_us: Final = attacker.options.delay_us or timeout_us * 3 // 4
         self._follower_types: Final[set[str]] = set()
         """The message types that the node has sent while it was not the leader."""
         self._repeated: list[Send | Broadcast] = []
         """The sends that it repeats; empty while it follows the protocol."""
+
+    @property
+    def _interval_us(self) -> int:
+        parameters = self.attacker.parameters
+        timeout_us = min(parameters.request_timeout_us, parameters.view_change_timeout_us)
+        return self.attacker.options.delay_us or timeout_us * 3 // 4
 
     def inbound(self, event: Event) -> Iterable[Event]:
         if isinstance(event, Boot):

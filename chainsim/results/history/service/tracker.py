@@ -355,7 +355,7 @@ class ServiceTracker:
         if record.sequence <= self._saturation.height or record.sequence != self._cluster.top:
             return
         block = record.block
-        limit = self._context.block_limit(block.batch) if block else ""
+        limit = self._context.block_limit(block.batch, record.sequence) if block else ""
         self._saturation.block(record.at_us, record.sequence, limit)
         if block:
             self.censors.on_block(block)

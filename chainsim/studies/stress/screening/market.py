@@ -91,7 +91,7 @@ class Market:
         )
         self._is_periodic: Final = setup.world.settings.has_frequent_empty_blocks
         """Whether the protocol makes blocks at a fixed rhythm, even without requests."""
-        self._block_room: Final = context.block_room or context.parameters.block_max_txs
+        self._block_room: Final = context.block_room(context.parameters)
         self._replaced_us = 0
         """When a dead leader is replaced; 0 until a request has started the replacement."""
         self._holds: Final[list[Hold]] = []

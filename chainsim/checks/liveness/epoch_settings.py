@@ -1,0 +1,87 @@
+"""Checks that each validator follows the settings and the leaders of its epoch.
+
+A validator that has missed or forgotten a change can go unnoticed for long: the others decide
+without it, and a wrong time-out or order of leaders shows only when a leader fails. So this part of
+the liveness check compares the replica with the chain whenever it enters an epoch or restarts, and
+at the end. That needs a simulated replica.
+
+The last batch of an epoch decides who leads first in the next. A PBFT primary must name itself in
+that batch (rule 27); under QBFT, ``safety/round_proposals.py`` requires that of every batch.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from chainsim.checks.base import Finding
+from chainsim.checks.context import RunEnd
+from chainsim.checks.liveness.cluster import ClusterState
+from chainsim.checks.liveness.diagnosis import Failure
+from chainsim.checks.liveness.progress_bound import ProgressBound
+from chainsim.checks.liveness.rules import LivenessRules
+from chainsim.checks.money.versions import rules_of
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Executed, Reached, Recovered
+from consensus.types import NodeId
+from nodes.ledger.values.receipts import EPOCH_END
+
+
+class FollowsSettings(LivenessRules):
+    """Finds validators whose settings or leaders differ from those that the chain has decided."""
+
+    def __init__(self, cluster: ClusterState, bound: ProgressBound) -> None:
+        super().__init__(cluster, bound)
+        if not self._context.protocol.rounds:
+            cluster.before_block.append(self._on_block)
+
+    def listen(self, recorder: Recorder) -> None:
+        recorder.subscribe(Reached, self._on_record, ("epoch-entered",))
+        recorder.subscribe(Recovered, self._on_record)
+
+    def at_end(self, end: RunEnd) -> Iterable[Finding]:
+        for node in end.nodes:
+            self._compare(end.at_us, node)
+        return self._first.values()
+
+    def _on_record(self, record: Reached | Recovered) -> None:
+        self._compare(record.at_us, record.node)
+
+    def _on_block(self, record: Executed) -> None:
+        """Check the name in the last batch of an epoch, if an honest primary has made it."""
+        cluster, genesis, block = self._cluster, self._context.genesis, record.block
+        if block is None or not any(item.type == EPOCH_END for item in block.system_receipts):
+            return
+        epoch, view = cluster.epochs.at(record.sequence).epoch, block.certificate.view
+        # A new view may carry over the batch of an earlier one, or fill the slot with a null batch.
+        primaries = [cluster.leader(epoch, earlier) for earlier in range(view + 1)]
+        must_name = (
+            not view and genesis is not None and rules_of(genesis.rules_version).leader_stays
+        )
+        named = block.batch.proposer
+        is_right = named in primaries if named else not must_name
+        if not is_right and self._context.honest.issuperset(primaries):
+            what = f"the last batch of epoch {epoch} names {named or 'no validator'} as its primary"
+            finding = Finding(
+                record.at_us, primaries[-1], record.sequence, f"{what} (rule 27)", Failure.LAPSE
+            )
+            self._first.setdefault(finding.node, finding)
+
+    def _compare(self, now_us: int, node: NodeId) -> None:
+        validator: Any = self._context.node_of(node) if node in self._context.honest else None
+        core = getattr(getattr(validator, "replica", None), "core", None)
+        if core is None or not core.committee.epoch:
+            return
+        committee = self._cluster.epochs.of(core.committee.epoch)
+        # The trace shows a block only once it is durable, so the replica may be further.
+        if committee.epoch != core.committee.epoch:
+            return
+        expected = committee.settings.stated
+        expected.pop("first_leader", None)  # the order of ``leaders`` shows it
+        expected["leaders"] = self._context.leaders_of(committee)
+        for name, value in expected.items():
+            holder = core.committee if name == "leaders" else core.parameters
+            if (actual := getattr(holder, name)) != value:
+                what = f"has {name} = {actual} in epoch {committee.epoch}, but the chain decided"
+                finding = Finding(now_us, node, core.executed, f"{what} {value}", Failure.LAPSE)
+                self._first.setdefault(node, finding)
