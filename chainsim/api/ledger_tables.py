@@ -22,9 +22,11 @@ from chainsim.chain.database import Database, open_database
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import Row
 from chainsim.results.tables.log_table import LogLine
+from chainsim.results.values.summary import RunSummary
 from chainsim.support.exit_codes import Refused
 from consensus.declaring.lookup import without_users_code
-from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR
+from nodes.ledger.conventions.currencies import COMMODITY_UNITS, PKR, USD
+from nodes.ledger.genesis import Genesis
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -126,6 +128,37 @@ class Ledger:
             return self._daily(self.table("credit"))
         return self._daily(Table.of((*_PARTY_DAY, "line", "peak_use", "overnight"), ()))
 
+    def programme_history(self, summary: RunSummary) -> Table:
+        """One row per day and outstanding token. The run's ``summary`` has its calendar."""
+        from chainsim.chain.browse.programme_history import TokenDay, history_in
+        from chainsim.chain.browse.source import Source
+
+        rows: list[TokenDay] = []
+        decimals: dict[str, int] = {}
+        if self._path:
+            source = Source(self._path, summary.scenario, self._genesis, summary)
+            with source.reading():
+                if source.origin is None:
+                    raise not_recorded_error("programme_history")
+                if (history := history_in(source)) is None:
+                    raise Refused(
+                        " ".join(("this run has no programme_history.", *source.state_notes))
+                    )
+                rows, decimals = history.rows(), dict(source.genesis.decimals)
+
+        def amount(minor: int | None, unit: str) -> tuple[int | None, Decimal | None]:
+            places = decimal_places_of(unit, decimals)
+            return minor, None if minor is None else Decimal(f"{minor}E-{places}")
+
+        amounts = ("outstanding_minor", "outstanding_major", "cap_used_minor", "cap_used_major")
+        return Table.of(
+            (*TokenDay._fields[:3], *amounts, *TokenDay._fields[5:]),
+            (
+                (*row[:3], *amount(row.outstanding, row.unit), *amount(row.cap_used, USD), *row[5:])
+                for row in rows
+            ),
+        )
+
     def _daily(self, stored: Table) -> Table:
         """Converts a table of amounts by day, party and currency."""
         amounts = [column for column in stored if column not in _PARTY_DAY]
@@ -211,11 +244,14 @@ class Ledger:
         places = self._decimal_places.get(asset)
         return int(minor), None if places is None else Decimal(f"{minor}E-{places}")
 
+    def _genesis(self) -> Genesis:
+        with without_users_code():  # parties and units don't depend on the protocol
+            return make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
+
     @cached_property
     def _decimal_places(self) -> dict[str, int]:
         """The decimal places of each currency, and of each security's face value."""
-        with without_users_code():  # the units don't depend on the protocol
-            genesis = make_genesis(self._scenario, Keys(self._scenario.seed, "fast"))
+        genesis = self._genesis()
         series = [(spec.id, spec.instrument, spec.currency) for spec in genesis.series]
         # Add the series that transactions defined after the genesis.
         for body in self._read(queries.defined_series):

@@ -177,6 +177,11 @@ class Run(Outcome):
         return self._with_no_ledger_note(self._ledger.credit())
 
     @cached_property
+    def programme_history(self) -> Table:
+        """Each token's amount outstanding, use of the cap, and shares abroad and backed, by day."""
+        return self._with_no_ledger_note(self._ledger.programme_history(self.summary))
+
+    @cached_property
     def obligations(self) -> Table:
         """Every coupon, redemption, allotment, trade and queued payment, with its outcome."""
         return self._with_no_ledger_note(self._ledger.obligations())

@@ -6,7 +6,7 @@ the conditions of queries, ``r`` is the table of receipts, and ``t`` that of tra
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from typing import Final, NamedTuple
 
 import msgspec
@@ -187,10 +187,17 @@ def balances(database: Database, **columns: object) -> dict[tuple[str, str, str]
 
 def net_minted(database: Database, asset: str) -> int:
     """The amount of an asset that all blocks have created, less what they have destroyed."""
-    total = 0
-    for (text,) in database.select("SELECT minted FROM receipts WHERE minted != '[]'"):
-        total += dict(msgspec.json.decode(text)).get(asset, 0)
-    return total
+    return sum(change for _, minted, change, _ in supply_changes(database) if minted == asset)
+
+
+def supply_changes(database: Database) -> Iterator[tuple[int, str, int, str]]:
+    """Yields the height, asset and amount of each mint and burn, with its receipt's JSON data."""
+    query = (
+        "SELECT height, minted, data FROM receipts WHERE minted != '[]' ORDER BY height, position"
+    )
+    for height, minted, data in database.select(query):
+        for asset, change in msgspec.json.decode(minted):
+            yield height, asset, change, data
 
 
 def _select_receipts(database: Database, condition: str, *values: object) -> list[ReceiptRow]:

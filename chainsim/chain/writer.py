@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 
+from chainsim.chain.database import Database
 from chainsim.chain.origin import Extent, Origin, origin_row
 from chainsim.chain.packing import CheckpointPacker, pack_batch
 from chainsim.chain.rows import all_receipts, apply_postings, balance_rows, block_rows, storable_int
@@ -60,6 +61,17 @@ def write_chain(
         _insert(connection, "meta", sorted(meta.items()))
         extent = Extent(count, height, checkpoints)
         _insert(connection, "origin", [origin_row(origin, extent, meta)])
+
+
+@contextmanager
+def database_in_memory(blocks: Iterable[Block]) -> Iterator[Database]:
+    """A database that has only the rows of these blocks, for reading a chain that isn't stored."""
+    with closing(sqlite3.connect(":memory:")) as connection:
+        connection.executescript(SCHEMA)
+        for block in blocks:
+            for table, rows in block_rows(block).items():
+                _insert(connection, table, rows)
+        yield Database(connection)
 
 
 def replace_balances(path: Path, rows: Sequence[Row]) -> None:

@@ -18,7 +18,7 @@ def figure_named(text: str) -> str:
     if words in LOAD_PERCENTILES:
         return LOAD_PERCENTILES[words]
     for name, metric in METRICS.items():
-        if words.replace(" ", "_") == name or words == metric.label:
+        if words.replace(" ", "_") in (name, name.removesuffix("_ppm")) or words == metric.label:
             return name
     raise ValueError(unknown_figure_message(text))
 

@@ -278,6 +278,7 @@ GENERATED: dict[str, Callable[[], str]] = {
     **outputs_page.GENERATED,
     "trace-records": run_folder_reference.trace_records,
     "log-table": run_folder_reference.log,
+    "programme-history": run_folder_reference.programme_history,
     "goaml-settings": run_folder_reference.goaml,
     "codes": lambda: table(
         ("code", "for example"),

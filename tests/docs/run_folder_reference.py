@@ -7,6 +7,7 @@ import json
 import msgspec
 
 from chainsim.chain.browse.programme import Programme, Token
+from chainsim.chain.browse.programme_history import CapPeak, TokenDay
 from chainsim.chain.browse.statement_values import DealLine, Statement
 from chainsim.chain.browse.values import Account, ShownEntry
 from chainsim.chain.export import goaml_settings
@@ -67,6 +68,7 @@ SHOW = {
     "statements": Statement,
     "deals": DealLine,
     "The programme": Programme,
+    "cap_peak": CapPeak,
     "tokens": Token,
     "backing": Backing,
     "limits": HolderLimit,
@@ -119,6 +121,11 @@ def compare() -> str:
 
 def log() -> str:
     return output_section("## Replayed logs", LogLine)
+
+
+def programme_history() -> str:
+    rows = [(f"`{name}`", meaning(TokenDay, name)) for name in TokenDay._fields]
+    return f"\n{as_text(TokenDay.__doc__)}\n\n{table(('column', 'meaning'), rows)}"
 
 
 def goaml() -> str:

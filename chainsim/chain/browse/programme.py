@@ -15,10 +15,12 @@ from functools import partial
 
 import msgspec
 
-from chainsim.chain.browse.holder_limits import holder_limits_in
-from chainsim.chain.browse.reserves import recorded_backing, refused_backing
+from chainsim.chain.browse.holder_limits import holder_limits_in, stored_history
+from chainsim.chain.browse.programme_history import CapPeak, ProgrammeHistory
+from chainsim.chain.browse.reserves import recorded_backing, refused_backing, stored_statements
 from chainsim.chain.browse.token_order import series_in_order
 from chainsim.chain.browse.values import Amount, Shown
+from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.results.figures.money.shortfalls import StockStatement
 from chainsim.results.values.reserves import Backing
@@ -84,7 +86,7 @@ class Programme(Shown, frozen=True, kw_only=True):
     cap: Amount | None
     """The cap on issuance, in USD."""
     cap_used: Amount | None
-    """The part of the cap that is used."""
+    """The part of the cap that is used after that block."""
     cap_unused: Amount | None
     """The rest of the cap."""
     tokens: tuple[Token, ...]
@@ -97,6 +99,8 @@ class Programme(Shown, frozen=True, kw_only=True):
     """The investors' assets in custody at each exchange, and at each bank that has any. A holding
     counts at its account's custodian, even if its owner has moved to another. A firm's own accounts
     don't count."""
+    cap_peak: CapPeak | None = None
+    """The highest use of the cap up to that block; None without a cap, or if blocks are missing."""
 
     @property
     def tokens_in_order(self) -> list[Token]:
@@ -131,9 +135,11 @@ def programme_of(
     notes: tuple[str, ...] = (),
     history: History | None = None,
     statements: Iterable[StockStatement] = (),
+    by_day: ProgrammeHistory | None = None,
 ) -> Programme:
     """Scans all balances, parties and trades. The ``history`` explains any exceeded limits, and the
-    vaults' ``statements`` show the attestations that the ledger refused."""
+    vaults' ``statements`` show the attestations that the ledger refused. ``by_day`` gives the
+    peak of the cap."""
     sums, stated = _sums_by_series(state), list(statements)
     cap = used = unused = None
     if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
@@ -154,7 +160,16 @@ def programme_of(
         order=tuple(series.id for series in series_in_order(state, stated)),
         exchanges=tuple(Exchange(firm.id, firm.name, firm.licence) for firm in firms),
         custody=custody_in(state),
+        cap_peak=by_day.cap_use.peak if by_day and by_day.cap_use else None,
     )
+
+
+def stored_programme(
+    database: Database, state: LedgerState, notes: tuple[str, ...], by_day: ProgrammeHistory | None
+) -> Programme:
+    """The programme of a stored chain whose last block left this ``state``."""
+    history = partial(stored_history, database)
+    return programme_of(state, notes, history, stored_statements(database), by_day)
 
 
 def custody_in(state: LedgerState) -> tuple[Custody[Amount], ...]:

@@ -7,8 +7,10 @@ right-aligned. An amount has a ``major`` form (as in dollars) and a ``minor`` on
 
 from __future__ import annotations
 
+import datetime
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
+from typing import Final
 
 from chainsim.chain.browse.layout import Screen, Section, TableRow
 from chainsim.chain.browse.programme import Programme, Token, percent
@@ -20,6 +22,11 @@ from chainsim.support.text.prose import first_few
 from chainsim.support.text.quantities import plural
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
+from scenarios.values.units import PPM
+
+BARS: Final = "▁▂▃▄▅▆▇█"
+MAX_BARS: Final = 56
+"""With its two dates, the chart then fits into 80 columns."""
 
 
 def programme_screen(value: Programme, limit: int | None) -> Screen:
@@ -30,8 +37,8 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
     firms, more_firms = cut(value.exchanges, limit)
     licences = [(firm.id, firm.licence, firm.name) for firm in firms]
     sections = [
-        Section("", [(_cap_usage_text(value),)]),
-        Section("Tokens", list(map(_token_row, tokens)), columns, omitted),
+        Section("", [(line,) for line in _cap_lines(value)]),
+        Section("Tokens at the end", list(map(_token_row, tokens)), columns, omitted),
         *warning_sections(value.tokens_in_order),
         Section("", remarks),
         *limit_sections(value.limits, value.units, limit),
@@ -118,14 +125,34 @@ def custody_section(
     return Section("Kept for investors", shown, columns, omitted)
 
 
-def _cap_usage_text(value: Programme) -> str:
-    if not (value.cap and value.cap_used and value.cap_unused):
-        return "There is no cap on issuance."
-    used = percent_or_dash(percent(value.cap_used.minor, value.cap.minor))
-    return (
-        f"Of the cap of {_cash(value.cap)}, {_cash(value.cap_used)} ({used}) are used and "
-        f"{_cash(value.cap_unused)} are unused."
+def _cap_lines(value: Programme) -> Iterator[str]:
+    """Yields the use of the cap after the last block and at its peak, and a chart of its days."""
+    cap, peak = value.cap, value.cap_peak
+    if not (cap and value.cap_used and value.cap_unused):
+        yield "There is no cap on issuance."
+        return
+    used = percent_or_dash(percent(value.cap_used.minor, cap.minor))
+    yield (
+        f"At the end (block {value.height:,}), {_cash(value.cap_used)} ({used}) of the cap of "
+        f"{_cash(cap)} are used and {_cash(value.cap_unused)} are unused."
     )
+    if peak is None and cap.minor:
+        yield "The peak is unknown, because blocks are missing."
+    if not (peak and peak.used.minor):
+        return
+    when = f"on {peak.date} (block {peak.height:,})" if peak.height else "at the start"
+    yield f"The peak was {_cash(peak.used)} ({percent(peak.used.minor, cap.minor)} %), {when}."
+    if len(peak.daily_ppm) > 1:
+        last_date = peak.first_date + datetime.timedelta(len(peak.daily_ppm) - 1)
+        yield f"Each day's peak, from nothing ({BARS[0]}) to the whole cap ({BARS[-1]}):"
+        yield f"{peak.first_date} {_bars(peak.daily_ppm)} {last_date}"
+
+
+def _bars(shares_ppm: Sequence[int]) -> str:
+    """A chart in one line. A bar that stands for several shares shows their highest."""
+    step = -(-len(shares_ppm) // MAX_BARS)
+    highest = (max(shares_ppm[at : at + step]) for at in range(0, len(shares_ppm), step))
+    return "".join(BARS[(min(ppm, PPM) * (len(BARS) - 1) + PPM // 2) // PPM] for ppm in highest)
 
 
 def share_abroad_text(tokens: Sequence[Token]) -> str:

@@ -9,7 +9,7 @@ mistyped attribute.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import cached_property, partial
+from functools import cached_property
 from itertools import filterfalse
 from typing import Final, TypeVar
 
@@ -19,11 +19,10 @@ from chainsim.chain.browse import values
 from chainsim.chain.browse.as_of import When, source_as_of
 from chainsim.chain.browse.blocks import BlockReader
 from chainsim.chain.browse.entries import Entries
-from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.layout import Screen
 from chainsim.chain.browse.life import Lives
-from chainsim.chain.browse.programme import Programme, programme_of
-from chainsim.chain.browse.reserves import stored_statements
+from chainsim.chain.browse.programme import Programme, stored_programme
+from chainsim.chain.browse.programme_history import history_in
 from chainsim.chain.browse.screens import screen_of
 from chainsim.chain.browse.search import Found, NotFound, Search
 from chainsim.chain.browse.source import Source
@@ -81,16 +80,17 @@ class Chain(GivesHints):
         return self._printable(self._one(asset, "asset", values.Asset))
 
     def programme(self) -> Programme:
-        """The use of the cap, each token's holders and turnover, licences and custody."""
+        """The cap's use and peak, each token's holders and turnover, licences and custody."""
         source = self._source
         with source.reading():
             if source.state is None:
                 raise NotFound(
                     " ".join((f"{source.name} shows no programme.", *source.state_notes))
                 )
-            history = partial(stored_history, source.database)
-            statements = stored_statements(source.database)
-            return self._printable(programme_of(source.state, source.notes, history, statements))
+            by_day = history_in(source)
+            return self._printable(
+                stored_programme(source.database, source.state, source.notes, by_day)
+            )
 
     def find(self, name: int | str = "") -> values.Shown:
         """Whatever ``chainsim show FOLDER NAME`` shows for a name.

@@ -18,7 +18,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from difflib import get_close_matches
-from functools import partial
 from typing import Final, get_args
 
 from msgspec.structs import replace
@@ -33,9 +32,9 @@ from chainsim.chain.browse.entries import (
     id_of,
     references_of,
 )
-from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.holdings import Holdings
-from chainsim.chain.browse.programme import asset_class_of, programme_of
+from chainsim.chain.browse.programme import asset_class_of, stored_programme
+from chainsim.chain.browse.programme_history import history_in
 from chainsim.chain.browse.reserves import stored_statements
 from chainsim.chain.browse.token_order import series_in_order
 from chainsim.chain.browse.values import Match, Matches, Outcome, Shown, ShownEntry, Transactions
@@ -332,10 +331,7 @@ class Search:
     def _find_programme(self) -> Found:
         source = self._source
         if source.state:
-            history = partial(stored_history, source.database)
-            return programme_of(
-                source.state, source.notes, history, stored_statements(source.database)
-            )
+            return stored_programme(source.database, source.state, source.notes, history_in(source))
         assets = self._asset_matches("assets", source.assets)
         notes = (*source.state_notes, "The programme needs that state, so this lists the assets.")
         return Matches(notes, name="assets", matches=assets.matches if assets else ())

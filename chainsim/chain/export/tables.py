@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import csv
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
+from chainsim.chain.browse import programme_history
+from chainsim.chain.browse.programme_history import TokenDay
 from chainsim.chain.database import Database, empty_database, open_database
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import RUN_TABLES, Row
@@ -36,14 +38,19 @@ _MIN_COLUMNS: Final = 5
 """A user's own table may share a few names with an exported one, but hardly this many."""
 
 
-def tables(database: Database) -> Iterator[tuple[str, tuple[str, ...], Iterator[Row]]]:
-    """The name, header and rows of each table that a chain is exported as."""
+def tables(
+    database: Database, history: Sequence[TokenDay] = ()
+) -> Iterator[tuple[str, tuple[str, ...], Iterator[Row]]]:
+    """The name, header and rows of each table that a chain is exported as. The programme's
+    ``history`` isn't stored, and comes last."""
     for name in TABLES:
         header = database.columns(name)
         if name == "balances":
             yield name, (*header, "freeze", "country"), balances_with_freezes(database)
         elif header or name not in ("obligations", *RUN_TABLES):  # not every run has those
             yield name, header, database.rows(name)
+    if history:
+        yield programme_history.TABLE, TokenDay._fields, iter(history)
 
 
 def kind_of(table: str) -> OutputKind:
@@ -54,14 +61,15 @@ def kind_of(table: str) -> OutputKind:
             line = file.readline(_MAX_HEADER_BYTES).decode("utf-8-sig", "replace")
         names = line.rstrip("\r\n").split(",")
         with empty_database() as database:
-            columns = next(header for name, header, _ in tables(database) if name == table)
+            headers = {name: header for name, header, _ in tables(database)}
+        columns = TokenDay._fields if table == programme_history.TABLE else headers[table]
         # The tables of earlier releases lack some of the columns.
         return set(names) <= set(columns) and len(names) >= min(len(columns), _MIN_COLUMNS)
 
     return OutputKind("exported table", has_header)
 
 
-def write_tables(chain: Path | None, folder: Path) -> list[Path]:
+def write_tables(chain: Path | None, folder: Path, history: Sequence[TokenDay] = ()) -> list[Path]:
     """Writes one CSV file per table, with a header. Raises ``Unreadable`` and ``OSError``.
 
     Excel needs a byte-order mark to read UTF-8, but some programs treat it as part of the first
@@ -69,9 +77,11 @@ def write_tables(chain: Path | None, folder: Path) -> list[Path]:
     """
     written = []
     with open_database(chain) as database, ExitStack() as drafts:
-        ascii_tables = {name for name, _, rows in tables(database) if all(map(_is_ascii, rows))}
+        ascii_tables = {
+            name for name, _, rows in tables(database, history) if all(map(_is_ascii, rows))
+        }
         folder.mkdir(parents=True, exist_ok=True)
-        for name, header, rows in tables(database):
+        for name, header, rows in tables(database, history):
             path = folder / f"{name}.csv"
             encoding = "utf-8" if name in ascii_tables else "utf-8-sig"
             # Each file is written as a draft, and all replace their targets only at the end.

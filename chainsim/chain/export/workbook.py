@@ -8,13 +8,14 @@ from __future__ import annotations
 import datetime
 import zipfile
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from io import BytesIO
 from itertools import chain, islice
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
+from chainsim.chain.browse.programme_history import TokenDay
 from chainsim.chain.database import Database, open_database
 from chainsim.chain.export.tables import tables
 from chainsim.support.output_files import replace_atomically
@@ -62,16 +63,16 @@ def _is_unedited_export(path: Path) -> bool:
 KIND: Final = OutputKind("exported workbook", _is_unedited_export)
 
 
-def write_workbook(source: Path | None, path: Path) -> list[Path]:
+def write_workbook(source: Path | None, path: Path, history: Sequence[TokenDay] = ()) -> list[Path]:
     """Export a chain's tables as one Excel workbook. Raises ``Unreadable`` and ``OSError``."""
     with open_database(source) as database:
         path.parent.mkdir(parents=True, exist_ok=True)
         with replace_atomically(path) as draft:
-            draft.write_bytes(_workbook_bytes(database))
+            draft.write_bytes(_workbook_bytes(database, history))
     return [path]
 
 
-def _workbook_bytes(database: Database) -> memoryview:
+def _workbook_bytes(database: Database, history: Sequence[TokenDay]) -> memoryview:
     """The content of the workbook's file."""
     from xlsxwriter import Workbook
     from xlsxwriter.exceptions import FileCreateError
@@ -83,7 +84,7 @@ def _workbook_bytes(database: Database) -> memoryview:
         try:
             with Workbook(packed, options) as book:
                 book.set_properties({"created": _CREATED})
-                for table, header, rows in tables(database):
+                for table, header, rows in tables(database, history):
                     for part, page in enumerate(_pages(rows), 1):
                         sheet = book.add_worksheet(table if part == 1 else f"{table} {part}")
                         _write_sheet(sheet, chain([header], page))

@@ -25,6 +25,7 @@ from chainsim.support.output_kinds import BEANCOUNT, GENESIS, refuse_replacing, 
 from chainsim.support.system.files import require_valid_name
 
 if TYPE_CHECKING:
+    from chainsim.chain.browse.programme_history import TokenDay
     from chainsim.chain.entries import ReceiptChain
     from nodes.ledger.genesis import Genesis
 
@@ -96,6 +97,7 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
 
 def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
     """Raises ``Refused`` if exporting the chain in ``folder`` would replace a file of the user."""
+    from chainsim.chain.browse.programme_history import TABLE
     from chainsim.chain.export import tables, workbook
     from chainsim.results.storage.inputs import is_input_of
 
@@ -103,7 +105,7 @@ def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
         return
     place = target or folder / "export" / _DEFAULT_NAMES[format_]
     if format_ == "csv":
-        kinds = {place / f"{name}.csv": tables.kind_of(name) for name in tables.TABLES}
+        kinds = {place / f"{name}.csv": tables.kind_of(name) for name in (*tables.TABLES, TABLE)}
     else:
         kinds = {place: workbook.KIND if format_ == "xlsx" else BEANCOUNT}
     inputs = [file for file in kinds if is_input_of(folder, file)]
@@ -157,6 +159,8 @@ class _Source(NamedTuple):
     genesis: Callable[[], Genesis]
     gap: str = ""
     """A description of the blocks that the exported chain lacks."""
+    began_us: int | None = None
+    """For a validator: the block time 0, in microseconds since 1970."""
 
 
 @contextmanager
@@ -221,7 +225,13 @@ def _of_validator(path: Path, format_: str) -> Iterator[_Source]:
             )
         gap = ". ".join(filter(None, (gap, stored.doubtful_end())))
         output.note(f"the chain of {stored.folder.id} up to block {stored.height}")
-        yield _Source(path.resolve(), database, lambda: stored.folder.spec.genesis, gap)
+        yield _Source(
+            path.resolve(),
+            database,
+            lambda: stored.folder.spec.genesis,
+            gap,
+            stored.folder.began_us,
+        )
 
 
 def _write(format_: str, origin: _Source, target: Path | None, settings: Path | None) -> list[Path]:
@@ -232,9 +242,9 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
     folder, source = origin.folder, origin.database
     path = target or folder / "export" / _DEFAULT_NAMES.get(format_, "")
     if format_ == "csv":
-        return tables.write_tables(source, path)
+        return tables.write_tables(source, path, _programme_history(origin))
     if format_ == "xlsx":
-        return workbook.write_workbook(source, path)
+        return workbook.write_workbook(source, path, _programme_history(origin))
     chain = read_chain(source)
     genesis = origin.genesis()
     if format_ == "goaml":
@@ -247,6 +257,26 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
     path.parent.mkdir(parents=True, exist_ok=True)
     write_output(path, BEANCOUNT, text)
     return [path]
+
+
+def _programme_history(origin: _Source) -> list[TokenDay]:
+    """The rows of the programme's history; none if the chain's state or any block is missing."""
+    from chainsim.api.chains import stored_summary
+    from chainsim.chain.browse.programme_history import history_in
+    from chainsim.chain.browse.source import Source
+    from chainsim.chain.database import Unreadable
+
+    if origin.database is None:
+        return []
+    summary = stored_summary(origin.folder)
+    source = Source(origin.database, "", origin.genesis, summary, origin.began_us)
+    try:
+        with source.reading():
+            history = history_in(source)
+            return history.rows() if history else []
+    except Unreadable as error:  # the stored tables may still be readable
+        output.note(f"the programme's history is left out, because {error}")
+        return []
 
 
 def _write_goaml(

@@ -7,30 +7,30 @@ issued *series* (bonds, bills and the like) and their holders.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 from pathlib import Path
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.chain import queries
-from chainsim.chain.browse.holder_limits import stored_history
 from chainsim.chain.browse.layout import Section
-from chainsim.chain.browse.programme import programme_of
+from chainsim.chain.browse.programme import stored_programme
+from chainsim.chain.browse.programme_history import CapUse, history_in
 from chainsim.chain.browse.programme_screen import (
     custody_section,
     limit_sections,
     programme_screen,
     warning_sections,
 )
-from chainsim.chain.browse.reserves import stored_statements
-from chainsim.chain.database import Database, Unreadable, open_database
-from chainsim.chain.origin import read_origin
-from chainsim.chain.state import LedgerState, NoState, read_state
+from chainsim.chain.browse.source import Source
+from chainsim.chain.database import Database, Unreadable
 from chainsim.results.storage import run_folder
+from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.accounts import account_label
 from chainsim.support.text.amounts import Units, scenario_units
 from nodes.ledger.conventions.currencies import commodity_unit
 from nodes.ledger.store.kinds import ACCOUNT
+from scenarios.market.genesis import cheap_genesis
 from scenarios.plan.probe import PROBE_EXPIRY
 from scenarios.schema import Scenario
 
@@ -58,29 +58,40 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     """The tables of holding limits, such as a cap per investor."""
     warnings: Sequence[Section] = ()
     """The tables of trading halts, and of shortfalls in the assets that back a series."""
+    cap_use: CapUse | None = None
+    """The use of the cap by day; None if nothing ever counted towards a cap."""
 
 
 EMPTY = LedgerMeasures((), (), (), 0)
 
 
-def read_ledger_measures(folder: Path, scenario: Scenario) -> LedgerMeasures | None:
-    """Summarises the chain in a run folder; None if it is missing or unreadable."""
+def read_ledger_measures(
+    folder: Path, scenario: Scenario, summary: RunSummary | None = None
+) -> LedgerMeasures | None:
+    """Summarises the chain in a run folder; None if it is missing or unreadable. The ``summary``
+    has the run's calendar."""
+    source = Source(
+        folder / run_folder.CHAIN, scenario.name, lambda: cheap_genesis(scenario), summary
+    )
     try:
-        with open_database(folder / run_folder.CHAIN, ValueError, KeyError) as chain:
+        with source.reading():
+            chain = source.database
             # Leave out probes, the empty transactions that test the network. Their expiry marks
             # them.
             receipts = list(queries.receipt_counts(chain, without=str(PROBE_EXPIRY)))
             rows = list(chain.rows("balances"))
             units = _units(scenario, chain)
-            state = _state(chain)
-            history = partial(stored_history, chain)
-            programme = (
-                programme_of(state, (), history, stored_statements(chain)) if state else None
-            )
+            state, by_day = source.state, history_in(source)
+            programme = stored_programme(chain, state, (), by_day) if state else None
             listed = state.entries(ACCOUNT).values() if state else ()
             owners = {account.id: account.owner for account in listed}
     except Unreadable:
         return None
+    cap_use = None
+    if by_day and programme and programme.cap_peak and programme.cap_peak.used.minor:
+        # The report plots the days, so its tables need no chart made of characters.
+        cap_use = by_day.cap_use
+        programme = replace(programme, cap_peak=replace(programme.cap_peak, daily_ppm=()))
     series_ids = {token.id for token in programme.tokens} if programme else set()
     totals: dict[str, tuple[int, set[str]]] = {}
     for account, asset, _, minor in rows:
@@ -106,14 +117,8 @@ def read_ledger_measures(folder: Path, scenario: Scenario) -> LedgerMeasures | N
         custody=custody,
         limits=limit_sections(programme.limits, programme.units, None) if programme else (),
         warnings=warning_sections(programme.tokens_in_order) if programme else (),
+        cap_use=cap_use,
     )
-
-
-def _state(chain: Database) -> LedgerState | None:
-    try:
-        return read_state(chain, read_origin(chain))
-    except NoState:
-        return None
 
 
 def _units(scenario: Scenario, chain: Database) -> Units:

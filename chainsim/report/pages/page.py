@@ -36,6 +36,7 @@ from chainsim.report.drawing.style import DASHES, STATES, Strokes
 from chainsim.report.drawing.templates import asset, environment
 from chainsim.report.pages import charts, ledger, load_charts, spacetime, tables
 from chainsim.report.pages.backdrop import lanes_of
+from chainsim.report.pages.cap_chart import plot_cap_use
 from chainsim.report.pages.explorer import explorer_of
 from chainsim.report.pages.money import money_table
 from chainsim.report.replay.observed import Observed
@@ -110,7 +111,11 @@ def page(observed: Observed) -> str:
         scenario = (observed.folder / SCENARIO).read_text(encoding="utf-8")
     has_timeline = recording is None or recording.records > 0
     diagram = spacetime.draw_spacetime_diagram(observed)
+    measures = (
+        ledger.read_ledger_measures(observed.folder, observed.scenario, summary) or ledger.EMPTY
+    )
     figures = {
+        "cap": plot_cap_use(measures.cap_use) if measures.cap_use else None,
         "waits": charts.waits(observed) if has_timeline else None,
         "diagram": diagram.model,
         "heights": charts.heights(observed) if has_timeline else None,
@@ -177,7 +182,7 @@ def page(observed: Observed) -> str:
             settlement=tables.settlement(summary),
             grouped=grouped,
             figure_names=tables.bid_column_headings,
-            ledger=ledger.read_ledger_measures(observed.folder, observed.scenario) or ledger.EMPTY,
+            ledger=measures,
             explorer=_explorer_data(observed),
             evidence=_evidence(observed),
             scenario=scenario[:SCENARIO_BYTES],

@@ -336,6 +336,7 @@ FORMULAS: Final[dict[str, Formula]] = {
         row.kind == "trade" and row.settled_us is not None for row in t.obligations
     ),
     "lowest_share_backed_ppm": _lowest_backing,
+    "cap_used_ppm": lambda t: t.cap_peak_ppm,
     "reverted_blocks": partial(_count_findings, "agreement", ""),
     "half_settled_dvps": partial(_count_findings, "delivery-versus-payment", HALF),
     "stranded_reservations": partial(_count_findings, "delivery-versus-payment", STRANDED),

@@ -51,6 +51,8 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     shortfalls: tuple[Shortfall, ...] | None = None
     """The periods in which a vault held less metal than its tokens promised, the worst first. None
     if no vault reported its stock."""
+    cap_peak_ppm: int | None = None
+    """The highest share of the programme's cap that was used, in a finished run."""
 
     @property
     def service(self) -> Service:

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from chainsim.support.text.quantities import format_ppm_percent, format_rate, seconds
 from nodes.ledger.conventions.currencies import Units
-from scenarios.tables.metrics import ESCAPED, METRICS, OPERATORS, Metric, Unit
+from scenarios.tables.metrics import CAP_USED, ESCAPED, METRICS, OPERATORS, Metric, Unit
 
 FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
     "count": "{:,}".format,
@@ -51,6 +51,8 @@ class Measured(NamedTuple):
         """Format any value in this figure's unit."""
         if self.metric.unit == "money":
             return self.units.text(value, self.asset)
+        if self.name == CAP_USED:  # Pages round shares of the cap to the nearest hundredth.
+            value += 49
         return FORMATS[self.metric.unit](value)
 
     def meets(self, sign: str, bound: int) -> bool:

@@ -242,11 +242,13 @@ class Readings(GivesHints):
 
     def programme(self, *, node: str | None = None) -> Programme:
         """The use of the cap, the tokens and the licences, read at the same node as ``balance``."""
-        from chainsim.chain.browse.programme import programme_of
+        from chainsim.chain.browse.days import Days
+        from chainsim.chain.browse.programme import stored_programme
+        from chainsim.chain.browse.programme_history import ProgrammeHistory
         from chainsim.chain.browse.programme_screen import programme_screen
         from chainsim.chain.state import LedgerState
-        from chainsim.results.figures.money.holder_limits import history_of
-        from chainsim.results.figures.money.shortfalls import stock_statements_in
+        from chainsim.chain.writer import database_in_memory
+        from chainsim.support.text.moments import clock_of
 
         simulation = self._simulation
         ledger, later = self._latest_ledger(node)
@@ -260,8 +262,13 @@ class Readings(GivesHints):
                 ledger.execute_block(block.header.height, block.header.time_us, block.batch)
         nodes = sorted(simulation.context.honest) if node is None else [self._id(node)]
         chain = max(map(self._stepper.history.ancestry, nodes), key=len)
-        state = LedgerState.of(ledger)
-        programme = programme_of(state, (), lambda _: history_of(chain), stock_statements_in(chain))
+        state, now_us = LedgerState.of(ledger), simulation.world.now_us
+        with database_in_memory(chain[: state.height]) as database:
+            days = Days(database, state.genesis, clock_of(simulation.scenario))
+            by_day = None
+            if len(chain) >= state.height:
+                by_day = ProgrammeHistory(database, state, lambda us: days.date(us, now_us), now_us)
+            programme = stored_programme(database, state, (), by_day)
         programme.draw_with(lambda _, limit: programme_screen(programme, limit))
         return programme
 

@@ -324,7 +324,8 @@ def test_every_key_and_every_figure_has_a_mishap_that_fails_it() -> None:
     assert {*KEYS, *others} == set(Expect.__struct_fields__)
     # An escape needs an authority, so test_escapes.py has the bound that it breaks.
     # A shortfall needs a vault, so test_shortfall_stories.py has its bound.
-    elsewhere = "value_escaped", "lowest_share_backed_ppm"
+    # The use of a cap needs tokens, so test_programme_history.py has its bound.
+    elsewhere = "value_escaped", "lowest_share_backed_ppm", "cap_used_ppm"
     assert {*BOUNDS, *LIQUIDITY_BOUNDS, *LOAD_BOUNDS, *elsewhere} == set(METRICS)
 
 

@@ -26,7 +26,8 @@ ISSUERS = """parties = [
   { id = "state", role = "ministry", city = "south" },
   { id = "vault", role = "vault", city = "south" },"""
 ACCOUNTS = 'accounts = [\n  { id = "state/a", owner = "state" },'
-MARKET = f"""{STEPS.replace("parties = [", ISSUERS).replace("accounts = [", ACCOUNTS)}
+CAP = 'policies.programme_cap = "1m USD"\n'
+MARKET = f"""{STEPS.replace("parties = [", CAP + ISSUERS).replace("accounts = [", ACCOUNTS)}
 [[workload.steps]]
 at = 2027-03-11T15:40:00
 from = "vault"

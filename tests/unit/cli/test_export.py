@@ -171,6 +171,7 @@ def test_csv_export_writes_one_file_per_table(
             "service",
             "settlements",
             "liquidity",
+            "programme_history",
         )
     ]
     with (tmp_path / "tables" / "receipts.csv").open(encoding="utf-8", newline="") as file:

@@ -34,7 +34,7 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.tables.metric_text import parse_limit_value, show_figure_value
-from scenarios.tables.metrics import ESCAPED, LOAD_PERCENTILES, METRICS, Unit
+from scenarios.tables.metrics import CAP_USED, ESCAPED, LOAD_PERCENTILES, METRICS, Unit
 from scenarios.values.money import parse_amount
 from scenarios.values.units import show_duration
 
@@ -168,8 +168,10 @@ def _worst_case(name: str, faults: Sequence[FaultLine], service: Service) -> Mea
 
 def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:
     """Whether an upper limit is already broken, whatever the rest of the run brings. That is never
-    certain for rates and shares, which can fall again."""
-    if figure is None or figure.metric.unit in ("rate", "share") or sign.startswith(">"):
+    certain for rates and shares, which can fall again, unless they are a peak."""
+    if figure is None or sign.startswith(">"):
+        return False
+    if figure.metric.unit in ("rate", "share") and figure.name != CAP_USED:
         return False
     return figure.value >= bound if sign == "<" else figure.value > bound
 

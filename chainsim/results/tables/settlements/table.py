@@ -22,6 +22,7 @@ from msgspec.structs import replace
 from chainsim.checks.money.settlements import Reconciliation
 from chainsim.checks.suite import CheckSuite
 from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.cap_use import CapMeter
 from chainsim.results.tables.settlements.credit import CreditMeter
 from chainsim.results.tables.settlements.deadlines import Deadlines
 from chainsim.results.tables.settlements.liquidity import LiquidityMeter, Peaks
@@ -214,7 +215,8 @@ class SettlementLog:
         self.liquidity: Final = LiquidityMeter(books, day_at)
         suite.audit.followers.extend((self._requested.on_receipt, self.liquidity.on_receipt))
         self.credit: Final = CreditMeter(books, clock, plan or ())
-        suite.audit.followers.append(self.credit.on_receipt)
+        self.cap: Final = CapMeter(books)
+        suite.audit.followers.extend((self.credit.on_receipt, self.cap.on_receipt))
         self.calendar: RealCalendar | None = None
         """Set for a deployment, whose payment days also end in real time."""
 

@@ -1,0 +1,259 @@
+"""Derives the history of the *programme*, all issued tokens, by day from a stored chain.
+
+Nothing of it is stored: it is computed when a page, a chart or a table asks for it. The use of the
+*cap*, the limit in USD on all tokens, is read from the totals that the ledger noted in its
+receipts. A day's *peak* is the highest such total at the day's start or after any of its blocks.
+Amounts are in minor units, and "ppm" is parts per million.
+"""
+
+from __future__ import annotations
+
+import datetime
+from collections import Counter, defaultdict
+from collections.abc import Callable, Sequence
+from decimal import Decimal
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import msgspec
+
+from chainsim.chain import lookup
+from chainsim.chain.browse.values import Amount
+from chainsim.chain.database import Database
+from chainsim.chain.state import LedgerState
+from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES, statement_of
+from chainsim.results.tables.settlements.cap_use import CAP_NOTE, cap_share_ppm
+from chainsim.results.values.reserves import backing_of
+from chainsim.support.text.amounts import unit_of
+from nodes.ledger.conventions.currencies import USD
+from nodes.ledger.issuance.commodity import CommodityRedeem
+from nodes.ledger.store import kinds
+from nodes.ledger.store.state import opening_values
+from nodes.ledger.succession import first_state
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
+from scenarios.values.units import PPM
+
+if TYPE_CHECKING:
+    from chainsim.chain.browse.source import Source
+
+TABLE: Final = "programme_history"
+"""The name of the history's table in exports and in Python."""
+
+
+class TokenDay(NamedTuple):
+    """One token at the end of one day. A token has a row for each calendar day on which any of it
+    was outstanding. Shares are in millionths."""
+
+    date: datetime.date
+    """The day. A run without dates has only one."""
+    series: str
+    """The token."""
+    unit: str
+    """The currency of its face value, or the unit of a commodity."""
+    outstanding: int
+    """The face value or quantity issued and not redeemed."""
+    cap_used: int | None
+    """Its use of the cap at the day's end, in US cents; empty without a cap."""
+    cap_used_ppm: int | None
+    """``cap_used`` as a share of the cap, rounded up."""
+    abroad_ppm: int | None
+    """The share whose owners have another country than the issuer, rounded down; empty if the
+    issuer has none. Owners without a country don't count."""
+    backed_ppm: int | None
+    """The share of a commodity that its vault's last stated stock covers, rounded down, even if the
+    ledger refused that statement as too small."""
+    programme_peak_ppm: int | None
+    """The highest share of the cap that all tokens together used during the day. The largest value
+    of this column is the figure ``cap used``."""
+
+
+class CapPeak(msgspec.Struct, frozen=True, kw_only=True):
+    """The highest use of the cap after any block, however briefly it lasted."""
+
+    used: Amount
+    """The amount in USD."""
+    date: datetime.date
+    """The day on which it was first reached."""
+    height: int
+    """The block that reached it; 0 for the opening holdings."""
+    first_date: datetime.date
+    """The chain's first day."""
+    daily_ppm: tuple[int, ...]
+    """The highest share of the cap on each calendar day from ``first_date`` on, in millionths."""
+
+
+class CapUse(NamedTuple):
+    """The use of the cap on each of some consecutive calendar days."""
+
+    cap_cents: int
+    peak: CapPeak
+    changes: Sequence[Counter[str]]
+    """For each day, the US cents by which each token's use changed. The first day includes the
+    opening holdings."""
+
+
+class ProgrammeHistory:
+    """The history of a chain without gaps, whose last block left this ``state``. Use it only while
+    the database is open. ``date_at`` gives the date of a block time, if there is one."""
+
+    def __init__(
+        self,
+        database: Database,
+        state: LedgerState,
+        date_at: Callable[[int], datetime.date | None],
+        end_us: int,
+    ) -> None:
+        self._database: Final = database
+        self._state: Final = state
+        self._series: Final = {series.id: series for series in state.entries(kinds.SERIES).values()}
+        genesis = state.genesis
+        start_us = genesis.predecessor.time_us if genesis.predecessor else 0
+        self._first: Final = date_at(start_us) or genesis.first_business_day
+        self._day_of: Final = [0]
+        """For each height, the number of its day, counted from ``_first``."""
+        times_us = (int(time_us) for (time_us,) in database.rows("blocks", ("time_us",)))
+        for time_us in (*times_us, end_us):
+            day = ((date_at(time_us) or self._first) - self._first).days
+            self._day_of.append(max(day, self._day_of[-1]))
+        self._days: Final = range(self._day_of.pop() + 1)
+
+    def _date(self, day: int) -> datetime.date:
+        return self._first + datetime.timedelta(day)
+
+    @cached_property
+    def _opening(self) -> LedgerState:
+        genesis = self._state.genesis
+        # ``first_state`` also hashes all entries, which takes long in a large market.
+        values = first_state(genesis).values if genesis.predecessor else opening_values(genesis)
+        return LedgerState(
+            genesis, 0, lambda kind: {key: value for key, value in values.items() if key[0] == kind}
+        )
+
+    @cached_property
+    def cap_use(self) -> CapUse | None:
+        """The use of the cap by day; None without a cap."""
+        cap_cents = self._state.genesis.policies.programme_cap_cents
+        if not cap_cents:
+            return None
+        changes = [Counter[str]() for _ in self._days]
+        for (_, _, asset), balance in self._opening.entries(kinds.BALANCE).items():
+            if balance.locked_cents:
+                changes[0][asset] += balance.locked_cents
+        cents = changes[0].total()
+        after_block = {0: cents}
+        for height, series, _, data in lookup.supply_changes(self._database):
+            if series not in self._series:
+                continue
+            # A transaction issues or redeems only one token, so the whole change is that token's.
+            total = int(msgspec.json.decode(data).get(CAP_NOTE, cents))
+            changes[self._day_of[height]][series] += total - cents
+            after_block[height] = cents = total
+        peaks, cents = [], 0
+        for day in self._days:  # A day begins with the total at which the day before ended.
+            peaks.append(cents)
+            cents += changes[day].total()
+        for height, cents in after_block.items():
+            peaks[self._day_of[height]] = max(peaks[self._day_of[height]], cents)
+        height, cents = max(after_block.items(), key=lambda item: item[1])
+        peak = CapPeak(
+            used=Amount(cents, Decimal(f"{cents}E-2"), USD),
+            date=self._date(self._day_of[height]),
+            height=height,
+            first_date=self._first,
+            daily_ppm=tuple(cap_share_ppm(cents, cap_cents) for cents in peaks),
+        )
+        return CapUse(cap_cents, peak, changes)
+
+    def rows(self) -> list[TokenDay]:
+        """The table of the history, by date and then by token."""
+        moves, stocks, use = self._moves_by_day(), self._stocks_by_day(), self.cap_use
+        held = defaultdict[str, Counter[str]](Counter)  # token -> country -> amount
+        stock: dict[str, int] = {}
+        cents = Counter[str]()
+        # A token's row is computed when the token changes, and repeated on the days that follow.
+        latest: dict[str, TokenDay] = {}
+        rows = []
+        for day in self._days:
+            date, peak_ppm = self._date(day), use.peak.daily_ppm[day] if use else None
+            stock |= stocks[day]
+            cents.update(use.changes[day] if use else {})
+            for series, by_country in moves[day].items():
+                held[series].update(by_country)
+            for series in moves[day].keys() | (stocks[day].keys() & latest.keys()):
+                latest[series] = self._row(series, held[series], cents[series], stock.get(series))
+            for series in sorted(latest):
+                rows.append(TokenDay(date, *latest[series][1:-1], peak_ppm))
+                if not latest[series].outstanding:
+                    del latest[series]
+        return rows
+
+    def _row(self, series: str, held: Counter[str], cents: int, stock: int | None) -> TokenDay:
+        """A token's row without its day. ``held`` has the amounts by their owners' country."""
+        terms, outstanding, use = self._series[series], held.total(), self.cap_use
+        home, abroad_ppm = self._country(terms.issuer_account), None
+        if outstanding and home != UNKNOWN_COUNTRY:
+            abroad_ppm = PPM * (outstanding - held[home] - held[UNKNOWN_COUNTRY]) // outstanding
+        return TokenDay(
+            date=self._first,
+            series=series,
+            unit=unit_of(terms),
+            outstanding=outstanding,
+            cap_used=cents if use else None,
+            cap_used_ppm=cap_share_ppm(cents, use.cap_cents) if use else None,
+            abroad_ppm=abroad_ppm,
+            backed_ppm=None if stock is None else backing_of(stock, outstanding, int).backed_ppm,
+            programme_peak_ppm=None,
+        )
+
+    def _country(self, account: str) -> str:
+        """The country of an account's owner. Neither ever changes, so the last state knows it."""
+        record = self._state.get(kinds.ACCOUNT, account)
+        owner = self._state.get(kinds.PARTY, record.owner) if record else None
+        return owner.country if owner else UNKNOWN_COUNTRY
+
+    def _moves_by_day(self) -> list[dict[str, Counter[str]]]:
+        """For each day and token, the change of what the owners of each country hold."""
+        moves: list[dict[str, Counter[str]]] = [defaultdict(Counter) for _ in self._days]
+        balances = self._opening.entries(kinds.BALANCE).items()
+        opening = ((0, account, asset, held.total) for (_, account, asset), held in balances)
+        posted = self._database.rows("postings", ("height", "account", "asset", "delta"))
+        for postings in (opening, posted):
+            for height, account, asset, delta in postings:
+                if delta and asset in self._series:
+                    moves[self._day_of[height]][asset][self._country(account)] += delta
+        return moves
+
+    def _stocks_by_day(self) -> list[dict[str, int]]:
+        """For each day, the stock at its end of each commodity whose stock changed."""
+        attestations = self._opening.entries(kinds.ATTESTATION).items()
+        stock = {series: attestation.fine_units for (_, series), attestation in attestations}
+        stocks = [dict(stock) if day == 0 else {} for day in self._days]
+        types = (*STATEMENT_TYPES, "COMMODITY_REDEEM")
+        receipts = [row for type_ in types for row in lookup.receipts(self._database, type=type_)]
+        for row in sorted(receipts, key=lambda row: row.order):
+            if change := _new_stock(row, stock):
+                series, quantity = change
+                stocks[self._day_of[row.height]][series] = stock[series] = quantity
+        return stocks
+
+
+def _new_stock(row: lookup.ReceiptRow, stock: dict[str, int]) -> tuple[str, int] | None:
+    """The token whose ``stock`` a vault's statement or a redemption changes, with its new stock."""
+    if isinstance(row.body, CommodityRedeem):
+        series = row.body.series
+        return (series, max(0, stock[series] - row.body.amount)) if row.code == OK else None
+    statement = statement_of(row.body, row.code, row.detail, row.data)
+    if statement and statement.refused_for is not None:
+        return statement.series, statement.stock
+    # The ledger's figure is the vault's count, less what has been redeemed since that count.
+    if row.code == OK and (statement or row.data["series"] not in stock):
+        return row.data["series"], int(row.data["fine_units"])
+    return None
+
+
+def history_in(source: Source) -> ProgrammeHistory | None:
+    """The history of a source that is being read; None if its state or any block is missing."""
+    if source.state is None or source.missing_blocks:
+        return None
+    return ProgrammeHistory(source.database, source.state, source.date, source.end_us)

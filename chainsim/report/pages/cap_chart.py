@@ -1,0 +1,94 @@
+"""Draws the HTML report's chart of the programme's use of its *cap*, the limit on all tokens."""
+
+from __future__ import annotations
+
+import datetime
+from collections import Counter
+from typing import Any, Final
+
+from bokeh.models import DatetimeTickFormatter, HoverTool, Range1d
+
+from chainsim.chain.browse.programme import percent
+from chainsim.chain.browse.programme_history import CapUse
+from chainsim.report.drawing import style
+from chainsim.support.text.scales import scale_of, spoken
+from scenarios.values.units import PPM
+
+MAX_TOKENS: Final = 5
+"""Limit on the layers of the chart. If there are more tokens, the smaller ones share the last."""
+COLOURS: Final = (style.BLUE, style.VERMILION, style.GREEN, style.PURPLE, style.GREY)
+HATCHES: Final = (" ", "/", ".", "\\", "x")
+OTHERS: Final = "other tokens"
+DAY_MS: Final = 86_400_000
+
+
+def plot_cap_use(use: CapUse) -> Any:
+    """Stacks the tokens' shares of the cap at each day's end, below each day's peak and the cap."""
+    peak, days = use.peak, len(use.changes)
+    edges = [_ms(peak.first_date) + day * DAY_MS for day in range(days + 1)]
+    drawn = style.empty_plot(
+        300,
+        "% of the cap",
+        x_axis_type="datetime",
+        x_range=Range1d(edges[0], edges[-1], bounds="auto", min_interval=DAY_MS),
+        y_range=(0, 112),
+        name="cap",
+    )
+    drawn.xaxis.formatter = DatetimeTickFormatter(days="%Y-%m-%d", months="%Y-%m")
+    drawn.xaxis.ticker.desired_num_ticks = 5
+    if days <= 5:  # Bokeh would mark the hours.
+        drawn.xaxis.ticker = [edge + DAY_MS // 2 for edge in edges[:-1]]
+        drawn.xaxis.major_label_overrides = {
+            edge + DAY_MS // 2: str(peak.first_date + datetime.timedelta(day))
+            for day, edge in enumerate(edges[:-1])
+        }
+    drawn.yaxis.ticker = [0, 25, 50, 75, 100]
+    layers = []
+    for (name, boxes), colour, hatch in zip(
+        _layers(use, edges).items(), COLOURS, HATCHES, strict=False
+    ):
+        source = style.table(("left", "right", "bottom", "top", "text"), boxes)
+        look = {"fill_color": colour, "fill_alpha": 0.45, "line_color": None, "hatch_alpha": 0.3}
+        layers.append(drawn.quad(source=source, hatch_pattern=hatch, legend_label=name, **look))
+    drawn.add_tools(HoverTool(renderers=layers, tooltips="@text", point_policy="follow_mouse"))
+    peaks = [100 * ppm / PPM for ppm in peak.daily_ppm]
+    style.steps(drawn, edges, [*peaks, peaks[-1]], "day's peak", style.INK, "solid", name="peaks")
+    ends = [edges[0], edges[-1]]
+    drawn.line(ends, [100, 100], line_color=style.RED, line_dash="dashed", line_width=2)
+    cap = f"cap: {spoken(use.cap_cents, peak.used.asset)}"
+    style.text(drawn, ends[:1], [106], 12, text=[cap], text_color=style.RED)
+    drawn.scatter([_ms(peak.date) + DAY_MS // 2], [max(peaks)], size=8, color=style.INK)
+    label = f"peak: {percent(peak.used.minor, use.cap_cents)} % on {peak.date}"
+    style.text(drawn, ends[1:], [106], 12, text=[label], text_align="right", x_offset=-4)
+    style.place_legend(drawn)
+    return drawn
+
+
+def _layers(use: CapUse, edges: list[int]) -> dict[str, list[tuple[int, int, float, float, str]]]:
+    """For each layer, its boxes as (left, right, bottom, top, tooltip). A box lasts until the next
+    day on which the use of the cap changes."""
+    cents, largest = Counter[str](), Counter[str]()
+    for changes in use.changes:
+        cents.update(changes)
+        for token in changes:
+            largest[token] = max(largest[token], cents[token])
+    names = [token for token, _ in (+largest).most_common()]
+    if len(names) > MAX_TOKENS:
+        names[MAX_TOKENS - 1 :] = [OTHERS]
+    layers: dict[str, list[tuple[int, int, float, float, str]]] = {name: [] for name in names}
+    starts = [day for day, changes in enumerate(use.changes) if changes]
+    scale, cents = scale_of([use.cap_cents], use.peak.used.asset), Counter[str]()
+    for day, until in zip(starts, [*starts[1:], len(use.changes)], strict=True):
+        for token, change in use.changes[day].items():
+            cents[token if token in layers else OTHERS] += change
+        top, date = 0.0, use.peak.first_date + datetime.timedelta(day)
+        for name, boxes in layers.items():
+            bottom, top = top, top + 100 * cents[name] / use.cap_cents
+            text = f"{name}: {scale.number(cents[name])} {scale.label} from the end of {date}"
+            boxes.append((edges[day], edges[until], bottom, top, text))
+    return layers
+
+
+def _ms(date: datetime.date) -> int:
+    """The start of a day on Bokeh's axis, in milliseconds since 1970."""
+    return (date - datetime.date(1970, 1, 1)).days * DAY_MS

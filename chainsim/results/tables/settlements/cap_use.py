@@ -1,0 +1,50 @@
+"""Follows the use of the programme's *cap*, the limit in USD on all outstanding tokens.
+
+The ledger values each issue at the rate and price of its day, and notes the new total in every
+receipt that changes it. Those notes are read here, so nothing is valued a second time.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from chainsim.checks.money.books import Books
+from chainsim.trace.records import Executed
+from consensus.messages import Request
+from nodes.ledger.values.receipts import Receipt
+from scenarios.values.units import PPM
+
+CAP_NOTE: Final = "programme_cents"
+"""The name of the total, in US cents, in a receipt's data."""
+
+
+def cap_share_ppm(cents: int, cap_cents: int) -> int:
+    """A share of the cap in millionths. It is rounded up, so that no excess passes a limit."""
+    return -(-PPM * cents // cap_cents)
+
+
+class CapMeter:
+    """The highest use of the cap at the start, or after any block."""
+
+    def __init__(self, books: Books) -> None:
+        self._books: Final = books
+        self._cents = self._earlier_peak_cents = books.opening_cents
+        self._height = 0
+        """The block that last changed ``_cents``."""
+
+    def on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
+        if not receipt.minted or (cents := dict(receipt.data).get(CAP_NOTE)) is None:
+            return
+        # A block takes effect as a whole, so only its last total counts.
+        if record.sequence != self._height:
+            self._earlier_peak_cents = max(self._earlier_peak_cents, self._cents)
+        self._cents, self._height = int(cents), record.sequence
+
+    def peak_ppm(self, blocks: int) -> int | None:
+        """The peak in a chain of so many ``blocks``. None without a cap or a token, or if a gap in
+        the chain has hidden some blocks from this meter."""
+        books = self._books
+        cap_cents = books.policies.programme_cap_cents
+        if not (cap_cents and books.securities) or books.counts["blocks"] < blocks:
+            return None
+        return cap_share_ppm(max(self._earlier_peak_cents, self._cents), cap_cents)
