@@ -38,7 +38,9 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
     licences = [(firm.id, firm.licence, firm.name) for firm in firms]
     sections = [
         Section("", [(line,) for line in _cap_lines(value)]),
-        Section("Tokens at the end", list(map(_token_row, tokens)), columns, omitted),
+        Section(
+            f"Tokens after block {value.height:,}", list(map(_token_row, tokens)), columns, omitted
+        ),
         *warning_sections(value.tokens_in_order),
         Section("", remarks),
         *limit_sections(value.limits, value.units, limit),
@@ -133,7 +135,7 @@ def _cap_lines(value: Programme) -> Iterator[str]:
         return
     used = percent_or_dash(percent(value.cap_used.minor, cap.minor))
     yield (
-        f"At the end (block {value.height:,}), {_cash(value.cap_used)} ({used}) of the cap of "
+        f"After block {value.height:,}, {_cash(value.cap_used)} ({used}) of the cap of "
         f"{_cash(cap)} are used and {_cash(value.cap_unused)} are unused."
     )
     if peak is None and cap.minor:
