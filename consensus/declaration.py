@@ -175,6 +175,9 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """Whether sweeps draw membership changes and observers. By default, sweeps draw them if the
     replica, or a replica object inside it, has the method ``states_since``. That method gives a
     lagging node proof of the changes of the validator set."""
+    follows_settings: bool = False
+    """Whether the replicas adopt each epoch's ``committee.settings``, so that the verb
+    ``configure`` may change them. Subclasses of PBFT and QBFT do so anyway."""
     links: Literal["datagram", "ordered"] = "datagram"
     """The network that the protocol needs: single messages in any order, or connections that keep
     the order and report resets as ``events.LinkChanged``. On ``ordered`` links, sweeps draw no

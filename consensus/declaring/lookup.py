@@ -188,7 +188,12 @@ def is_external(name: str) -> bool:
 def _default_declaration() -> Declaration:
     """The default declaration: PBFT's, without forensics and specification checks."""
     return msgspec.structs.replace(
-        declaration_of(DEFAULT), forensics=None, specified=False, leaves_on_request=False, family=""
+        declaration_of(DEFAULT),
+        forensics=None,
+        specified=False,
+        leaves_on_request=False,
+        follows_settings=False,
+        family="",
     )
 
 

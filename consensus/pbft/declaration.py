@@ -45,6 +45,7 @@ def _shown_progress(message: ViewChange) -> Shown:
 
 PBFT: Final = Declaration(
     family="pbft",
+    follows_settings=True,
     prepared=_shown_progress,
     opens=build_new_view,
     backs=_prepared_place,

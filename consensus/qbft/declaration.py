@@ -57,6 +57,7 @@ def _shown_progress(change: RoundChange) -> Shown:
 
 QBFT: Final = Declaration(
     family="qbft",
+    follows_settings=True,
     proposal=Proposal,
     votes=(Prepare, Commit),
     proposal_votes=False,

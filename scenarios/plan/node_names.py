@@ -12,6 +12,8 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from scenarios.derived_facts import ledger_nodes, light_observers, seats
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.market.raw_genesis import RawGenesis
@@ -21,6 +23,7 @@ from scenarios.schema import Scenario
 from scenarios.syntax.party_names import NameIndex, distinct_names
 from scenarios.syntax.raw import Raw, named_tables, steps_with_paths, tables
 from scenarios.syntax.shorthands import DEFAULT_NODE_CITY, city_key
+from scenarios.tables.configure_spec import ALL, Configure
 from scenarios.values.client_ids import client_id
 
 KEYWORDS: Final = {"leader": "primary", "all": "all:validators", "random": "random:1"}
@@ -104,6 +107,25 @@ class NodeNames:
             return list(map(self._resolved, value))
         return self.selector(value) if isinstance(value, str) else value
 
+    def leaders(self, value: Any) -> Any:
+        """A raw list of leaders with ids and selectors. An option gives it as a text: "a,b"."""
+        if isinstance(value, str):
+            value = [word.strip() for word in value.split(",")]
+        return self._resolved(value)
+
+    def new_leaders(self, value: Any) -> Any:
+        """Like ``leaders``, for the verb ``configure``, in which "all" lifts the list."""
+        entries = self.leaders(value)
+        return ALL if entries == [KEYWORDS[ALL]] else entries
+
+    def in_configure(self, change: Configure) -> Configure:
+        """The settings of a ``configure`` that a user has typed, with ids and selectors."""
+        if change.leaders is None:
+            return change
+        raw = list(change.leaders) if isinstance(change.leaders, tuple) else change.leaders
+        entries = self.new_leaders(raw)
+        return replace(change, leaders=entries if entries == ALL else tuple(entries))
+
     def in_fault(self, table: Mapping[str, Any]) -> Raw:
         """The raw table of a fault, with ids and selectors."""
         fault = self.resolved(table, *_OF_FAULTS)
@@ -122,13 +144,14 @@ def resolve_nodes(document: Raw, cities: Collection[str]) -> None:
     names = NodeNames.of_document(document, cities)
     for fault in tables(document, "faults"):
         fault.update(names.in_fault(fault))
-    consensus = document.get("consensus")
-    if isinstance(consensus, dict):
-        if isinstance(consensus.get("leaders"), str):  # as an option gives it: "a,b"
-            consensus["leaders"] = [word.strip() for word in consensus["leaders"].split(",")]
-        consensus.update(names.resolved(consensus, "leaders"))
-    parties = tables(document, "genesis", "parties")
     steps = [step for _, step in steps_with_paths(document)]
+    consensus = document.get("consensus")
+    if isinstance(consensus, dict) and "leaders" in consensus:
+        consensus["leaders"] = names.leaders(consensus["leaders"])
+    for step in steps:
+        if isinstance(table := step.get("configure"), dict) and "leaders" in table:
+            table["leaders"] = names.new_leaders(table["leaders"])
+    parties = tables(document, "genesis", "parties")
     for table in (document.get("expect"), document.get("clients"), *parties, *steps):
         if isinstance(table, dict):
             table.update(names.resolved(table, "culprits", "via", "expel"))

@@ -1,4 +1,4 @@
-"""Predicts the validator sets of a run, for code that must know them before it starts.
+"""Predicts the validator sets and the changes of consensus settings of a run, before it starts.
 
 A *seat* is a place in the validator set. Some faults add or remove validators, and so do the
 *verbs* (scenario actions) ``admit``, ``expel`` and ``revoke``. A ``Register`` models who has a seat
@@ -8,15 +8,23 @@ or a licence. Entering the planned changes into it, one by one, gives each later
 from __future__ import annotations
 
 from collections.abc import Iterator
+from operator import attrgetter
 from typing import NamedTuple
 
-from nodes.ledger.transactions import ValidatorUpdate
+from msgspec.structs import replace
+
+from consensus.settings import Settings
+from nodes.ledger.transactions import SettingsUpdate, ValidatorUpdate, decode_body
+from nodes.ledger.values.codes import OK
 from scenarios.derived_facts import seats
 from scenarios.plan.context import cheap_context, fault_changes
 from scenarios.plan.newcomers import governance_verbs
 from scenarios.schema import Scenario
 from scenarios.verbs.register import PlannedChange, Register
-from scenarios.workload.verbs import planner_after
+from scenarios.verbs.spec import ANY_CODE
+from scenarios.workload.base import Workload
+from scenarios.workload.script import Script
+from scenarios.workload.verbs import Verbs, planner_after
 
 
 class PlannedCommittee(NamedTuple):
@@ -24,6 +32,18 @@ class PlannedCommittee(NamedTuple):
 
     members: tuple[str, ...]
     change: PlannedChange | None = None
+
+
+class PlannedRetuning(NamedTuple):
+    """A change of consensus settings that a verb or a script plans."""
+
+    at_us: int
+    path: str
+    """The place of the settings in the file, such as ``workload[0].steps[2].configure``."""
+    sent: Settings
+    """The settings in its transaction."""
+    written: Settings
+    """The same, but with ``leaders`` as the file has them, which may be selectors."""
 
 
 def has_seat_verbs(scenario: Scenario) -> bool:
@@ -68,3 +88,30 @@ def planned_committees(scenario: Scenario) -> Iterator[PlannedCommittee]:
         if tuple(register.members) != members:
             members = tuple(register.members)
             yield PlannedCommittee(members, change)
+
+
+def planned_retunings(scenario: Scenario) -> list[PlannedRetuning]:
+    """The changes of consensus settings that a valid scenario plans, in order of time."""
+    retunings = []
+    for index, workload in enumerate(scenario.workload):
+        if not _changes_settings(workload):
+            continue
+        for step in workload.submissions(cheap_context(scenario, index)):
+            if step.type != "SETTINGS_UPDATE":
+                continue
+            body, path = decode_body(step.operation), f"workload[{index}].{step.path}"
+            if step.verb and (verb := step.verb.spec.configure):
+                # A value out of range makes the transaction unreadable. Validation reports it.
+                sent = body.settings if isinstance(body, SettingsUpdate) else verb.settings
+                written = replace(sent, leaders=verb.settings.leaders)
+                retunings.append(PlannedRetuning(step.at_us, f"{path}.configure", sent, written))
+            elif isinstance(body, SettingsUpdate) and step.expect_code in ("", OK, ANY_CODE):
+                sent = body.settings
+                retunings.append(PlannedRetuning(step.at_us, f"{path}.body.settings", sent, sent))
+    return sorted(retunings, key=attrgetter("at_us"))
+
+
+def _changes_settings(workload: Workload) -> bool:
+    if isinstance(workload, Script):
+        return any(step.tx == "SETTINGS_UPDATE" for step in workload.steps)
+    return isinstance(workload, Verbs) and any(verb.configure for verb in workload.steps)

@@ -74,6 +74,9 @@ BESU_RULES: Final = {
     "late_commits": False,
 }
 """The rules of Besu 26.8.0 with its default options."""
+NO_LEADERS: Final = (
+    'Besu lets every validator propose in turn; remove the list, or set protocol = "qbft"'
+)
 BESU_EXECUTE: Final = "415us"
 """The cost of one transaction in Besu, fitted to a published benchmark. The method and the errors
 are in ``docs/reference/measurements.md``."""
@@ -93,6 +96,14 @@ BESU_PARAMETERS: Final = {
     "maxrequesttimeoutseconds": "consensus.qbft.max_round_timeout",
 }
 """The setting that each of Besu's parameters stands for."""
+
+
+def has_besu_rules(rules: Qbft | None) -> bool:
+    """Whether a loaded scenario's rules are the preset's, apart from those that Besu's own options
+    can change."""
+    switches = {name: value for name, value in BESU_RULES.items() if isinstance(value, bool)}
+    del switches["early_round_change"]
+    return all(getattr(rules, name, None) == value for name, value in switches.items())
 
 
 def _is_same_duration(value: Any, duration: str) -> bool:
@@ -143,10 +154,7 @@ def expand_besu_preset(document: dict[str, Any]) -> Iterator[ScenarioError]:
         )
         return
     if "leaders" in consensus:
-        yield ScenarioError(
-            "consensus.leaders",
-            'Besu lets every validator propose in turn; remove the list, or set protocol = "qbft"',
-        )
+        yield ScenarioError("consensus.leaders", NO_LEADERS)
     consensus["protocol"] = "qbft"
     if isinstance(cpu := document.setdefault("cpu", {}), dict):
         cpu.setdefault("execute", BESU_EXECUTE)

@@ -19,6 +19,7 @@ from collections.abc import Iterable
 from operator import attrgetter
 from typing import Final, Literal
 
+from consensus.settings import Settings
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.parties import AUTHORITIES, needs_two_authorities
 from nodes.ledger.values.codes import E_DEADLINE, OK
@@ -58,7 +59,8 @@ class Governance:
         if change.fault is None:  # it comes from a workload or a verb, and not from a fault
             if isinstance(body, tx.LicenceSet) and self._names.roles.get(sender) != "pvara":
                 return
-            if isinstance(body, tx.ValidatorUpdate) and sender not in self._predict(at_us).members:
+            is_vote = isinstance(body, tx.ValidatorUpdate | tx.SettingsUpdate)
+            if is_vote and sender not in self._predict(at_us).members:
                 return
         if isinstance(body, tx.PartyRegister):
             can_sign = body.public_key == self._surroundings.keys.party(body.id).public_key
@@ -90,7 +92,8 @@ class Governance:
             if isinstance(part.body, tx.PartyRegister | tx.AccountOpen):
                 self.note(PlannedChange(max(at_us, part.at_us), part.sender, part.body))
             elif may_succeed:
-                self.note(PlannedChange(at_us, part.sender, part.body, f"`{verb}`"))
+                stated = verb.configure.settings if verb.configure else None
+                self.note(PlannedChange(at_us, part.sender, part.body, f"`{verb}`", stated=stated))
 
     def _predict(self, at_us: int) -> Register:
         """The register at ``at_us``, if all changes that are planned until then succeed."""
@@ -206,6 +209,24 @@ class Governance:
         body = register.seat_change(action, node, self._surroundings.keys)
         cosigners = tuple(id_ for id_ in register.keys_used if id_ != node)
         return Part(verb.by or register.proposer(node), body, cosigners)
+
+    # Settings
+
+    def retuning(self, stated: Settings, proposer: str | None, at_us: int) -> Part:
+        """The transaction that changes consensus settings, with every co-signer that may have a
+        seat by then."""
+        earlier = [
+            change.stated or change.body.settings
+            for change in self.changes
+            if isinstance(change.body, tx.SettingsUpdate) and change.at_us <= at_us
+        ]
+        complete = self._surroundings.topology.settings_to_send
+        settings = complete(earlier, stated) if complete else stated
+        register = self._predict(at_us)
+        # A validator that is to lose the lead may be down or hostile, so a new leader proposes.
+        leaders = [id_ for id_ in settings.leaders or () if id_ in register.members]
+        proposer = proposer or (leaders or register.members)[0]
+        return Part(proposer, tx.SettingsUpdate(settings=settings), tuple(register.keys_used))
 
 
 def is_needless(register: Register, body: tx.Body, *, is_last: bool, is_begun: bool) -> bool:

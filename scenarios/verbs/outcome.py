@@ -77,7 +77,7 @@ class VerbOutcome(msgspec.Struct, frozen=True):
     """Whether the remainder is cleaned up once the ledger's pause ends."""
     seat: Seat | None = None
     """The effect of ``admit``, ``expel`` or ``revoke`` on the party's place in the validator set;
-    None until that is in force."""
+    None until that, or a ``configure``, is in force."""
     delivered: int | None = None
     """The minor units that the buyer got, if it had to share an issue with other orders."""
     leftovers: tuple[Leftover, ...] = ()
@@ -146,7 +146,7 @@ def judge(
 
 
 def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcome:
-    """Complete the outcome of a verb that changes the validator set. Its receipt only promises the
+    """Complete the outcome of a verb that ends an epoch. Its receipt only promises the
     change; ``seat`` says what came of it. "unused" means that the new validator never caught up."""
     if not outcome.ok:  # A failed verb keeps its code.
         return replace(outcome, seat=seat)
@@ -154,7 +154,7 @@ def with_seat(outcome: VerbOutcome, verb: Verb, seat: Seat | None) -> VerbOutcom
         return VerbOutcome(E_DEADLINE, outcome.position, seat=seat)
     if seat == "lost" and verb.admit:
         return VerbOutcome(E_STATE, outcome.position, seat=seat)
-    if seat is None and (verb.admit or verb.expel):  # The change is not yet in force.
+    if seat is None and verb.ends_epoch:  # The change is not yet in force.
         return replace(outcome, code="")
     return replace(outcome, seat=seat)
 

@@ -275,7 +275,7 @@ class Planner:
             # A new investor's custodian takes part, because it opens the account.
             return verb.onboard, verb.by
         kind = VERBS[verb.kind]
-        if kind.is_governance:
+        if kind.is_governance and not verb.configure:
             return (verb.subject, verb.to) if verb.to else (verb.subject,)
         named = [name for name in (verb.from_, verb.to) if name]
         if kind.subject == "PARTY":
@@ -287,8 +287,8 @@ class Planner:
         ``VerbError`` if one of them can't take part."""
         joins_us = self.names.joins_us
         signers = [part.sender for part in expanded]
-        # A vote on a validator or an upgrade lists all possible co-signers, but needs only some.
-        if not (verb.is_about_seat or VERBS[verb.kind].may_upgrade(verb)):
+        # A vote of the validators lists all possible co-signers, but needs only some.
+        if not (verb.ends_epoch or VERBS[verb.kind].may_upgrade(verb)):
             signers += (party for part in expanded for party in part.cosigners)
         needed = dict.fromkeys(
             party for party in (*self._parties(verb), *signers) if party in joins_us

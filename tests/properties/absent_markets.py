@@ -74,6 +74,8 @@ def _other_business(draw: Stream) -> list[Business]:
     reserves = [{"attest": "45 oz GOLD"}, {"halt": "GOLD"}, {"resume": "GOLD"}]
     firm = [{"onboard": "firm", "as": "exchange"}, {"license": "firm"} | stage]
     seats = [{"admit": candidate}, {"expel": draw.pick((candidate, candidate, "ministry"))}]
+    change = draw.pick(({"request_timeout": "3s"}, {"leaders": ["cb", "bank", "ministry"]}))
+    seats.insert(draw.below(3), {"configure": change})
     limit = {"restrict": "LONG", "max_investors": 2}  # which Ida and Joe meet in any order
     credential = [{verb: "joe", "as": "accredited"} for verb in ("certify", "decertify")]
     seizure = {"seize": "5 USD", "from": "joe", "to": "bank"}

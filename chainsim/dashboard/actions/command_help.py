@@ -11,7 +11,12 @@ from contextlib import suppress
 
 import msgspec
 
-from chainsim.dashboard.actions.command_syntax import COMMANDS, command_named, split_commands
+from chainsim.dashboard.actions.command_syntax import (
+    COMMANDS,
+    SETTINGS,
+    command_named,
+    split_commands,
+)
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.runs.assembly.setup import Setup
 from nodes.byzantine import BEHAVIOURS
@@ -22,6 +27,7 @@ from scenarios.faults.membership import VERB_OF
 from scenarios.plan.newcomers import newcomers
 from scenarios.support.short_lists import capped
 from scenarios.syntax.typed_line import split_line
+from scenarios.tables.configure_spec import ALL
 from scenarios.verbs.declaration import VerbKind
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import FIELD_OF_KEY, LEDGER, NEW_ROLES, placeholder_of
@@ -64,6 +70,7 @@ def _placeholder_values(run: LiveRun) -> dict[str, list[str]]:
         "CREDENTIAL": [
             entry.topic for entry in genesis.policies.claim_topics if entry.topic != APPROVAL
         ],
+        "SETTING": list(SETTINGS),
         "BEHAVIOUR": list(BEHAVIOURS),
     }
 
@@ -86,6 +93,13 @@ def next_word_completions(run: LiveRun, text: str) -> list[str]:
     if not typed:
         return [f"{command} " for command in COMMANDS]
     kind, last, values = typed[0], typed[-1], _placeholder_values(run)
+    if kind == "configure":
+        if last == "by":
+            return values["VALIDATOR"]
+        if last == "leaders" or text.endswith(","):
+            return [*values["VALIDATOR"], ALL]
+        unused = [f"{name}=" for name in (*SETTINGS, "by") if name not in typed]
+        return [] if last in SETTINGS else unused
     if verb := VERBS.get(kind):
         # A field that is named after a Python keyword ends in an underscore, as `from_` does.
         keys = [field.rstrip("_") for field in verb.fields]
@@ -121,6 +135,7 @@ def examples(run: LiveRun, text: str) -> list[str]:
     example_arguments = {} if run.REAL else _verb_examples(run.simulation)
     half = max(1, len(ids) // 2)
     example_arguments["partition"] = f"{','.join(ids[:half])} {','.join(ids[half:])}"
+    example_arguments["configure"] = f"request_timeout=5s leaders={','.join(ids[-2:])}"
     example_arguments["crash"] = f"node={ids[-1]} for=10s"
     kind, *_ = _last_command(text) or [""]
     if not (form := _command_syntax(kind)):
@@ -142,6 +157,8 @@ def examples(run: LiveRun, text: str) -> list[str]:
 
 def _command_syntax(kind: str) -> str:
     """The form of a command, with optional parts in brackets; empty for an unknown one."""
+    if kind == "configure":
+        return "configure SETTING=VALUE ... [by VALIDATOR]"
     if verb := VERBS.get(kind):
         parts = []
         for field in (kind, *verb.fields):

@@ -24,6 +24,7 @@ from scenarios.syntax.field_remedies import for_kind
 from scenarios.syntax.overrides import parse_value
 from scenarios.syntax.typed_line import split_line, unquoted
 from scenarios.syntax.united_kingdom import rewrite_uk
+from scenarios.tables.configure_spec import Configure
 from scenarios.verbs.spec import FIELD_OF_KEY, OWN_FIELDS, Verb, is_text, placeholder_of
 from scenarios.verbs.table import BUSINESS, GOVERNANCE, VERBS
 
@@ -47,6 +48,8 @@ SYNONYMS: Final = {
 }
 _VERB_KEYS: Final = ("at", "via", *(field.rstrip("_") for field in OWN_FIELDS))
 """The words that begin a new field of a verb. A field such as ``from_`` is typed as ``from``."""
+SETTINGS: Final = Configure.__struct_fields__
+"""The words that begin a setting of the verb ``configure``."""
 _COMMON_WORDS: Final = ("amount", "order", "queue")
 """The keys that are ordinary words for a verb without such a field, as in ``reference order 7``."""
 
@@ -79,6 +82,8 @@ def read_verb(
     field = kind
     table: dict[str, Any] = {kind: ""}
     keys = {key for key in _VERB_KEYS if key not in _COMMON_WORDS or key in VERBS[kind].fields}
+    if kind == "configure":
+        keys.update(SETTINGS)
     for word in words:
         key, equals, value = word.partition("=")
         if key == "at":
@@ -86,7 +91,7 @@ def read_verb(
                 "a verb begins at once, and takes no `at`: state a price with `price` or `for`, or "
                 "press Escape and go to a time with g"
             )
-        if key in keys:
+        if key in keys or (equals and key and kind == "configure"):
             if key in table:
                 raise Refused(f"`{key}` is given twice; put a text with this word in quotes")
             field = key
@@ -97,7 +102,11 @@ def read_verb(
             table[field] = unquoted(value)
         else:
             table[field] = unquoted(word)
+    if kind == "configure":
+        table[kind] = _take_settings(table)
     for field, value in table.items():
+        if field == "configure":
+            continue
         if not (value or placeholder_of(FIELD_OF_KEY[field])):
             table[field] = True
         elif not value:
@@ -108,6 +117,20 @@ def read_verb(
     if scenario:
         rewrite_settle_at(table, scenario)
     return verb_from_fields(table)
+
+
+def _take_settings(table: dict[str, Any]) -> dict[str, Any]:
+    """Remove the settings from the typed fields of a ``configure``, and return them as a table."""
+    if stray := table["configure"]:
+        raise Refused(f"expected settings such as request_timeout=5s, got {quoted(stray)}")
+    settings = {}
+    for name in [key for key in table if key not in ("configure", *_VERB_KEYS)]:
+        text = table.pop(name)
+        if name == "leaders" and not text.startswith("["):
+            settings[name] = [unquoted(word.strip()) for word in split_line(text, ",")]
+        else:
+            settings[name] = parse_value(text)
+    return settings
 
 
 def verb_from_fields(table: dict[str, Any]) -> Verb:

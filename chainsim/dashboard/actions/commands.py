@@ -225,7 +225,7 @@ def _ending(run: LiveRun, sent: SentVerb, outcome: VerbOutcome) -> str:
         return f"already done under this reference, in {block}"
     if outcome.ok and outcome.receipt.code == E_DUP:
         return f"already paid under this reference, says {block}"
-    if outcome.ok and outcome.seat in ("taken", "lost"):  # The change took effect in a later block.
+    if outcome.ok and outcome.seat in ("taken", "lost", "configured"):  # It took effect later.
         return f"✓ ordered in {block}"
     if outcome.ok:
         return f"✓ final in {block}"

@@ -56,7 +56,8 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
 
 def base_text(base: Scenario) -> str:
     """Return the scenario as TOML without its ``[explore]`` table, to identify it in a journal."""
-    return resolved_toml(replace(base, explore=None, warnings=None))
+    consensus = replace(base.consensus, stated_timeouts=None)  # Older journals lack it.
+    return resolved_toml(replace(base, consensus=consensus, explore=None, warnings=None))
 
 
 def job_digest(job: Job) -> str:

@@ -7,6 +7,7 @@ saved scenario reproduces the run event by event.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from itertools import chain
 from typing import Any, Final
 
@@ -19,11 +20,14 @@ from scenarios.derived_facts import is_long_run, last_planned_us
 from scenarios.faults import Fault, When
 from scenarios.faults.clock import ClockFault
 from scenarios.loading.cross_field_rules.fault_budget import relax_safety_if_over_f
+from scenarios.loading.cross_field_rules.retuning import retuning_problems
 from scenarios.loading.stage3_check.implied import with_workloads
+from scenarios.loading.stage4_warn.retuning import settings_warnings
 from scenarios.plan.attackers import hostile_parties
+from scenarios.plan.node_names import NodeNames
 from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
-from scenarios.verbs.spec import ANY_CODE, Verb
+from scenarios.verbs.spec import ANY_CODE, Verb, VerbError
 from scenarios.workload import Submission
 from scenarios.workload.script import Script, Step, step
 from scenarios.workload.verbs import Verbs
@@ -125,13 +129,34 @@ class Recording:
     def as_added(self, at_us: int, verb: Verb) -> Verb:
         """The verb that a user typed, in the form in which ``add_verb`` would record it. Raises
         ``VerbError``."""
-        return self.live.plain(
-            replace(verb, at=at_us, wait=False, expect_code=ANY_CODE, typed=True)
-        )
+        verb = replace(verb, at=at_us, wait=False, expect_code=ANY_CODE, typed=True)
+        if verb.configure:
+            change = NodeNames.of(self.whole()).in_configure(verb.configure)
+            verb = replace(verb, configure=change)
+            scenario, path = self._with_retuning((*self.verbs, verb))
+            if error := next(retuning_problems(scenario), None):
+                # The change may also make a later one of the scenario invalid.
+                place = error.path.removeprefix(path).lstrip(".")
+                raise VerbError("configure", str(replace(error, path=place)))
+        return self.live.plain(verb)
+
+    def _with_retuning(self, verbs: Sequence[Verb]) -> tuple[Scenario, str]:
+        """The complete scenario with ``verbs`` as the added ones, and the path that the last of
+        them has there, which is a ``configure``."""
+        scenario = self.whole(verbs)
+        return scenario, f"workload[{len(scenario.workload) - 1}].steps[{len(verbs) - 1}].configure"
 
     def warning(self, verb: Verb) -> str:
-        """A warning about a verb that ``as_added`` returned; empty if there is none."""
-        return self._live.warning(verb) if self._live else ""
+        """A warning about the verb that was added last; empty if there is none."""
+        warnings = [self._live.warning(verb)] if self._live else []
+        if verb.configure:
+            scenario, own_path = self._with_retuning(self.verbs)
+            warnings += (
+                f"{path.rpartition('.')[2]}: {text}"
+                for path, text in settings_warnings(scenario)
+                if path.startswith(own_path)
+            )
+        return "; ".join(filter(None, warnings))
 
     def referenced(self, owner: str, reference: str) -> SentVerb | None:
         """The first verb, planned or added, to which the party ``owner`` gave this reference."""
@@ -165,13 +190,13 @@ class Recording:
         """The parties whose clients attack."""
         return hostile_parties(replace(self.base, faults=tuple(self.faults)))
 
-    def whole(self) -> Scenario:
-        """The initial scenario plus all that was added."""
+    def whole(self, verbs: Sequence[Verb] = ()) -> Scenario:
+        """The initial scenario plus all that was added. Any ``verbs`` replace the added ones."""
         workloads = list(self.base.workload)
         if self.steps:
             workloads.append(Script(steps=tuple(self.steps)))
-        if self.verbs:
-            workloads.append(Verbs(steps=tuple(self.verbs)))
+        if verbs or self.verbs:
+            workloads.append(Verbs(steps=tuple(verbs or self.verbs)))
         return replace(with_workloads(self.base, workloads), faults=tuple(self.faults))
 
     def up_to(self, end_us: int) -> Scenario:

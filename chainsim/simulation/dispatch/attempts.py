@@ -22,6 +22,7 @@ from chainsim.simulation.dispatch.interface import Alarm, Effect, Netted
 from chainsim.simulation.dispatch.moves import Moves
 from chainsim.simulation.dispatch.purchases import Purchases
 from chainsim.simulation.dispatch.resending import Resending
+from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Queues, Sender
 from chainsim.simulation.dispatch.stock_counts import StockCounts
 from chainsim.simulation.dispatch.waiting import Waiting
@@ -46,11 +47,11 @@ class Attempts:
         counts: StockCounts,
         auctions: Auctions | None,
         arrears: Arrears | None,
-        answer_us: int,
+        times: ResponseTimes,
         effects: list[Effect],
         on_done: Callable[[int, DispatchStep], None],
     ) -> None:
-        """``answer_us`` is the time that a reply may take. Timers to set are appended to
+        """``times`` has the time that a reply may take. Timers to set are appended to
         ``effects``. ``on_done`` is called with the time and each finished step, before the steps
         that wait for it are released."""
         self._on_done: Final = on_done
@@ -63,7 +64,7 @@ class Attempts:
         self._counts: Final = counts
         self._auctions: Final = auctions
         self._arrears: Final = arrears
-        self._answer_us: Final = answer_us
+        self._times: Final = times
         self._effects: Final = effects
         self._unexecuted: Final[dict[Digest, DispatchStep]] = {}
         """The requests that ``senders`` have signed, and that no block contains yet."""
@@ -137,7 +138,7 @@ class Attempts:
                 self._arrears.on_success(step)
             # Other steps may wait for this one, and its troubled client may never get the reply.
             if self._resending.was_deferred(step):
-                self._effects.append(Alarm(now_us + self._answer_us, "reply", step))
+                self._effects.append(Alarm(now_us + self._times.answer_us, "reply", step))
 
     def _release_credited(self, now_us: int) -> None:
         """Review the refused steps to which the latest block has brought money."""

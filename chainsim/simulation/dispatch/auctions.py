@@ -16,6 +16,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.simulation.dispatch.steps import DispatchStep
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
@@ -30,10 +31,10 @@ _DECISIONS: Final = ("AUCTION_CLOSE", "AUCTION_ALLOT")
 class Auctions:
     """Compares the planned bids of each auction with its book on the ledger."""
 
-    def __init__(self, genesis: Genesis, answer_us: int) -> None:
+    def __init__(self, genesis: Genesis, times: ResponseTimes) -> None:
         self.books: Final = Books(genesis)
-        self._answer_us: Final = answer_us
-        """The time within which a healthy network answers. A slower bid counts as delayed."""
+        self._times: Final = times
+        """A bid that is slower than ``answer_us`` counts as delayed."""
         self._steps: Final[dict[str, list[tuple[DispatchStep, tx.Body]]]] = defaultdict(list)
         """Auction id -> its bids and closes so far, except those that are meant to be refused."""
 
@@ -75,7 +76,7 @@ class Auctions:
                 )
                 # The client has a result, although no block has shown the bid.
                 is_swallowed = bool(step.code) and not step.executed_us
-                if step.state != "done" or is_swallowed or wait_us > self._answer_us:
+                if step.state != "done" or is_swallowed or wait_us > self._times.answer_us:
                     delayed.add(bid_key)
                 if (
                     bid_key in delayed

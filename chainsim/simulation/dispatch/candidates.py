@@ -17,9 +17,9 @@ from typing import Final
 
 from chainsim.simulation.dispatch.interface import Alarm, Effect
 from chainsim.simulation.dispatch.permissions import Permissions
+from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
-from chainsim.simulation.settings import WorldSettings
 from chainsim.trace.records import AccessChanged
 from consensus.types import NodeId, Sequence
 from scenarios.verbs.spec import CATCH_UP_US
@@ -47,10 +47,10 @@ class Candidates:
     """Tracks all current candidates. It appends trace records and timers to ``effects``."""
 
     def __init__(
-        self, permissions: Permissions, settings: WorldSettings, effects: list[Effect]
+        self, permissions: Permissions, times: ResponseTimes, effects: list[Effect]
     ) -> None:
         self._permissions: Final = permissions
-        self._settings: Final = settings
+        self._times: Final = times
         self._effects: Final = effects
         self._candidacies: Final[dict[VerbRun, Candidacy]] = {}
         self.unseated: Final[set[NodeId]] = set()
@@ -71,7 +71,7 @@ class Candidates:
             # An idle chain makes no blocks, so ask for an empty transaction (a probe) to cause one.
             self._effects.append(Alarm(now_us, "probe", vote))
         candidacy = self._candidacies[run]
-        run.is_candidate_late = candidacy.has_lasted(now_us, self._settings.patience_us)
+        run.is_candidate_late = candidacy.has_lasted(now_us, self._times.patience_us)
         run.candidacy = None if candidacy.is_current else candidacy.wait
 
     def is_current(self, run: VerbRun) -> bool:
@@ -90,7 +90,7 @@ class Candidates:
         votes that have a ``place`` in the order of the scenario's transactions are included."""
         votes = {}
         for run, candidacy in self._candidacies.items():
-            is_late = candidacy.has_lasted(now_us, self._settings.patience_us)
+            is_late = candidacy.has_lasted(now_us, self._times.patience_us)
             if run.candidacy and run.steps[-1].place and not is_late:
                 votes[run.verb.spec.subject] = run.steps[-1]
         return votes
@@ -112,7 +112,7 @@ class Candidates:
             candidacy.missing.append((height, now_us))
             if candidacy.since_us is None:
                 candidacy.since_us = now_us
-                for wait_us in (self._settings.patience_us, CATCH_UP_US):
+                for wait_us in (self._times.patience_us, CATCH_UP_US):
                     self._effects.append(Alarm(now_us + wait_us, "catch-up"))
 
     def on_followed(self, now_us: int, node: NodeId, height: Sequence) -> bool:
@@ -125,6 +125,6 @@ class Candidates:
                 continue
             while missing and missing[0][0] <= height:
                 missing.popleft()
-            if not missing or now_us - missing[0][1] <= self._settings.answer_us:
+            if not missing or now_us - missing[0][1] <= self._times.answer_us:
                 candidacy.is_current = has_caught_up = True
         return has_caught_up

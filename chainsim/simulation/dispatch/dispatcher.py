@@ -53,6 +53,7 @@ from chainsim.simulation.dispatch.newcomers import Newcomers
 from chainsim.simulation.dispatch.patience import Patience
 from chainsim.simulation.dispatch.permissions import Permissions
 from chainsim.simulation.dispatch.resending import Resending
+from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Probe, Queues, Sender
 from chainsim.simulation.dispatch.stock_counts import StockCounts
 from chainsim.simulation.dispatch.verbs import Verbs
@@ -85,11 +86,9 @@ class Dispatcher:
         ``link_us`` is the delay of the slowest link without faults, and ``reconnect_us`` the time
         that links may need after a fault. A plan without ordered steps needs only ``settings``,
         ``genesis`` and ``permissions``."""
-        self._settings: Final = settings
+        self._times: Final = ResponseTimes(settings)
         self._link_us: Final = link_us
-        self._patience: Final = Patience(
-            settings.patience_us, settings.answer_us, honest, reconnect_us
-        )
+        self._patience: Final = Patience(self._times, honest, reconnect_us)
         self._senders: Final = {client: Sender(settings.client_queue) for client in senders}
         self._tickets: Final[Counter[NodeId]] = Counter()
         """The number of submissions that each client has been handed, which numbers the next."""
@@ -101,7 +100,7 @@ class Dispatcher:
         self._counts: Final = StockCounts(self._permissions.register)
         self._newcomers: Final = Newcomers(self._permissions.register)
         self._auctions: Final = (
-            Auctions(genesis, settings.answer_us) if genesis and self._senders else None
+            Auctions(genesis, self._times) if genesis and self._senders else None
         )
         self._arrears: Final = (
             Arrears(genesis)
@@ -129,7 +128,7 @@ class Dispatcher:
             self._effects,
             moves=self._moves,
             permissions=self._permissions,
-            settings=settings,
+            times=self._times,
         )
         self._attempts: Final = Attempts(
             senders=self._senders,
@@ -141,7 +140,7 @@ class Dispatcher:
             counts=self._counts,
             auctions=self._auctions,
             arrears=self._arrears,
-            answer_us=settings.answer_us,
+            times=self._times,
             effects=self._effects,
             on_done=self._verbs.on_done,
         )
@@ -201,7 +200,7 @@ class Dispatcher:
 
     def _on_block(self, now_us: int, event: Appended | Netted) -> None:
         if event.is_full:
-            self._congested_until_us = now_us + self._settings.patience_us
+            self._congested_until_us = now_us + self._times.patience_us
         if isinstance(event, Netted):
             self._attempts.on_netted(now_us, event)
             return
@@ -213,6 +212,7 @@ class Dispatcher:
             self._attempts.on_block(now_us, event.block)
         self._verbs.candidates.on_block(now_us, event.block.header.height)
         if self._permissions.on_block(now_us, event.block):
+            self._times.follow(self._permissions.settings)
             self._waiting.unexamined.extend(self._newcomers.released())
             self._verbs.review_seats(now_us)
 
@@ -505,7 +505,7 @@ class Dispatcher:
             for client in closing.on_served(now_us, self._link_us):
                 self._set_absent(now_us, client, is_absent=True)
         else:
-            closing.extend(until_us := now_us + self._settings.patience_us)
+            closing.extend(until_us := now_us + self._times.patience_us)
             self._effects.append(Alarm(until_us, "extension"))
         self._waiting.review_closings()
 

@@ -18,6 +18,7 @@ from collections.abc import Collection
 from typing import Final
 
 from chainsim.simulation.dispatch.interface import Answer, Conditions
+from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.trace import records
 from consensus.types import NodeId
 
@@ -34,12 +35,9 @@ class Patience:
     A client *comes back* when it is no longer offline, or when its own impairment ends.
     """
 
-    def __init__(
-        self, patience_us: int, answer_us: int, honest: Collection[NodeId], reconnect_us: int
-    ) -> None:
-        """``answer_us`` is the usual response time, and ``reconnect_us`` the time that links may
-        need to work again after a fault. Only ``honest`` clients show whether the network
-        serves."""
+    def __init__(self, times: ResponseTimes, honest: Collection[NodeId], reconnect_us: int) -> None:
+        """``reconnect_us`` is the time that links may need to work again after a fault. Only
+        ``honest`` clients show whether the network serves."""
         self._honest: Final = honest
         self._conditions = Conditions(0, can_serve=True)
         self._recovered_us = 0
@@ -48,8 +46,7 @@ class Patience:
         self._grace_until_us: Final[dict[NodeId, int]] = {}
         self._open: Final[dict[NodeId, set[int]]] = {}
         """The numbers of the signed requests without a result, for each client that has any."""
-        self._patience_us: Final = patience_us
-        self._answer_us: Final = answer_us
+        self._times: Final = times
         self.is_running = True
         """Whether the network serves now, so that the stopwatch runs."""
         self._served_us = self._since_us = 0
@@ -81,7 +78,7 @@ class Patience:
         if not conditions.at_us:  # nodes are still booting
             return []
         returned = (before.offline | (before.impaired - conditions.impaired)) - conditions.offline
-        until_us = conditions.at_us + self._patience_us
+        until_us = conditions.at_us + self._times.patience_us
         self._grace_until_us.update(dict.fromkeys(returned, until_us))
         if returned or (conditions.can_serve and not before.can_serve):
             self._recovered_us = until_us + self._reconnect_us
@@ -113,7 +110,7 @@ class Patience:
     def has_served(self, sent_us: int, answered_us: int) -> bool:
         """Whether one past request was answered in the usual time. One that was sent while the
         network was still recovering from a fault doesn't count."""
-        return sent_us >= self._recovered_us and answered_us - sent_us <= self._answer_us
+        return sent_us >= self._recovered_us and answered_us - sent_us <= self._times.answer_us
 
     def _update(self, at_us: int, *, has_result: bool) -> None:
         """Update the total service time; ``has_result`` says that a request was just answered."""
@@ -121,7 +118,7 @@ class Patience:
         excused = self.impaired | self.censored if self.censored else self.impaired
         is_ready = self._conditions.can_serve and self._open.keys() <= excused
         if has_result or is_ready != self.is_running:
-            if self.is_running or (has_result and at_us - self._since_us <= self._answer_us):
+            if self.is_running or (has_result and at_us - self._since_us <= self._times.answer_us):
                 self._served_us += at_us - self._since_us
             self._since_us, self.is_running = at_us, is_ready
 
@@ -147,12 +144,15 @@ class Patience:
     def is_overdue(self, now_us: int, client: NodeId) -> bool:
         """Whether a client has waited long enough to count as absent."""
         start_us = self._wait_starts.get(client)
-        return start_us is not None and self._stopwatch_us(now_us) >= start_us + self._patience_us
+        return (
+            start_us is not None
+            and self._stopwatch_us(now_us) >= start_us + self._times.patience_us
+        )
 
     def first(self, now_us: int) -> tuple[NodeId, int] | None:
         """The longest-waiting client, and the service time left until it counts as absent."""
         for client, start_us in self._wait_starts.items():
-            return client, start_us + self._patience_us - self._stopwatch_us(now_us)
+            return client, start_us + self._times.patience_us - self._stopwatch_us(now_us)
         return None
 
     def _stopwatch_us(self, now_us: int) -> int:

@@ -1,8 +1,9 @@
-"""Tracks changes of the validator set until they take effect.
+"""Tracks changes of the validator set, or of its settings, until they take effect.
 
 A scenario changes the set with the actions (*verbs*) ``admit``, ``expel`` and ``revoke`` (of a
-licence). A ``VerbRun`` is one such action in progress, and its *steps* are its transactions. A
-*seat* is a place in the validator set, and the type ``Seat`` names the outcome of a change.
+licence), and the settings with ``configure``. A ``VerbRun`` is one such action in progress, and its
+*steps* are its transactions. A *seat* is a place in the validator set, and the type ``Seat`` names
+the outcome of a change.
 
 A verb is not over when its last transaction succeeds. The ledger puts the change in force some
 blocks later, and a newcomer can vote only once it has also fetched the state. If the next change
@@ -17,6 +18,7 @@ from typing import Final
 
 from chainsim.simulation.dispatch.interface import Alarm, Effect
 from chainsim.simulation.dispatch.permissions import Permissions
+from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from consensus.types import NodeId, Sequence, quorum_size
@@ -30,15 +32,15 @@ class SeatChanges:
     def __init__(
         self,
         permissions: Permissions,
-        patience_us: int,
+        times: ResponseTimes,
         effects: list[Effect],
         on_decided: Callable[[int, VerbRun, Seat], None],
     ) -> None:
-        """``permissions`` mirrors the ledger's list of validators. ``patience_us`` is how long
+        """``permissions`` mirrors the ledger's list of validators. ``times`` says how long
         other actions wait for a newcomer's node. Requests to be woken (``Alarm``) are appended to
         ``effects``, and ``on_decided(now_us, run, outcome)`` is called when a verb ends."""
         self._permissions: Final = permissions
-        self._patience_us: Final = patience_us
+        self._times: Final = times
         self._effects: Final = effects
         self._on_decided: Final = on_decided
         self.pending: Final[dict[VerbRun, int | None]] = {}
@@ -67,8 +69,7 @@ class SeatChanges:
         """End the verbs that have taken effect, or that never will."""
         for run in list(self.pending):
             self._ask_for_block(now_us, run.steps[-1])
-            seat = self._admission(now_us, run) if run.verb.spec.admit else self._removal(run)
-            if seat:
+            if seat := self._outcome(now_us, run):
                 self._report_outcome(now_us, run, seat)
 
     def queue(self, now_us: int, step: DispatchStep) -> None:
@@ -86,32 +87,42 @@ class SeatChanges:
             self._probes.add(probe)
             self._effects.append(Alarm(now_us, "probe", step))
 
-    def hasten(self, now_us: int, expulsion: VerbRun) -> None:
-        """Prevent admissions that are stuck from holding up ``expulsion``.
+    def hasten(self, now_us: int, remedy: VerbRun) -> None:
+        """Prevent admissions that are stuck from holding up an ``expel`` or ``configure``.
 
         If it expels a newcomer whose node has not caught up, that admission ends now. If it waits
         for other verbs, it is retried after ``patience_us``, when it may overtake admissions.
         """
         for run in list(self.pending):
-            if run.taking_effect and run.taking_effect.absent == expulsion.verb.spec.expel:
+            absent = run.taking_effect and run.taking_effect.absent
+            if absent and absent == remedy.verb.spec.expel:
                 self._report_outcome(now_us, run, "unused")
-        (step,) = expulsion.steps
-        until_us = step.plan.at_us + self._patience_us
-        if expulsion.prerequisites and step not in self.queued:
+        step = remedy.steps[0]
+        until_us = step.plan.at_us + self._times.patience_us
+        if remedy.prerequisites and step not in self.queued:
             self.queued[step] = None
             if now_us < until_us:
                 self._effects.append(Alarm(until_us, "catch-up"))
 
     def may_pass_admissions(self, now_us: int, run: VerbRun) -> bool:
-        """Whether ``run`` is an expulsion that may overtake unfinished admissions: it has waited
-        long enough, and the validator set will still have its minimum size."""
-        if not run.verb.spec.expel or now_us < run.steps[0].plan.at_us + self._patience_us:
+        """Whether ``run`` may overtake unfinished admissions. It must have waited long enough,
+        and be a ``configure``, or an ``expel`` that leaves the validator set its minimum size."""
+        if now_us < run.steps[0].plan.at_us + self._times.patience_us:
             return False
-        return len(self._permissions.register.members) > FEWEST
+        if run.verb.spec.expel:
+            return len(self._permissions.register.members) > FEWEST
+        return run.verb.spec.configure is not None
 
     def _report_outcome(self, now_us: int, run: VerbRun, seat: Seat) -> None:
         del self.pending[run]
         self._on_decided(now_us, run, seat)
+
+    def _outcome(self, now_us: int, run: VerbRun) -> Seat | None:
+        """The outcome of a verb; None while it is still taking effect."""
+        if run.verb.spec.configure:
+            is_in_force = not self._permissions.is_retuning and self._has_taken_over()
+            return "configured" if is_in_force else None
+        return self._admission(now_us, run) if run.verb.spec.admit else self._removal(run)
 
     def _removal(self, run: VerbRun) -> Seat | None:
         """The outcome of an ``expel`` or ``revoke``; None while it is still taking effect."""
@@ -143,11 +154,11 @@ class SeatChanges:
         since_us = self.pending[run]
         if since_us is None:
             self.pending[run] = now_us
-            for wait_us in (self._patience_us, CATCH_UP_US):
+            for wait_us in (self._times.patience_us, CATCH_UP_US):
                 self._effects.append(Alarm(now_us + wait_us, "catch-up"))
         elif now_us >= since_us + CATCH_UP_US:
             return "unused"
-        elif now_us >= since_us + self._patience_us and run.taking_effect:
+        elif now_us >= since_us + self._times.patience_us and run.taking_effect:
             # Marking the node as absent lets payments and trades go ahead. Only other changes of
             # the validator set keep waiting for it.
             run.taking_effect.absent = node

@@ -72,7 +72,7 @@ class VerbOrder:
         if verb.series:
             earlier |= self._enter_series(run, step, verb.series)
         # A pause treats the ledger as one series in which all business deals.
-        if verb.series != LEDGER and not verb.spec.is_about_seat:
+        if verb.series != LEDGER and not verb.spec.ends_epoch:
             earlier |= self._enter_series(run, step, LEDGER)
         if step.place is None:
             return list(earlier.items())

@@ -25,12 +25,12 @@ from chainsim.simulation.dispatch.governance_order import GovernanceOrder
 from chainsim.simulation.dispatch.interface import Effect
 from chainsim.simulation.dispatch.moves import Moves
 from chainsim.simulation.dispatch.permissions import Permissions
+from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.simulation.dispatch.seat_changes import SeatChanges
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Sender
 from chainsim.simulation.dispatch.verb_holds import VerbHolds
 from chainsim.simulation.dispatch.verb_order import VerbOrder
 from chainsim.simulation.dispatch.verb_run import VerbRun
-from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.request_checks.references import REPEAT
@@ -49,17 +49,15 @@ class VerbProgress:
         *,
         moves: Moves,
         permissions: Permissions,
-        settings: WorldSettings,
+        times: ResponseTimes,
     ) -> None:
         self._senders: Final = senders
         self._holds: Final = holds
         self._effects: Final = effects
         self._moves: Final = moves
         self._permissions: Final = permissions
-        self.seats: Final = SeatChanges(
-            permissions, settings.patience_us, effects, self._on_seat_decided
-        )
-        self.candidates: Final = Candidates(permissions, settings, effects)
+        self.seats: Final = SeatChanges(permissions, times, effects, self._on_seat_decided)
+        self.candidates: Final = Candidates(permissions, times, effects)
         self.governance: Final = GovernanceOrder()
         self._order: Final = VerbOrder()
         self.runs: Final[dict[str, VerbRun]] = {}
@@ -170,7 +168,7 @@ class VerbProgress:
 
     def _on_succeeded(self, now_us: int, run: VerbRun) -> None:
         spec = run.verb.spec
-        if (spec.admit or spec.expel or spec.revoke) and self._permissions.has_nodes:
+        if (spec.ends_epoch or spec.revoke) and self._permissions.has_nodes:
             self.seats.begin(now_us, run)
         else:
             self._conclude(now_us, run)

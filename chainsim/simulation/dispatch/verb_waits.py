@@ -19,7 +19,7 @@ from typing import Final
 from chainsim.simulation.dispatch.admissions import Admissions
 from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.moves import Moves
-from chainsim.simulation.dispatch.permissions import Permissions, changes_seats
+from chainsim.simulation.dispatch.permissions import Permissions, ends_epoch
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep
 from chainsim.simulation.dispatch.verb_progress import VerbProgress
@@ -74,7 +74,7 @@ class VerbWaits:
         self._progress.governance.on_done(step)
 
     def wait(self, now_us: int, run: VerbRun, step: DispatchStep) -> DispatchStep | None:
-        """Make a step wait for the steps that it depends on. A change of the validator set also
+        """Make a step wait for the steps that it depends on. A vote that ends an epoch also
         waits until the previous change is in force, and an admission until its node is caught up.
 
         ``run`` is the state of the step's verb. Once that is overdue, most waits are skipped.
@@ -82,6 +82,7 @@ class VerbWaits:
         if run.verb.spec.expel and not run.is_overdue:
             # Don't let the expulsion of an absent node wait for that node's own admission.
             self._admissions.fail_late_candidate(now_us, run.verb.spec.expel)
+        if (run.verb.spec.expel or run.verb.spec.configure) and not run.is_overdue:
             self._progress.seats.hasten(now_us, run)
         awaited = list(self._unfinished_before(run, step))
         if step is run.steps[0] and not run.is_overdue:
@@ -91,7 +92,7 @@ class VerbWaits:
         if awaited:
             return self._wait_for_steps(now_us, run, step, awaited)
         self._fail_if_hopeless(now_us, run, step)
-        if run.failure or not changes_seats(step):
+        if run.failure or not ends_epoch(step):
             return None
         if self._permissions.is_changing:
             self._progress.seats.queue(now_us, step)
@@ -133,7 +134,7 @@ class VerbWaits:
         if 0 <= earlier.index < step.index:
             step.waited_for = earlier.index
         is_administrative = step.place and not step.place.subjects
-        keeps_place = is_administrative and not (run.verb.spec.admit or run.verb.spec.expel)
+        keeps_place = is_administrative and not run.verb.spec.ends_epoch
         if keeps_place and (vote := self._admissions.imminent_votes(now_us).get(earlier.absent)):
             # Later payments must not overtake an administrative step such as a suspension, which
             # decides their outcome. So while the absent node is a candidate that is about to be

@@ -22,9 +22,10 @@ from chainsim.simulation.dispatch.admissions import Admissions
 from chainsim.simulation.dispatch.funds import Funds
 from chainsim.simulation.dispatch.interface import Answer, Effect
 from chainsim.simulation.dispatch.moves import Moves
-from chainsim.simulation.dispatch.permissions import Permissions, changes_seats
+from chainsim.simulation.dispatch.permissions import Permissions, ends_epoch
 from chainsim.simulation.dispatch.purchases import Purchases
 from chainsim.simulation.dispatch.resending import Resending
+from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep, Sender
 from chainsim.simulation.dispatch.verb_deadlines import VerbDeadlines
 from chainsim.simulation.dispatch.verb_holds import VerbHolds
@@ -32,7 +33,6 @@ from chainsim.simulation.dispatch.verb_progress import VerbProgress
 from chainsim.simulation.dispatch.verb_run import VerbRun, lane_verb
 from chainsim.simulation.dispatch.verb_waits import VerbWaits
 from chainsim.simulation.dispatch.waiting import Waiting
-from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.transactions import VaultReport, operation_type_name
@@ -59,13 +59,13 @@ class Verbs:
         *,
         moves: Moves,
         permissions: Permissions,
-        settings: WorldSettings,
+        times: ResponseTimes,
     ) -> None:
         self._permissions: Final = permissions
         self._moves: Final = moves
         self._holds: Final = VerbHolds(waiting, effects)
         self._progress: Final = VerbProgress(
-            senders, self._holds, effects, moves=moves, permissions=permissions, settings=settings
+            senders, self._holds, effects, moves=moves, permissions=permissions, times=times
         )
         self._admissions: Final = Admissions(senders, self._progress, self._holds, permissions)
         self.waits: Final = VerbWaits(
@@ -158,7 +158,7 @@ class Verbs:
             return not self._moves.operation(step)
         if (lane := step.plan.lane) and not (lane.is_home or self._moves.can_move(lane)):
             return True  # This lane only collects what an earlier move left, and there is nothing.
-        if run.is_withdrawn and changes_seats(step) and self.candidates.is_current(run):
+        if run.is_withdrawn and ends_epoch(step) and self.candidates.is_current(run):
             return True
         if self._expels_unseated_candidate(run, step):
             return True
@@ -221,11 +221,11 @@ class Verbs:
             self._progress.on_unpaused(answer.at_us)
 
     def _was_overtaken(self, step: DispatchStep, code: str) -> bool:
-        """Whether a step was refused only because the seats, or the balance to move, changed while
+        """Whether a step was refused only because the epoch, or the balance to move, changed while
         it was under way. Such a step is tried again."""
         if step.plan.is_move and step.place is None and code in UNFUNDED:
             return step.operation != self._moves.operation(step)
-        is_outdated = changes_seats(step) and self._permissions.ordered_us > step.sent_us
+        is_outdated = ends_epoch(step) and self._permissions.ordered_us > step.sent_us
         return code == E_STATE and is_outdated
 
     def on_done(self, now_us: int, step: DispatchStep) -> None:

@@ -51,6 +51,7 @@ _SEATS: Final[dict[tuple[str, Seat], tuple[RemarkKind, str]]] = {
     ("expel", "lost"): ("success", "{} no longer votes"),
     ("expel", "none"): ("success", "{} had no seat"),
     ("expel", "kept"): ("caveat", "{} has been admitted again"),
+    ("configure", "configured"): ("success", "the new settings are in force"),
     ("revoke", "lost"): ("success", "{} has lost its seat too"),
     ("revoke", "kept"): (
         "caveat",
@@ -129,8 +130,10 @@ def shortfall(outcome: VerbOutcome, verb: PlannedVerb, units: Units) -> str:
 
 
 def unfinished_change(verb: PlannedVerb) -> str:
-    """Describes an ``admit`` or a removal of a validator that the ledger has accepted, but that has
-    not taken effect yet."""
+    """Describes a change of validators or settings that the ledger has accepted, but that has not
+    taken effect yet."""
+    if verb.spec.configure:
+        return "the new settings are ordered, but not in force yet"
     if verb.spec.admit:
         return f"the seat is granted, but {verb.spec.admit} can't vote yet"
     return "the removal of the seat is ordered, but not in force yet"

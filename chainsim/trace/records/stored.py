@@ -181,8 +181,8 @@ class Dropped(Record, frozen=True, tag="dropped"):
 
 
 class SeatDecided(Record, frozen=True, tag="seat"):
-    """An ``admit``, ``expel`` or ``revoke`` of the client ``node`` has taken effect, or an
-    ``admit`` has ended without a seat."""
+    """An ``admit``, ``expel``, ``revoke`` or ``configure`` of the client ``node`` has taken effect,
+    or an ``admit`` has ended without a seat."""
 
     step: int | msgspec.UnsetType
     """The position of its last step in the plan; unset for a verb that a test has added."""

@@ -9,14 +9,14 @@ The checks skip values in which a field already has an error.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Final
 
-from consensus.common.replica import Replica
-from consensus.declaring.lookup import find_protocol, has_own_leader_rule, is_external
+from consensus.declaring.lookup import has_own_leader_rule, is_external
 from consensus.errors import ConfigurationError
 from scenarios.derived_facts import protocol_declaration, seats
 from scenarios.errors import ScenarioError, quoted, unknown
+from scenarios.loading.cross_field_rules.protocol import is_variant
 from scenarios.market.committee import keyless_committee, leaders_picked
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.market.node_groups import ALL_VALIDATORS, group_selectors
@@ -28,9 +28,10 @@ PATH: Final = "consensus.leaders"
 SELECTORS: Final = ("role:", "city:", "owner:", ALL_VALIDATORS)
 
 
-def leader_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Yield the errors in the list of leaders, or else in a variant's leader function."""
-    problems = list(_list_problems(scenario))
+def leader_problems(scenario: Scenario, known: Collection[str] = ()) -> Iterator[ScenarioError]:
+    """Yield the errors in the list of leaders, or else in a variant's leader function. ``known``
+    are validators that the scenario doesn't name."""
+    problems = list(_list_problems(scenario, known))
     yield from problems
     if (
         problems
@@ -42,7 +43,7 @@ def leader_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         yield ScenarioError("consensus.protocol", f"its DECLARATION.leader {reason}")
 
 
-def _list_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+def _list_problems(scenario: Scenario, known: Collection[str]) -> Iterator[ScenarioError]:
     entries = scenario.consensus.leaders
     if entries is None or not is_fully_converted(
         (entries, scenario.validators, scenario.observers)
@@ -54,7 +55,7 @@ def _list_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     if not entries:
         yield ScenarioError(PATH, "expected at least one validator; without the list, all may lead")
     # Any party may be admitted later, also by a command that is typed into a running network.
-    candidates = [node.id for node in all_ledger_nodes(scenario)]
+    candidates = [*(node.id for node in all_ledger_nodes(scenario)), *known]
     candidates += [party.id for party in merged_genesis(scenario).parties]
     for index, entry in enumerate(entries):
         path = f"{PATH}[{index}]"
@@ -111,12 +112,9 @@ def _why_protocol_ignores_list(scenario: Scenario) -> str:
     name, declaration = scenario.consensus.protocol, protocol_declaration(scenario)
     if name == "raft":
         return "Raft must be free to elect any validator whose log is up to date"
-    if not is_external(name):
-        try:
-            factory = find_protocol(name)
-        except ConfigurationError:
-            return ""  # The check of the protocol reports this.
-        is_subclass = isinstance(factory, type) and issubclass(factory, Replica)
-        if is_subclass or declaration.speaks_pbft_or_qbft:
+    try:
+        if is_variant(name) or (declaration.speaks_pbft_or_qbft and not is_external(name)):
             return ""
+    except ConfigurationError:
+        return ""  # The check of the protocol reports this.
     return "this protocol chooses its leaders in its own code"

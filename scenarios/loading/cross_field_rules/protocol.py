@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from consensus.common.replica import Replica
 from consensus.declaring.external import command_of, declaration_in
 from consensus.declaring.lookup import (
     PROTOCOLS,
@@ -42,8 +43,7 @@ def protocol_problems(
 ) -> Iterator[ScenarioError]:
     """Report an unknown or unimportable protocol, invalid tuning, or an invalid replica factory."""
     name = scenario.consensus.protocol
-    yield from _qbft_problems(scenario)
-    yield from _cap_problems(scenario)
+    yield from timing_problems(scenario)
     yield from _quorum_problems(scenario)
     if (command := command_of(name)) is not None:
         yield from _external_problems(scenario, command)
@@ -65,6 +65,21 @@ def protocol_problems(
         return
     if wrong := as_part_of_import(name, lambda: _replica_problem(name, genesis, keys, options)):
         yield ScenarioError(PATH, f'"{name}" is not a protocol: {wrong}')
+
+
+def is_variant(name: str) -> bool:
+    """Whether the protocol is PBFT, QBFT or a subclass of one. Raises ``ConfigurationError``."""
+    factory = None if is_external(name) else find_protocol(name)
+    return isinstance(factory, type) and issubclass(factory, Replica)
+
+
+def timing_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    """Report the time-outs and intervals that are zero, or don't fit their caps."""
+    yield from _qbft_problems(scenario)
+    yield from _cap_problems(scenario)
+    for name in ("request_timeout", "view_change_timeout", "status_interval", "block_interval"):
+        if getattr(scenario.consensus, name) == 0:
+            yield ScenarioError(f"consensus.{name}", "expected a duration above zero")
 
 
 def _qbft_problems(scenario: Scenario) -> Iterator[ScenarioError]:

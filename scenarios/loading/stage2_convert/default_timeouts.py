@@ -1,28 +1,44 @@
-"""Fits the time-outs that a scenario leaves out to its block interval.
-
-A request may wait a whole interval before its block is proposed. With a fixed default, a long
-interval would therefore make validators replace healthy leaders.
-"""
+"""Fits the time-outs that a scenario leaves out to its block interval."""
 
 from __future__ import annotations
 
 from contextlib import suppress
 
 from consensus.parameters import Parameters
-from scenarios.syntax.raw import Raw, table_at
+from scenarios.loading.stage1_read.saved_by import states_defaults
+from scenarios.loading.stage1_read.stage import Read
+from scenarios.plan.retuning import TIMEOUTS, default_timeout_us
+from scenarios.syntax.raw import table_at
 from scenarios.values.units import UnitError, parse_duration
 
 
-def fit_timeouts(document: Raw) -> None:
-    """Give each time-out that the parsed TOML lacks twice the block interval, if that is more than
-    its default. A stated ``max_view_timeout`` caps it. Besu's preset has set its own already."""
-    consensus = table_at(document, "consensus")
-    if "block_interval" not in consensus:
-        return
+def fit_timeouts(read: Read) -> None:
+    """Give each time-out that the parsed TOML lacks its default. Besu's preset has set its own
+    already.
+
+    A time-out that is stated, but equals its default, is noted in ``stated_timeouts``, because it
+    must stay if the block interval changes during the run.
+    """
+    consensus = table_at(read.document, "consensus")
     with suppress(UnitError):  # Conversion reports it.
-        wanted_us = 2 * parse_duration(consensus["block_interval"])
+        interval_us, cap_us = Parameters().block_interval_us, None
+        if "block_interval" in consensus:
+            interval_us = parse_duration(consensus["block_interval"])
         if "max_view_timeout" in consensus:
-            wanted_us = min(wanted_us, parse_duration(consensus["max_view_timeout"]))
-        for name in ("request_timeout", "view_change_timeout"):
-            if wanted_us > getattr(Parameters(), f"{name}_us"):
-                consensus.setdefault(name, f"{wanted_us}us")
+            cap_us = parse_duration(consensus["max_view_timeout"])
+        for name in TIMEOUTS:
+            default_us = default_timeout_us(name, interval_us, cap_us)
+            if name not in consensus:
+                if "block_interval" in consensus:
+                    consensus[name] = f"{default_us}us"
+            elif parse_duration(consensus[name]) == default_us and _is_chosen(read, name):
+                noted = consensus.setdefault("stated_timeouts", [])
+                if isinstance(noted, list) and name not in noted:
+                    noted.append(name)
+
+
+def _is_chosen(read: Read, name: str) -> bool:
+    """Whether a value is the author's. A full copy of a scenario states every default too, and has
+    its own ``stated_timeouts``."""
+    origin = read.origin(f"consensus.{name}")
+    return origin is None or not states_defaults(origin.text)

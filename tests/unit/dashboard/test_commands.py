@@ -259,6 +259,27 @@ def test_stranger_replaces_a_validator_at_the_prompt() -> None:
     assert_repeats(app)
 
 
+def test_settings_are_changed_at_the_prompt() -> None:
+    app = market()
+    for line, shown in (
+        ("request_timeout=0s", "request_timeout: expected a duration"),
+        ("leader=ministry", 'did you mean "leaders"'),
+        ("5s", "such as request_timeout=5s"),
+    ):
+        assert shown in command(app, f"configure {line}")
+        press(app, "escape")
+    assert app.run.recording.verbs == []
+    assert "only ministry may lead" in command(app, "configure leaders=v0")
+    text = command(app, "configure block_interval 3s leaders=role:central-bank, v0", 15_000_000)
+    assert "the new settings are in force" in text.rpartition("block_interval=3s")[2]
+    settings = app.run.model.committee.settings
+    assert settings.leaders == ("central-bank", "ministry")
+    assert (settings.block_interval_us, settings.request_timeout_us) == (3_000_000, 6_000_000)
+    command(app, "configure leaders=all", 15_000_000)
+    assert app.run.model.committee.listed_leaders == ()
+    assert_repeats(app)
+
+
 def test_the_screen_follows_a_candidate_until_it_fails_and_is_expelled() -> None:
     app = App(live(load("sandbox", ["workload[0].stop=3s", "consensus.signatures=fast"])), 1_000)
     text = command(app, "admit zed; isolate zed", 5_000_000)

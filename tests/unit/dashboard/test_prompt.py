@@ -147,7 +147,7 @@ def test_an_incomplete_command_is_explained_and_changes_nothing(line: str, shown
 
 def test_an_unknown_command_lists_all_commands_on_a_small_screen() -> None:
     text = screen(after_typing(":revive v1\r"), 80, 24)
-    assert "governance: onboard, license, suspend, revoke, move, admit, expel" in text
+    assert "governance: onboard, license, suspend, revoke, move, admit, expel, configure" in text
     assert set(COMMANDS) <= set(re.findall(r"[\w-]+", text))
     assert "did you mean" not in text
 
@@ -170,6 +170,16 @@ def test_completion_and_forms_know_newcomers_until_they_are_undone() -> None:
     assert "EXCHANGE: exchange-a, exchange-b, htx" in examples(app.run, "revoke")
     press(app, "u", "u")
     assert next_word_completions(app.run, "license ") == ["exchange-a", "exchange-b"]
+
+
+@pytest.mark.slow
+def test_configure_completes_its_unused_settings_and_the_leaders() -> None:
+    run = after_typing("").run
+    offered = next_word_completions(run, "configure request_timeout=5s ")
+    assert {"leaders=", "block_interval=", "by="} <= set(offered)
+    assert "request_timeout=" not in offered
+    for text in ("configure leaders=", "configure leaders=ministry,"):
+        assert next_word_completions(run, text) == [*run.model.committee.ids, "all"]
 
 
 def test_a_typed_country_uk_is_gb() -> None:

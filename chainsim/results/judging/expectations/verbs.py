@@ -41,6 +41,7 @@ from chainsim.support.text.verbs import (
 from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import E_DEADLINE, OK
+from nodes.ledger.values.receipts import EPOCH_CHANGES
 from scenarios.derived_facts import ends_before_plan
 from scenarios.schema import Scenario
 from scenarios.verbs.outcome import VerbOutcome
@@ -211,7 +212,7 @@ def _code_and_reason(
         code, reason = code or "no result", unsettled_reason(outcome.fate)
     elif outcome.receipt is None and code:
         reason = stop_reason(outcome, verb, step)
-    elif outcome.receipt is None and step.type == "VALIDATOR_UPDATE":
+    elif outcome.receipt is None and step.type in EPOCH_CHANGES:
         code = "no result"
         reason = f"it still waited for an earlier step, its proposer {step.party}, or a quorum"
     elif outcome.receipt is None:

@@ -20,6 +20,7 @@ from typing import Final, NamedTuple
 
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.values.spans import NEVER_US, Spans
+from nodes.ledger.values.receipts import EPOCH_CHANGES
 from scenarios.verbs.spec import PlannedVerb
 
 
@@ -70,9 +71,9 @@ def set_starts(
             if row.offered_us is None:
                 continue
             began = _earliest_start(results, row, planned_us)
-            # A vote on the validator set waits for the new node to catch up, or for the previous
+            # A vote that ends an epoch waits for the new node to catch up, or for the previous
             # change. That delays no user, so it is excused unless there was an outage.
-            if row.type == "VALIDATOR_UPDATE" and not outages.within(began.at_us, row.offered_us):
+            if row.type in EPOCH_CHANGES and not outages.within(began.at_us, row.offered_us):
                 began = began.promptly_until(row.offered_us)
                 row.prompt = tuple(began.prompt.between(row.due_us, NEVER_US))
             if (ended_us := row.final_us or row.refused_us) is None:

@@ -1,0 +1,72 @@
+"""Works out the consensus settings after a change on a running chain (a *retuning*).
+
+They are those that the scenario would have if the changes so far were written in ``[consensus]``.
+So a time-out that neither the file nor a change has stated follows the block interval. The ledger
+knows no such rule, and the transaction SETTINGS_UPDATE therefore states those time-outs too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from msgspec.structs import replace
+
+from consensus.parameters import Parameters
+from consensus.settings import Settings
+from scenarios.market.committee import listed_leaders
+from scenarios.schema import Consensus, Scenario
+from scenarios.syntax.conversion import is_fully_converted
+
+TIMEOUTS: Final = ("request_timeout", "view_change_timeout")
+
+
+def default_timeout_us(name: str, interval_us: int, cap_us: int | None) -> int:
+    """The value of a time-out that a scenario leaves out.
+
+    A request may wait a whole interval before its block is proposed. With a fixed default, a long
+    interval would therefore make validators replace healthy leaders.
+    """
+    shortest_us: int = getattr(Parameters(), f"{name}_us")
+    return max(shortest_us, min(2 * interval_us, cap_us or 2 * interval_us))
+
+
+def is_left_out(consensus: Consensus, name: str) -> bool:
+    """Whether a loaded scenario has a time-out by default, and not because its file states it."""
+    default_us = default_timeout_us(name, consensus.block_interval, consensus.max_view_timeout)
+    return getattr(consensus, name) == default_us and name not in (consensus.stated_timeouts or ())
+
+
+def with_changes(scenario: Scenario, *changes: Settings) -> Scenario:
+    """Return the scenario with the values of ``changes`` in its ``[consensus]``."""
+    consensus = scenario.consensus
+    for change in changes:
+        values = {name.removesuffix("_us"): value for name, value in change.stated.items()}
+        values.pop("first_leader", None)  # An epoch has it, but it is no setting.
+        if change.leaders == ():
+            values["leaders"] = None
+        consensus = replace(consensus, **values)
+    return replace(scenario, consensus=consensus)
+
+
+def settings_to_send(scenario: Scenario, earlier: Sequence[Settings], change: Settings) -> Settings:
+    """Complete a ``change`` with the time-outs that follow its block interval, and replace its
+    selectors by ids. ``earlier`` has what the chain's previous changes have stated."""
+    first = scenario.consensus
+    if not is_fully_converted(first):
+        return change  # The scenario is refused.
+    if change.leaders:
+        change = replace(change, leaders=listed_leaders(with_changes(scenario, change)))
+    if change.block_interval_us is None:
+        return change
+    changes = (*earlier, change)
+    intervals_us = [each.block_interval_us for each in changes if each.block_interval_us]
+    for name in TIMEOUTS:
+        field = f"{name}_us"
+        if not is_left_out(first, name) or any(field in each.stated for each in changes):
+            continue
+        values_us = [default_timeout_us(name, us, first.max_view_timeout) for us in intervals_us]
+        # An earlier change may fail, so the time-out is sent unless it has never moved.
+        if any(value_us != getattr(first, name) for value_us in values_us):
+            change = replace(change, **{field: values_us[-1]})
+    return change
