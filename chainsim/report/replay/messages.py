@@ -271,7 +271,7 @@ def _struct_to_json(value: msgspec.Struct, depth: int) -> Any:
         if name == "chain":  # the same in every message
             continue
         field = getattr(value, name)
-        if name == "proposer" and not field:  # PBFT leaves this field empty
+        if field is msgspec.UNSET or (name == "proposer" and not field):  # PBFT has no proposer
             continue
         if name == "padding":
             fields |= {name: f"{len(field):,} bytes"} if field else {}
