@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import datetime
 from collections import Counter, defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from decimal import Decimal
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -31,7 +31,7 @@ from nodes.ledger.store import kinds
 from nodes.ledger.store.state import opening_values
 from nodes.ledger.succession import first_state
 from nodes.ledger.values.codes import OK
-from nodes.ledger.values.records import UNKNOWN_COUNTRY
+from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series
 from scenarios.values.units import PPM
 
 if TYPE_CHECKING:
@@ -91,6 +91,8 @@ class CapUse(NamedTuple):
     changes: Sequence[Counter[str]]
     """For each day, the US cents by which each token's use changed. The first day includes the
     opening holdings."""
+    series: Mapping[str, Series]
+    """The terms of each token."""
 
 
 class ProgrammeHistory:
@@ -163,7 +165,7 @@ class ProgrammeHistory:
             first_date=self._first,
             daily_ppm=tuple(cap_share_ppm(cents, cap_cents) for cents in peaks),
         )
-        return CapUse(cap_cents, peak, changes)
+        return CapUse(cap_cents, peak, changes, self._series)
 
     def rows(self) -> list[TokenDay]:
         """The table of the history, by date and then by token."""

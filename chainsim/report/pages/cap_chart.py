@@ -8,17 +8,16 @@ from typing import Any, Final
 
 from bokeh.models import DatetimeTickFormatter, HoverTool, Range1d
 
-from chainsim.chain.browse.programme import percent
+from chainsim.chain.browse.programme import asset_class_of, percent
 from chainsim.chain.browse.programme_history import CapUse
 from chainsim.report.drawing import style
-from chainsim.support.text.scales import scale_of, spoken
+from chainsim.support.text.scales import spoken
 from scenarios.values.units import PPM
 
 MAX_TOKENS: Final = 5
-"""Limit on the layers of the chart. If there are more tokens, the smaller ones share the last."""
+"""Limit on the layers of the chart. More tokens are summed by class, such as bills."""
 COLOURS: Final = (style.BLUE, style.VERMILION, style.GREEN, style.PURPLE, style.GREY)
 HATCHES: Final = (" ", "/", ".", "\\", "x")
-OTHERS: Final = "other tokens"
 DAY_MS: Final = 86_400_000
 
 
@@ -58,7 +57,7 @@ def plot_cap_use(use: CapUse) -> Any:
     cap = f"cap: {spoken(use.cap_cents, peak.used.asset)}"
     style.text(drawn, ends[:1], [106], 12, text=[cap], text_color=style.RED)
     drawn.scatter([_ms(peak.date) + DAY_MS // 2], [max(peaks)], size=8, color=style.INK)
-    label = f"peak: {percent(peak.used.minor, use.cap_cents)} % on {peak.date}"
+    label = f"peak: {percent(peak.used.minor, use.cap_cents)} %"
     style.text(drawn, ends[1:], [106], 12, text=[label], text_align="right", x_offset=-4)
     style.place_legend(drawn)
     return drawn
@@ -67,24 +66,24 @@ def plot_cap_use(use: CapUse) -> Any:
 def _layers(use: CapUse, edges: list[int]) -> dict[str, list[tuple[int, int, float, float, str]]]:
     """For each layer, its boxes as (left, right, bottom, top, tooltip). A box lasts until the next
     day on which the use of the cap changes."""
-    cents, largest = Counter[str](), Counter[str]()
-    for changes in use.changes:
-        cents.update(changes)
-        for token in changes:
-            largest[token] = max(largest[token], cents[token])
-    names = [token for token, _ in (+largest).most_common()]
-    if len(names) > MAX_TOKENS:
-        names[MAX_TOKENS - 1 :] = [OTHERS]
-    layers: dict[str, list[tuple[int, int, float, float, str]]] = {name: [] for name in names}
+    counted = {token for changes in use.changes for token, cents in changes.items() if cents}
+    layer_of = {
+        token: token if len(counted) <= MAX_TOKENS else asset_class_of(use.series[token])
+        for token in counted
+    }
+    layers: dict[str, list[tuple[int, int, float, float, str]]] = {
+        name: [] for name in sorted(set(layer_of.values()))
+    }
     starts = [day for day, changes in enumerate(use.changes) if changes]
-    scale, cents = scale_of([use.cap_cents], use.peak.used.asset), Counter[str]()
+    cents = Counter[str]()
     for day, until in zip(starts, [*starts[1:], len(use.changes)], strict=True):
         for token, change in use.changes[day].items():
-            cents[token if token in layers else OTHERS] += change
+            if change:
+                cents[layer_of[token]] += change
         top, date = 0.0, use.peak.first_date + datetime.timedelta(day)
         for name, boxes in layers.items():
             bottom, top = top, top + 100 * cents[name] / use.cap_cents
-            text = f"{name}: {scale.number(cents[name])} {scale.label} from the end of {date}"
+            text = f"{name}: {spoken(cents[name], use.peak.used.asset)} from the end of {date}"
             boxes.append((edges[day], edges[until], bottom, top, text))
     return layers
 

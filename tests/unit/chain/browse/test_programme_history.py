@@ -11,11 +11,13 @@ import tomllib
 from decimal import Decimal
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from python_calamine import CalamineWorkbook
 
 import chainsim
+from chainsim.chain.browse.programme_history import ProgrammeHistory
 from chainsim.checks.money.books import Books
 from chainsim.cli.study_run.export import command as export
 from chainsim.report.pages.ledger import read_ledger_measures
@@ -23,6 +25,7 @@ from chainsim.results.tables.settlements.cap_use import CAP_NOTE, CapMeter
 from chainsim.support.exit_codes import Refused
 from chainsim.testing import Cluster
 from scenarios.market.genesis import cheap_genesis
+from tests.unit.chain.browse.market import sent
 from tests.unit.chain.edits import execute
 
 pytestmark = pytest.mark.slow
@@ -125,13 +128,18 @@ def test_exports_have_the_table_and_can_be_repeated(run, tmp_path):
     assert (sheet[0], sheet[-1][3], len(sheet)) == (lines[0], 3000, len(lines))
 
 
-def test_the_report_stacks_the_tokens_below_the_days_peaks(run):
+@pytest.mark.parametrize(("most", "names"), [(2, ["BOND", "GOLD"]), (1, ["bond", "commodity"])])
+def test_the_report_stacks_tokens_or_their_classes_below_the_days_peaks(
+    run, monkeypatch, most, names
+):
     pytest.importorskip("bokeh")
     from chainsim.report.pages.cap_chart import plot_cap_use
 
+    monkeypatch.setattr("chainsim.report.pages.cap_chart.MAX_TOKENS", most)
     chart = plot_cap_use(read_ledger_measures(run.folder, run.scenario, run.summary).cap_use)
-    gold, bond, peaks = (renderer.data_source.data for renderer in chart.renderers[:3])
-    assert (gold["top"], bond["top"]) == ([0, 25, 45], [10, 35, 55])
+    bond, gold, peaks = (renderer.data_source.data for renderer in chart.renderers[:3])
+    assert (bond["top"], gold["top"]) == ([10, 10, 10], [10, 35, 55])
+    assert [item.label.value for item in chart.legend.items[:2]] == names
     assert peaks["y"][:-1] == [10, 60, 35, 35, 55, 55]
 
 
@@ -152,6 +160,23 @@ def test_an_issue_that_is_redeemed_within_its_block_is_no_peak(run):
         meter.on_receipt(SimpleNamespace(sequence=height), receipt, None)
     assert meter.peak_ppm(0) == 300_000
     assert meter.peak_ppm(3) is None, "these books have seen none of the three blocks"
+
+
+def test_a_run_computes_no_history_until_somebody_asks_for_it(monkeypatch, tmp_path):
+    monkeypatch.setattr(ProgrammeHistory, "__init__", Mock(side_effect=NotImplementedError))
+    run = chainsim.run(market(), out=tmp_path)
+    assert run.summary.figures["cap_used_ppm"] == 600_000
+    with pytest.raises(NotImplementedError):
+        run.chain.programme()
+
+
+def test_a_refused_attestation_lowers_the_share_backed():
+    scenario = market()
+    bars = [{"serial": "last", "fine_units": 750}]
+    scenario["steps"][-1] = {"at": scenario["steps"][-1]["at"], "expect_code": "any"} | sent(
+        "vault", "VAULT_ATTEST", series="GOLD", bars=bars
+    )
+    assert chainsim.run(scenario).programme_history["backed_ppm"][-1] == 250_000
 
 
 def test_a_cent_above_a_limit_fails_it():
