@@ -172,11 +172,24 @@ def test_a_run_computes_no_history_until_somebody_asks_for_it(monkeypatch, tmp_p
 
 def test_a_refused_attestation_lowers_the_share_backed():
     scenario = market()
-    bars = [{"serial": "last", "fine_units": 750}]
-    scenario["steps"][-1] = {"at": scenario["steps"][-1]["at"], "expect_code": "any"} | sent(
-        "vault", "VAULT_ATTEST", series="GOLD", bars=bars
-    )
-    assert chainsim.run(scenario).programme_history["backed_ppm"][-1] == 250_000
+    first, *others, last = scenario["steps"]
+
+    def attestation(step, thousandths, code):
+        bars = [{"serial": "bar", "fine_units": thousandths}]
+        return sent("vault", "VAULT_ATTEST", series="GOLD", bars=bars) | {
+            "at": step["at"],
+            "expect_code": code,
+        }
+
+    scenario["steps"] = [
+        attestation(first, 5000, "OK"),
+        first,
+        *others,
+        attestation(last, 750, "E_BACKING"),
+    ]
+    run = chainsim.run(scenario)
+    assert run.ok
+    assert run.programme_history["backed_ppm"][-3::2] == [1_000_000, 250_000]
 
 
 def test_a_cent_above_a_limit_fails_it():
