@@ -131,13 +131,16 @@ def _with_line(read: Read, error: ScenarioError) -> ScenarioError:
 
 
 def _needed_authorities(document: Raw) -> dict[str, str]:
-    """The id and role of each authority that the steps or series need, unless a variant has one."""
+    """The id and role of each institution that steps or series need, unless a variant has one."""
     needed = {}
     steps = (step for _, step in steps_with_paths(document))
     if any(step.get("by") == "regulator" or step.keys() & _REGULATORS_VERBS for step in steps):
         needed["regulator"] = "licensor"
     if document["genesis"].get("series"):
         needed["ministry"] = "ministry"
+    series = named_tables(document["genesis"], "series")
+    if any(table.get("instrument") == "commodity" for table in series):
+        needed["vault"] = "vault"
     stated = [party.get("role") for party in named_tables(document["genesis"], "parties")]
     return {id_: role for id_, role in needed.items() if role not in stated}
 

@@ -58,12 +58,17 @@ def test_the_smallest_file_runs_as_a_dict_and_its_heading_shows_what_was_implied
             'genesis.series = [{ id = "BILL", instrument = "bill", maturity_date = 2026-12-01 }]',
             "ministry",
         ),
+        (
+            '{ issue = "5 oz GOLD", to = "alice" }, { redeem = "1 oz GOLD", from = "alice" }',
+            'genesis.series = [{ id = "GOLD", instrument = "commodity" }]',
+            "ministry vault",
+        ),
     ],
 )
 def test_the_smallest_file_gets_the_authority_that_it_needs(steps, genesis, added) -> None:
     scenario = load_text(f"{PARTIES}steps = [{ISSUE}, {steps}]\n{genesis}")
     ids = {party.id for party in scenario.genesis.parties}
-    assert ids == {"central-bank", "bank", "alice", "bob", added}
+    assert ids == {"central-bank", "bank", "alice", "bob", *added.split()}
     assert chainsim.run(scenario).ok
 
 
