@@ -23,6 +23,7 @@ _CHANGED_RESULTS: Final = (
     (RuleSet.independent_claims, "who may make claims", {"CLAIM_ADD", "CLAIM_REVOKE"}),
     (RuleSet.queue_shares, "the customers' share of the queue", {"PAYMENT_QUEUE", "DVP_MATCH"}),
     (RuleSet.protected_names, "the names of new accounts", {"ACCOUNT_OPEN"}),
+    (RuleSet.seizures_execute_freezes, "what a seizure takes first", {"FORCED_TRANSFER"}),
 )
 """The rules that can refuse a transaction which was valid before, or change its amounts. Each entry
 has the rule, its description in the warning, and the transaction types that it affects."""
@@ -31,14 +32,14 @@ has the rule, its description in the warning, and the transaction types that it 
 def upgrade_warning(old: int, new: int, planned_types: Collection[str]) -> str:
     """A warning if an upgrade changes other rules on its way to ``new``; otherwise empty.
     ``planned_types`` are those of the steps to come, which were planned under ``old``."""
-    # The versions after 9 only add transactions and terms, so earlier steps keep their results.
-    if old >= min(new - 1, RULES_V9):
-        return ""
     upgrade = f"this first upgrades the ledger's rules from version {old} to {new}"
     subjects = []
     for rule, subject, types in _CHANGED_RESULTS:
-        if old < rule.since and not types.isdisjoint(planned_types):
+        if old < rule.since <= new and not types.isdisjoint(planned_types):
             subjects.append(subject)
+    # Apart from the listed rules, the versions after 9 leave the results of earlier steps alone.
+    if not subjects and old >= min(new - 1, RULES_V9):
+        return ""
     if not subjects:
         return f"{upgrade}, so the rules of the versions in between apply too"
     changed = join_capped(subjects, len(subjects))

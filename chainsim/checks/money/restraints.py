@@ -207,6 +207,10 @@ def _force(step: AuditStep, body: ForcedTransfer) -> Objections:
         yield from holder_limits.may_deliver(books, security, source.owner, target.owner, amount)
     yield from _free_up(step, source.id, asset, amount, step.balance(source.id, asset, "frozen"))
     thawed = max(0, amount - step.balance(source.id, asset))
+    if books.rules.seizures_execute_freezes:
+        freezes = books.orders.get((source.id, asset), {})
+        cited = sum(frozen for (_, order), frozen in freezes.items() if order == body.order)
+        thawed = max(thawed, min(amount, cited))
     step.shift(source.id, asset, thawed, "frozen", "free")
     step.pay(source.id, target.id, asset, amount)
     orders = books.orders.get((source.id, asset), {}) if step.succeeded else {}

@@ -85,6 +85,7 @@ class AuditRules:
 
         self.vault_reports: Final = version >= RULES_V11
 
+        self.seizures_execute_freezes: Final = version >= RULES_V12
         self.known_subjects: Final = version >= RULES_V12
         self.leader_stays: Final = version >= RULES_V12
         self.small_sets_grow: Final = version >= RULES_V12

@@ -10,17 +10,22 @@ from typing import Final
 
 from nodes.ledger import transactions as tx
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
-from scenarios.verbs.parts import Part, authority
+from scenarios.verbs.parts import FREEZE_ORDER, Part, authority
 
 
 def _parts(planning: Planning, request: Request) -> list[Part]:
     names, verb = planning.names, request.verb
     money = names.money(verb.subject, "seize")
+    source = names.account(str(verb.from_), money.asset, "from").id
+    # If neither verb names an order, the seizure executes the freeze, and so must cite it.
+    executes_freeze = planning.surroundings.genesis.rules.seizures_execute_freezes and (
+        planning.cash_accounts.has_frozen_amount(source, money.asset, FREEZE_ORDER, request.at_us)
+    )
     body = tx.ForcedTransfer(
-        source=names.account(str(verb.from_), money.asset, "from").id,
+        source=source,
         target=names.account(str(verb.to), money.asset, "to").id,
         amount=money,
-        order=verb.order or request.id,
+        order=verb.order or (FREEZE_ORDER if executes_freeze else request.id),
     )
     return [Part(authority(names, verb, "pvara"), body, (names.with_role("sbp"),))]
 

@@ -73,16 +73,16 @@ class TestReserved:
         assert statuses(desk) == {"d": "PROPOSED"}
         assert desk.do("exchange-b", "DVP_ACCEPT", id="d").code == "E_FROZEN"
 
-    def test_a_forced_transfer_takes_free_then_frozen_then_reserved_holdings(self) -> None:
+    def test_another_orders_seizure_takes_free_then_frozen_then_reserved_holdings(self) -> None:
         desk = parked(a=10**10, b=10**11)
         freeze(desk, 50)
-        where = {"source": SELLER, "target": "sbp/main", "order": "court 7"}
+        where = {"source": SELLER, "target": "sbp/main", "order": "court 8"}
 
         def take(amount: int) -> Any:
             amounts = money(amount * MILLION, BOND)
             return desk.do("pvara", "FORCED_TRANSFER", "sbp", **where, amount=amounts)
 
-        assert take(40).data == (("order", "court 7"), ("unfrozen", str(10 * MILLION)))
+        assert take(40).data == (("order", "court 8"), ("unfrozen", str(10 * MILLION)))
         assert parts(desk, SELLER, BOND) == (0, 20, 40)
         assert take(50).data[0] == ("dvp", "b")
         assert parts(desk, SELLER, BOND) == (0, 10, 0)

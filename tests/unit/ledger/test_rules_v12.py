@@ -13,7 +13,7 @@ from nodes.ledger.transactions import SeriesHalt, body_of
 from nodes.ledger.values import details
 from tests.unit.ledger.holders import desk_with, leg, propose, transfer
 from tests.unit.ledger.samples import dvp_body
-from tests.unit.ledger.support import AUCTION_DAY, GENESIS, MILLION, PIB, Desk
+from tests.unit.ledger.support import AUCTION_DAY, GENESIS, MILLION, PIB, Desk, money
 from tests.unit.ledger.vault import attested, bar, mint, minted, redeem, report
 
 RULES_11 = replace(GENESIS, rules_version=11)
@@ -164,6 +164,19 @@ def test_second_halt_changes_only_redemptions_that_it_names(first, second, code,
     assert (redeem(desk, 1, "vault"), mint(desk, 1)) == (redemption, "E_HALTED")
     desk.ok("sbp", "SERIES_RESUME", "mof", series="gold")
     assert redeem(desk, 1, "vault") == halt(desk) == redeem(desk, 1, "vault") == "OK"
+
+
+@pytest.mark.parametrize(
+    ("genesis", "order", "frozen"),
+    [(GENESIS, "one", 200), (GENESIS, "three", 500), (RULES_11, "one", 500)],
+)
+def test_seizure_takes_its_own_freeze_before_the_free_balance(genesis, order, frozen) -> None:
+    desk = Desk(genesis)
+    for sender, cited, amount in (("pvara", "one", 300), ("sbp", "two", 200)):
+        desk.ok(sender, "FREEZE", account="ali/main", order=cited, amount=money(amount))
+    accounts = {"source": "ali/main", "target": "sbp/main"}
+    desk.ok("pvara", "FORCED_TRANSFER", "sbp", **accounts, order=order, amount=money(400))
+    assert desk.ledger.balance("ali/main", "PKR", "frozen") == frozen
 
 
 def test_no_halt_stops_the_repayment_of_debt() -> None:

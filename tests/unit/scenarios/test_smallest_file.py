@@ -72,6 +72,14 @@ def test_the_smallest_file_gets_the_authority_that_it_needs(steps, genesis, adde
     assert chainsim.run(scenario).ok
 
 
+def test_a_seizure_without_an_order_executes_a_freeze_without_one() -> None:
+    freeze = '{ freeze = "alice", amount = "5 USD" }'
+    seizure = '{ seize = "4 USD", from = "alice", to = "bob" }'
+    run = chainsim.run(load_text(f"{PARTIES}steps = [{ISSUE}, {freeze}, {seizure}]"))
+    alice = run.chain.holders("USD").holders[0]
+    assert (run.ok, alice.owner, alice.partitions["frozen"].major) == (True, "alice", 1)
+
+
 def test_a_saved_copy_loads_as_the_same_scenario() -> None:
     scenario = load_text(TINY + "genesis.rules_version = 12")  # as a brief copy states it
     assert load_text(resolved_toml(scenario), stored=True) == scenario
