@@ -15,7 +15,7 @@ from chainsim.chain.browse.values import Amount, Holding, Uncovered
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES, StockStatement, statement_of
-from chainsim.results.values.reserves import Backing, backing_of
+from chainsim.results.values.reserves import A, Backing, backing_of
 from chainsim.support.text.quantities import format_ppm_percent
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.store import kinds
@@ -31,8 +31,8 @@ def stored_statements(database: Database) -> Iterator[StockStatement]:
 
 
 def recorded_backing(
-    state: LedgerState, series: str, amount: Callable[[int], Amount]
-) -> Backing[Amount] | None:
+    state: LedgerState, series: str, amount: Callable[[int], A]
+) -> Backing[A] | None:
     """The backing as the ledger records it; None unless a vault has stated the series' stock."""
     attestation = state.get(kinds.ATTESTATION, series)
     if attestation is None:
@@ -42,8 +42,8 @@ def recorded_backing(
 
 
 def refused_backing(
-    statements: Iterable[StockStatement], series: str, amount: Callable[[int], Amount]
-) -> Backing[Amount] | None:
+    statements: Iterable[StockStatement], series: str, amount: Callable[[int], A]
+) -> Backing[A] | None:
     """The backing according to the vault's last statement, if the ledger refused that statement
     because the stock was too small. The ledger's state has no trace of such a statement."""
     of_series = [statement for statement in statements if statement.series == series]

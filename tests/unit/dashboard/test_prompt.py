@@ -80,6 +80,7 @@ def test_typed_verbs_take_amounts_orders_flags_and_times() -> None:
     finish(app.run)
     assert [sent.outcome.code for sent in app.run.recording.sent] == ["OK"] * 5
     assert app.run.recording.verbs[-1].settle_at == 5_000_000
+    assert next_word_completions(app.run, "halt GOLD redemptions ") == ["stop", "allow"]
     assert "ledger" in next_word_completions(app.run, "halt ")
     assert next_word_completions(app.run, "certify bank-a as ") == ["identity", "accredited"]
 
