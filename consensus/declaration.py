@@ -341,7 +341,7 @@ SHARED_MILESTONES: Mapping[str, str] = {
     "checkpoint-stable": "a quorum signed the same state",
     "view-change-started": "it gave up on its view",
     "new-view-entered": "it takes part in a view",
-    "epoch-entered": "a new committee is in force",
+    "epoch-entered": "a new epoch has begun",
     "halted": "it stopped for good",
 }
 """Milestones with one name and meaning in all protocols; a protocol may emit a subset."""

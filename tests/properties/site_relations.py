@@ -191,7 +191,7 @@ def report_agrees(trial: Trial) -> Iterator[str]:
 def _waiting_rows(table: SettlementTable, at_us: int) -> Iterator[Movement]:
     """The rows of a finished run that, at ``at_us``, had been waiting for longer than is normal."""
     for row in table.rows:
-        if row.plan.at_us is None or at_us - row.plan.at_us <= table.tolerance_us:
+        if row.plan.at_us is None or at_us - row.plan.at_us <= table.normal_wait.longest_us:
             continue
         if row.ending is None or at_us < (row.ended_us or 0):
             yield row
@@ -203,7 +203,7 @@ def _is_held_up(trial: Trial, row: Movement, account: str, at_us: int) -> bool:
     twin = row.comparisons.get(account)
     if twin is None or twin.settled_us is None:
         return False
-    if at_us - twin.settled_us < trial.tables.settlements.tolerance_us:
+    if at_us - twin.settled_us < trial.tables.settlements.normal_wait.longest_us:
         return False
     if row.plan.step is None:
         return True

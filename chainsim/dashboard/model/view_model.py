@@ -24,6 +24,7 @@ from chainsim.results.figures.highlights.permissions import (
     licence_steps,
     reconfigurations,
 )
+from chainsim.results.figures.highlights.settings_changes import settings_changes
 from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES
 from chainsim.results.history.request_log import RequestLog, count_refusals
 from chainsim.results.history.run_history import ViewChange
@@ -69,6 +70,8 @@ class ViewModel:
         self._licences: Final = LicenceChanges()
         self._announced = 0
         """The number of changes of the validator set that have been logged so far."""
+        self.settings_changes_us: Final[list[int]] = []
+        """The times at which new consensus settings took effect."""
         self.catching_up: set[NodeId] = set()
         """The admitted validators that can't vote yet."""
         self.candidates: Final = log.candidates
@@ -93,7 +96,7 @@ class ViewModel:
         """The most recent important records."""
         self.receipts: Final[deque[notices.Business]] = deque(maxlen=NEWS_KEPT)
         self.milestones: Final[list[Accused | notices.Notice]] = []
-        """The first proof against each validator, changes of the validator set, and halts."""
+        """The first proof against each validator, changes of members or settings, and halts."""
         self.doubted: Sequence = 0
         """Tells the panels when to look for shortfalls in the vaults that back commodity tokens. It
         is 0 until a vault may have reported one, and then the height of the last stock report."""
@@ -172,8 +175,13 @@ class ViewModel:
                 self.news.append(record)
 
     def _on_epoch(self, record: Reached) -> None:
-        """Logs a new validator set when the first node enters it, and each newcomer that has caught
-        up."""
+        """Logs a new validator set or new settings when the first node enters their epoch, and each
+        newcomer that has caught up."""
+        for retuning in settings_changes(self.history):
+            if retuning.at_us is not None and retuning.at_us not in self.settings_changes_us:
+                self.settings_changes_us.append(retuning.at_us)
+                self.milestones.append(notices.settings_notice(retuning))
+                self._mark_notable(self.milestones[-1])
         changes = list(reconfigurations(self.history))
         for change in changes[self._announced :]:
             self.milestones.append(notices.membership_notice(change, self.info))

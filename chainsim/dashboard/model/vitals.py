@@ -200,8 +200,9 @@ def speed_health(scene: Scene) -> Speed:
     (wait_us,) = lanes.waits_us([now_us - RECENT_US, now_us + 1])
     last_block_us = scene.model.blocks[-1].at_us if scene.model.blocks else 0
     # A leader may wait for the block interval before it proposes.
-    settings = scene.scenario.consensus
-    limit_us = settings.request_timeout + settings.block_interval
+    settings = scene.model.history.settings
+    limit_us = settings.now.answer_us
+    interval_us = max(settings.at(us).block_interval_us for us in (now_us - RECENT_US, now_us))
     # The network answers only for the time in which a client could reach it.
     waiters = sorted(lanes.waiters())
     owed_us = min((max(each.since_us, each.excused_until_us) for each in waiters), default=now_us)
@@ -222,7 +223,7 @@ def speed_health(scene: Scene) -> Speed:
         outage.is_over and now_us - outage.until_us < RECENT_US for outage in scene.outages[-1:]
     ):
         flow = Flow.RESUMED
-    elif wait_us >= RECENT_US + settings.block_interval:
+    elif wait_us >= RECENT_US + interval_us:
         flow = Flow.DELAYED
     else:
         flow = Flow.FLOWING if wait_us and state not in OUTAGE_STATES else Flow.IDLE

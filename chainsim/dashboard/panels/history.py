@@ -21,6 +21,7 @@ from chainsim.dashboard.model.vitals import money_safety
 from chainsim.dashboard.panels.headline import TONES
 from chainsim.dashboard.panels.lanes import APART, BYZANTINE, IMPAIRED, LEADS, UNABLE
 from chainsim.dashboard.panels.rows import Row, Span, row, rule, span, spread, wrap_lines
+from chainsim.dashboard.panels.time_axis import NEW_SETTINGS
 from chainsim.dashboard.sentences.fault_phrases import fault_phrase
 from chainsim.dashboard.sentences.situation import request_name, time_words
 from chainsim.dashboard.sentences.wording import short_amount
@@ -209,8 +210,8 @@ def _service(scene: Scene) -> Iterator[Entry]:
 
 
 def _change_entries(scene: Scene) -> Iterator[Entry]:
-    """Yields the changes of leader or members, the proofs of misbehaviour, and the trading
-    halts."""
+    """Yields the changes of leader, members or settings, the proofs of misbehaviour, and the
+    trading halts."""
     name = scene.info.name
     # Where the leader rotates with every block (``rounds``), a new leader is no news.
     if not scene.info.protocol.rounds:
@@ -228,6 +229,9 @@ def _change_entries(scene: Scene) -> Iterator[Entry]:
             yield Entry(record.at_us, Rank.CHANGE, BYZANTINE, text)
         elif record in halts:
             yield Entry(record.at_us, Rank.ACTIVE, ("•", "warn"), record.text, _lasting(scene))
+        elif isinstance(record, Notice) and record.is_about_settings:
+            # The user has ordered it, so it ranks with the faults.
+            yield Entry(record.at_us, Rank.FAULT, NEW_SETTINGS, record.text)
         elif isinstance(record, Notice):
             yield Entry(record.at_us, Rank.CHANGE, ("•", "lead"), record.text)
 

@@ -21,7 +21,7 @@ from chainsim.dashboard.model.lanes import MAX_LAG, LaneState, Mark
 from chainsim.dashboard.model.probe import NodeProbe
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, Span, cells, fitting, row, rule, span
-from chainsim.dashboard.panels.time_axis import TimeAxis, axis_row
+from chainsim.dashboard.panels.time_axis import NEW_SETTINGS, TimeAxis, axis_row
 from chainsim.dashboard.sentences.conditions import Names, deed_of, names_of_mark
 from chainsim.support.text.quantities import plural
 from consensus.types import NodeId
@@ -45,6 +45,7 @@ LEGEND: Final = (
     (*BYZANTINE, "Byzantine"),
     (*OUTSIDE, "no member"),
     (*FOLD, "idle hours"),
+    (*NEW_SETTINGS, "new settings"),
 )
 """The glyph, the style and the meaning of everything that a lane can show. The panel's title
 explains only the first three, because troubles are labelled inside the lane."""

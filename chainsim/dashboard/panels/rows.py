@@ -28,8 +28,8 @@ COLOR_SYSTEMS: Final = {"256": ColorSystem.EIGHT_BIT, "truecolor": ColorSystem.T
 PLAIN: Final = str.maketrans(
     dict(
         zip(
-            "★▶◀‖■□⟳✗✓≠·▪•◷‼█▁▂▃▄▅▆▇│─…↑↓▸┬├└≥━×┆●○≤→╭╮╰╯┤┴",  # noqa: RUF001
-            "*><|#-@X+/.-o%!#__..==#|-.^v>++`>-x:oo<>++++++",
+            "★▶◀‖■□⟳✗✓≠·▪•◷‼█▁▂▃▄▅▆▇│─…↑↓▸┬├└≥━×┆●○≤→╭╮╰╯┤┴▲",  # noqa: RUF001
+            "*><|#-@X+/.-o%!#__..==#|-.^v>++`>-x:oo<>++++++^",
             strict=True,
         )
     )

@@ -6,6 +6,7 @@ column, and draws the labels.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -31,6 +32,8 @@ TICKS_US: Final = (
 TICK_COLUMNS: Final = 8
 """The least distance between two labels."""
 MAX_TICKS: Final = 8
+NEW_SETTINGS: Final = ("▲", "lead")
+"""The mark for the time at which new consensus settings took effect."""
 
 
 class TimeAxis(NamedTuple):
@@ -81,16 +84,22 @@ def _edges_us(now_us: int, step_us: int, count: int, idle: list[tuple[int, int]]
 
 def axis_row(scene: Scene, axis: TimeAxis, width: int) -> Row:
     """Draws the axis as a line of ``width`` cells, the last of which lies after the present. Labels
-    mark round times, and the first label of each day includes the weekday."""
+    mark round times, and the first label of each day includes the weekday. A label gives way
+    to a change of the settings."""
     clock = scene.info.clock
     min_distance_us = max(TICK_COLUMNS, width // MAX_TICKS) * axis.step_us
     tick_us = next(tick_us for tick_us in TICKS_US if tick_us >= min_distance_us)
     has_days = clock.is_real and clock.date(axis.edges_us[0]) != scene.today
     line: Row = ()
     used, day = 0, None
+    offset = width - 1 - axis.columns
+    shown_us = (us for us in scene.model.settings_changes_us if us >= axis.edges_us[0])
+    changes = {offset + bisect_right(axis.edges_us, at_us) - 1 for at_us in shown_us}
     for column, (from_us, until_us) in enumerate(pairwise(axis.edges_us)):
         at_us = (until_us - 1) // tick_us * tick_us  # the column's last round time
-        x = width - 1 - axis.columns + column
+        x = offset + column
+        if x in changes:
+            line, used = rule(line, (), x) + row(span(*NEW_SETTINGS)), x + 1
         if at_us < from_us or x < used or axis.is_folded(column):
             continue
         label = clock.time(at_us) if tick_us >= SECOND_US else column_time(clock, at_us, 2)
@@ -98,9 +107,9 @@ def axis_row(scene: Scene, axis: TimeAxis, width: int) -> Row:
         if clock.is_real and scene.now_us < HOUR_US and tick_us >= SECOND_US:
             label = f"{at_us // MINUTE_US}:{at_us // SECOND_US % 60:02}"
         if has_days and clock.date(at_us) != day:
+            label = f"{clock.date(at_us):%a} {label}"
+        if x + len(label) + 2 <= width and changes.isdisjoint(range(x, x + len(label) + 2)):
             day = clock.date(at_us)
-            label = f"{day:%a} {label}"
-        if x + len(label) + 2 <= width:
             line = rule(line, (), x) + row(span(f"┴{label} ", "dim"))
             used = x + len(label) + 2
     return rule(line, (), width)

@@ -12,6 +12,7 @@ from chainsim.report.drawing import style
 from chainsim.report.drawing.style import seconds
 from chainsim.report.replay.observed import Observed
 from chainsim.report.wording.network.faults import drawn_faults, drawn_span
+from chainsim.report.wording.network.settings_changes import setting_clauses
 from chainsim.results.history.run_history import Lead
 from chainsim.support.text.names import node_display_name
 from consensus.declaration import Declaration
@@ -107,6 +108,26 @@ def hatch_faults(drawn: Any, observed: Observed, top: float, **options: Any) -> 
             *COLUMNS[1:], source=style.table(COLUMNS, boxes), **style.FAULT, **look, **options
         )
     return boxes
+
+
+def mark_settings_changes(
+    drawn: Any, observed: Observed, bottom: float, top: float, **options: Any
+) -> list[float]:
+    """Draws a vertical line on a chart over time where each change of the consensus settings took
+    effect, with the change as its tooltip. Returns their times in seconds."""
+    marks = [
+        ("; ".join(setting_clauses(change)), seconds(change.at_us))
+        for change in observed.summary.settings_changes
+        if change.at_us is not None
+    ]
+    if marks:
+        source = style.table(("text", "x"), marks)
+        look = {"color": style.BLUE, "line_width": 2, "line_dash": "dashed"}
+        lines = drawn.segment(
+            "x", bottom, "x", top, source=source, name="settings", **look, **options
+        )
+        style.add_tooltips(drawn, [lines], [("settings", "@text")])
+    return [time for _, time in marks]
 
 
 def outages(main: Any, observed: Observed, lanes: dict[str, int]) -> None:

@@ -82,9 +82,10 @@ def waits(observed: Observed) -> Any:
         ]
         drawn.x_range.start = 0.9 * seconds(min([edges[1] if len(edges) > 2 else 0, *starts_us]))
     faults = backdrop.hatch_faults(drawn, observed, top, legend_label="fault")
+    changes = backdrop.mark_settings_changes(drawn, observed, 0, top, legend_label="new settings")
     # Zoom in on the impaired periods, the faults (a box's left and right) and the slowest request.
     if times := [seconds(us) for span in impaired for us in (span.from_us, span.until_us)]:
-        times += [time for box in faults for time in box[1:3]]
+        times += [time for box in faults for time in box[1:3]] + changes
         _zoom_time_axis(drawn, times + [seconds(row.due_us) for row in rows[-1:]])
     for number, (text, left, right, _, _) in enumerate(faults[:MAX_LABELS]):
         # A fault in the right half is labelled leftwards from its end, to stay inside the chart.

@@ -76,6 +76,7 @@ def draw_spacetime_diagram(observed: Observed) -> Diagram:
     backdrop.draw_leader_bands(main, observed, lanes, span_s)
     backdrop.faults(main, observed, lanes)
     backdrop.outages(main, observed, lanes)
+    backdrop.mark_settings_changes(main, observed, -1, backdrop.lowest(lanes))
     types = _draw_messages(main, observed, lanes)
     if observed.recording is not None and _has_only_signatures(observed):
         types = _draw_signed_messages(main, observed.protocol, observed.recording, lanes, types)

@@ -271,7 +271,7 @@ def _struct_to_json(value: msgspec.Struct, depth: int) -> Any:
         if name == "chain":  # the same in every message
             continue
         field = getattr(value, name)
-        if field is msgspec.UNSET or (name == "proposer" and not field):  # PBFT has no proposer
+        if field is msgspec.UNSET or (name == "proposer" and not field):  # PBFT seldom names one
             continue
         if name == "padding":
             fields |= {name: f"{len(field):,} bytes"} if field else {}

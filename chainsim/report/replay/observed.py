@@ -29,6 +29,7 @@ from chainsim.results.history.request_log import RequestLog
 from chainsim.results.history.run_history import History
 from chainsim.results.storage import run_folder
 from chainsim.results.tables.requests.table import Requests, read_requests
+from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.summary import RunSummary, from_json
 from chainsim.runs.assembly.settings import parameters, world_settings
 from chainsim.runs.replay import REAL, UNREADABLE, replay
@@ -99,8 +100,8 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     @lazy
     def requests(self) -> Requests:
         end_us, service = self.summary.virtual_time_us, self.summary.service
-        late_us = parameters(self.scenario).answer_us
-        requests = read_requests(self.log, end_us, service, self.plan, tolerance_us=late_us)
+        normal = NormalWait(parameters(self.scenario).answer_us)
+        requests = read_requests(self.log, end_us, service, self.plan, normal_wait=normal)
         return _with_stored_starts(requests, self.folder)
 
     @lazy

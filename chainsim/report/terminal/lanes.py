@@ -31,6 +31,7 @@ MARKS: Final = {
     "serving": ("━", "=", "green"),
     "closed": ("·", ".", "dim"),
     "unknown": ("?", "?", "dim"),
+    "changed": ("▲", "^", "cyan"),
     "blank": (" ", " ", ""),
     **dict.fromkeys(("saturated", "impaired"), ("~", "~", "yellow")),
     **dict.fromkeys((*OUTAGE_STATES, "absent"), ("╳", "X", "red")),  # noqa: RUF001
@@ -40,12 +41,12 @@ MARKS: Final = {
 
 def timeline_lines(summary: RunSummary, timeline: Timeline, console: Console) -> Iterator[Text]:
     """Yields the line of the time axis, and then the lines of each lane."""
-    indent = max(cell_len(lane.name) for lane in (timeline.service, *timeline.faults)) + 4
+    # These lanes are always shown, however many faults there are.
+    fixed = (timeline.service, *timeline.settings, *timeline.standbys)
+    indent = max(cell_len(lane.name) for lane in (*fixed, *timeline.faults)) + 4
     # The strips must be at least as wide as the axis's two labels, or the times would not line up.
     min_cells = max(MIN_CELLS, len(" ".join(timeline.short_ends)))
     remark_width = max(console.width - indent - min_cells - 2, MIN_CELLS)
-    # Always show the service's lane, and the lanes of nodes that restarted at a standby site.
-    fixed = (timeline.service, *timeline.standbys)
     free_lines = MAX_LINES - sum(len(_remark(lane, remark_width)) for lane in fixed)
     count = shown_rows([len(_remark(lane, remark_width)) for lane in timeline.faults], free_lines)
     lanes = timeline.lanes(count, remark_width)

@@ -48,7 +48,7 @@ class Join:
         # An account that only the run without faults has opened still belongs to its owner.
         table = replace(table, accounts={**baseline.accounts, **table.accounts})
         self._causes: Final = causes
-        self._tolerance_us: Final = table.tolerance_us
+        self._normal_wait: Final = table.normal_wait
         self._owner: Final = table.owner
         self._restrictions_us: Final = table.restrictions_us
         self._baseline_restrictions_us: Final = baseline.restrictions_us
@@ -164,7 +164,9 @@ class Join:
         if row.settled_us is None:
             return "lost"
         legs = list(row.legs(account)), list(twin.legs(account))
-        if (delay_us := row.settled_us - twin.settled_us) > self._tolerance_us and self._causes:
+        delay_us = row.settled_us - twin.settled_us
+        is_delayed = self._normal_wait.is_exceeded(twin.settled_us, row.settled_us)
+        if is_delayed and self._causes:
             for holding, amount in (self._gains(legs[0]) & self._gains(legs[1])).items():
                 self.received_later[holding] += amount
                 self.longest_delays_us[holding] = max(self.longest_delays_us[holding], delay_us)
@@ -172,7 +174,7 @@ class Join:
             return "changed"
         if row.outcome == "late" != twin.outcome:
             return "late"
-        return "delayed" if delay_us > self._tolerance_us else None
+        return "delayed" if is_delayed else None
 
     def _gains(self, legs: Iterable[Leg]) -> Counter[Holding]:
         """The net amount of each asset that each party receives from ``legs``."""

@@ -59,6 +59,7 @@ from chainsim.results.comparison.relations import Needs
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.root_causes import Roots
 from chainsim.results.values.changes import MAX_CAUSES, Cause, Kind, merge_causes
+from chainsim.results.values.normal_wait import NormalWait
 from nodes.ledger.issuance.auction_book import is_competitive
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.transactions import (
@@ -90,18 +91,18 @@ class Causes:
         undisturbed: Outcomes,
         disturbed: Outcomes,
         context: CheckContext,
-        late_us: int,
+        normal_wait: NormalWait,
         owner: Callable[[str], str],
     ) -> None:
-        """``context`` belongs to the run with faults. A delay of up to ``late_us`` is normal.
+        """``context`` belongs to the run with faults.
         ``owner`` maps an account to its party."""
-        self.pairs: Final = pair_steps(undisturbed, disturbed, context.places, late_us)
+        self.pairs: Final = pair_steps(undisturbed, disturbed, context.places, normal_wait)
         self._run: Final = disturbed
         self._faults: Final = context.faults
         self._roots: Final = Roots(disturbed.requests)
         self._funds: Final = Overtaking(self.pairs, relations.moved_funds_keys)
         self._related: Final = Overtaking(self.pairs, relations.affected_keys)
-        self._delays: Final = Delays(self.pairs, disturbed.requests, context, late_us)
+        self._delays: Final = Delays(self.pairs, disturbed.requests, context, normal_wait)
         self._delays.trace(self.pairs)
         self._latest_causes: Final[dict[Key, tuple[int, Cause]]] = {}
         """Key -> the position in ``differences`` and the cause of its latest difference."""

@@ -35,6 +35,7 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.censorship import Censorship
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.changes import Cause, merge_causes
+from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import Spans
 from chainsim.trace.entry_access import Troubles
@@ -47,10 +48,14 @@ class Delays:
     """Explains why steps and deals came later, or never, in the run with faults."""
 
     def __init__(
-        self, pairs: Sequence[Pair], requests: Requests, context: CheckContext, late_us: int
+        self,
+        pairs: Sequence[Pair],
+        requests: Requests,
+        context: CheckContext,
+        normal_wait: NormalWait,
     ) -> None:
         """``requests`` and ``context`` belong to the run with faults."""
-        self._late_us: Final = late_us
+        self._normal_wait: Final = normal_wait
         """A wait is noticeable if it is longer than this."""
         self._requests: Final = requests
         self._censorship: Final = Censorship(requests, context.faults)
@@ -98,7 +103,9 @@ class Delays:
             if pair.differs and (deal := self._deal_pairs.get(pair.deal)):
                 postings += deal.undisturbed.postings  # the deal would have needed its money too
             # Check the funds a little before a late step: money that came just then delayed it too.
-            needed_us = (pair.disturbed.at_us or NEVER) - (self._late_us if pair.is_late else 0)
+            needed_us = pair.disturbed.at_us or NEVER
+            if pair.is_late:
+                needed_us -= self._normal_wait.at(needed_us)
             lacked = self.of_funds(postings, min(until_us, needed_us))
             return merge_causes((self._of_step(pair, until_us), lacked))
         # A deal is held up by its own steps or its money, or else by the steps that triggered its
@@ -163,7 +170,8 @@ class Delays:
                 steps = self._late_steps[self._deal_of_step.get(origin.step)]
                 needed += (pair.row for pair in steps if pair.row)
             cause = self._impairment(needed, origin.due_us, ended_us)
-        if not cause and origin.sent_us is not None and ended_us - origin.sent_us > self._late_us:
+        sent_us = origin.sent_us
+        if not cause and sent_us is not None and self._normal_wait.is_exceeded(sent_us, ended_us):
             cause = Cause("slow")
         # Last, accept even a brief absence: the step may have lost its place in the queue by it.
         return cause or self._blame_absent_senders([row], row.due_us, until_us)[0]
@@ -235,7 +243,8 @@ class Delays:
         absences = [
             (row, spans) for row in rows if (spans := self._away(row).between(from_us, until_us))
         ]
-        last_us = max((max(spans)[1] for _, spans in absences), default=0) - self._late_us
+        late_us = self._normal_wait.during(from_us, until_us)
+        last_us = max((max(spans)[1] for _, spans in absences), default=0) - late_us
 
         def explains_wait(row: RequestRow, spans: Spans) -> bool:
             return max(from_us, row.due_us) in spans and max(spans)[1] >= last_us
@@ -245,7 +254,7 @@ class Delays:
             absences, key=lambda absence: (not explains_wait(*absence), -max(absence[1])[1])
         ):
             alone_us = (spans & ~covered).within(from_us, until_us)
-            if row.plan and (not causes or explains_wait(row, spans) or alone_us > self._late_us):
+            if row.plan and (not causes or explains_wait(row, spans) or alone_us > late_us):
                 entry_nodes = self._failed_entry_nodes(row.client, spans) or UNSET
                 causes.append(
                     Cause("absent", row.plan.party, row.plan.type, entry_nodes=entry_nodes)

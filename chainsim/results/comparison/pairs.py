@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from chainsim.results.comparison.outcomes import NEVER, Outcomes, StepOutcome
 from chainsim.results.history.request_log import RequestRow
+from chainsim.results.values.normal_wait import NormalWait
 from scenarios.plan.order import StepPlace, body_of, subjects_of
 from scenarios.plan.refusal_causes import Key
 from scenarios.workload import Submission
@@ -66,13 +67,13 @@ class Pair(NamedTuple):
 
 
 def pair_steps(
-    baseline: Outcomes, faulty: Outcomes, places: Sequence[StepPlace | None], late_us: int
+    baseline: Outcomes, faulty: Outcomes, places: Sequence[StepPlace | None], normal: NormalWait
 ) -> list[Pair]:
     """Pair the planned steps of the run ``baseline`` with those of the run ``faulty``.
 
     The pairs are in the plan's order, and a deal's pair follows its last step. Steps that only the
     baseline has come first. ``places`` describes the steps of ``faulty``, and a delay of more than
-    ``late_us`` counts as late."""
+    ``normal`` counts as late."""
     unmatched: dict[tuple[int, str, bytes], list[RequestRow]] = defaultdict(list)
     for row in reversed(baseline.requests.planned):
         if step := row.plan:
@@ -92,13 +93,13 @@ def pair_steps(
         twins = unmatched[intended.at_us, intended.party, intended.operation]
         twin = twins.pop() if twins else None
         results = baseline.of_step(twin), faulty.of_step(row)
-        indexed_pairs.append((index, Pair(step, place, row, *results, _is_late(*results, late_us))))
+        indexed_pairs.append((index, Pair(step, place, row, *results, _is_late(*results, normal))))
         fates = baseline.of_deal(twin), faulty.of_deal(row)
         if fates[0].by_ledger or fates[1].by_ledger:  # else the steps show any difference
             deal = place and place.subjects and place.subjects.deal
             last = last_steps[deal] if deal else index
             indexed_pairs.append(
-                (last, Pair(step, place, row, *fates, _is_late(*fates, late_us), True))
+                (last, Pair(step, place, row, *fates, _is_late(*fates, normal), True))
             )
     indexed_pairs.sort(key=lambda item: (item[0], item[1].is_deal))
     missing = ((row.plan, row) for rows in unmatched.values() for row in rows if row.plan)
@@ -108,11 +109,11 @@ def pair_steps(
     return [*only_undisturbed, *(pair for _, pair in indexed_pairs)]
 
 
-def _is_late(baseline: StepOutcome, faulty: StepOutcome, late_us: int) -> bool:
+def _is_late(baseline: StepOutcome, faulty: StepOutcome, normal: NormalWait) -> bool:
     if not baseline.code or not faulty.code:
         return bool(baseline.code)
     # A deal expires at its deadline, whichever block records that.
-    return baseline.code != "expired" and faulty.at_us - baseline.at_us > late_us
+    return baseline.code != "expired" and normal.is_exceeded(baseline.at_us, faulty.at_us)
 
 
 def _unordered(row: RequestRow) -> StepPlace | None:

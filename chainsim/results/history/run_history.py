@@ -5,7 +5,8 @@ periods, the report and the dashboard read it. The checks keep a model of their 
 mistake here can't hide a violation.
 
 It covers three kinds of protocol: with views (PBFT), with rounds that restart at each height
-(QBFT), and with elections and terms (Raft). An *epoch* is a period with one validator set.
+(QBFT), and with elections and terms (Raft). An *epoch* is a period with one validator set
+and one choice of consensus settings.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.history.fork.divergences import Divergences
+from chainsim.results.history.settings_log import SettingsLog
 from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.results.values.summary import FaultLine
 from chainsim.trace.epochs import Epochs
@@ -38,14 +40,15 @@ from chainsim.trace.requested_rounds import RequestedRounds
 from consensus.causes import Cause, parse_cause
 from consensus.declaration import LEADER_ELECTED, Declaration
 from consensus.misbehaviour import Misbehaviour
+from consensus.parameters import Parameters
 from consensus.types import Committee, NodeId, Sequence, View
 
 REPAIRS: Final = ("disk-repaired", "state-piece-refused", "state-transferred")
 """The events by which a node repairs its state, or refuses a bad piece of one."""
 
 Place = tuple[int, Sequence, View]
-"""Identifies a view within the whole run, as (epoch, height, view). The height is 0 unless the
-protocol has rounds, which restart at each height."""
+"""Identifies a view within the whole run, as (epoch, height, view). The height is that of the last
+decided block if the protocol has rounds, which restart at each height, and otherwise 0."""
 
 
 class Stop(msgspec.Struct):
@@ -89,14 +92,20 @@ class History:
     """Builds a run's history from its trace. Subscribe it before the subscribers that read it."""
 
     def __init__(
-        self, committee: Committee, protocol: Declaration, honest: Collection[NodeId] | None = None
+        self,
+        committee: Committee,
+        protocol: Declaration,
+        honest: Collection[NodeId] | None = None,
+        parameters: Parameters | None = None,
     ) -> None:
-        """Blocks, leaders and accusations count only from ``honest`` nodes (None: from all)."""
+        """Blocks, leaders and accusations count only from ``honest`` nodes (None: from all).
+        ``parameters`` are those with which the chain began."""
         self.protocol: Final = protocol
         self._honest: Final = honest
         self.epochs: Final = Epochs(committee)
         self.committee = committee
         """The validators that decide the next block."""
+        self.settings: Final = SettingsLog(committee, parameters or Parameters())
         self.height: Sequence = 0
         self.stops: Final[dict[NodeId, list[Stop]]] = {}
         """The periods in which each node was down or paused, including before its first boot."""
@@ -308,13 +317,17 @@ class History:
         if block is not None and block.system_receipts and self.is_honest(record.node):
             self.epochs.learn(block)
         if record.sequence > self.height and self.is_honest(record.node):
+            if block is not None:
+                self.settings.on_block(record.at_us, self.epochs.at(record.sequence), block)
             self.height, self.committee = record.sequence, self.epochs.at(record.sequence + 1)
             self._proposer = block.batch.proposer if block else None
-            self._lead(record.at_us, self.committee, record.sequence + 1, 0)
+            self.settings.follow(record.at_us, self.committee)
+            self._lead(record.at_us, self.committee, record.sequence, 0)
 
-    def _lead(self, at_us: int, committee: Committee, height: Sequence, view: View) -> None:
-        """Record the leader of a view, unless a later view has been entered."""
-        place = committee.epoch, height if self.protocol.rounds else 0, view
+    def _lead(self, at_us: int, committee: Committee, decided: Sequence, view: View) -> None:
+        """Record the leader of a view that follows the block ``decided``, unless a later view has
+        been entered."""
+        place = committee.epoch, decided if self.protocol.rounds else 0, view
         if place > self._place and not self.elected:
             self._place = place
             is_known = self._proposer is not None or not self.protocol.rounds

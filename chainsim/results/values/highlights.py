@@ -22,6 +22,7 @@ from msgspec.structs import replace
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
 from chainsim.results.values.money.obligations import Kind
 from chainsim.results.values.reserves import Shortfall
+from chainsim.results.values.settings_changes import SettingsChange
 from chainsim.results.values.work import Wait
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
@@ -292,6 +293,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     unplanned: tuple[UnplannedPayment, ...] | msgspec.UnsetType = msgspec.UNSET
     """The payments that fell due only because the run was lengthened, the earliest first.
     Unset if there is none, and up to release 0.17.0."""
+    settings_changes: tuple[SettingsChange, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The changes of the consensus settings that the ledger accepted; unset if there is none."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:

@@ -47,6 +47,7 @@ from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.reserves import Shortfall
 from chainsim.results.values.schedule import ScheduleRun
 from chainsim.results.values.service.periods import OUTAGE_STATES, Service
+from chainsim.results.values.settings_changes import SettingsChange
 from chainsim.results.values.work import (
     MAX_CLIENTS,
     ClientLine,
@@ -244,8 +245,11 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     ``unserved`` parties and ``divergences``. ``membership_votes`` has the changes that Byzantine
     validators opposed or had to sign, and ``shortfalls`` the periods in which a vault's stock
     didn't cover its tokens. ``unplanned`` has the coupons and redemptions that fell due only
-    because ``--fault`` lengthened the run. ``chainsim/results/values/highlights.py`` describes them
-    all. Up to release 0.7.0, it is None."""
+    because ``--fault`` lengthened the run. ``settings_changes`` has each change of the consensus
+    ``settings``: when it took effect (``at_us``; null if never), the ``waits`` and ``stops``
+    ``before`` and ``after`` it, and the waits ``spanning`` it.
+    ``chainsim/results/values/highlights.py`` describes them all. Up to release 0.7.0, it is
+    None."""
     schedule: ScheduleRun | msgspec.UnsetType = msgspec.UNSET
     """Only in a run of the protocol alone, which has no transactions and stores no blocks.
     ``steps`` counts the schedule's steps, ``skipped`` counts the impossible ones, and
@@ -268,9 +272,9 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     the ``setting``, the number of ``validators``, the ``votes`` that decide, and the votes
     ``needed`` for safety."""
     leaders: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The ids that ``consensus.leaders`` stands for, in the order of their turns; unset without
-    that list. While none of them is a validator (see ``service.voters``), any validator may
-    lead."""
+    """The ids that ``consensus.leaders`` stands for at the start, in the order of their turns;
+    unset without that list. While none of them is a validator (see ``service.voters``), any
+    validator may lead."""
 
     @property
     def has_unrecorded_fork(self) -> bool:
@@ -317,6 +321,10 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:
         return (self.highlights and self.highlights.shortfalls) or ()
+
+    @property
+    def settings_changes(self) -> tuple[SettingsChange, ...]:
+        return (self.highlights and self.highlights.settings_changes) or ()
 
     @property
     def unserved(self) -> tuple[Unserved, ...]:

@@ -16,17 +16,25 @@ from scenarios.values.units import show_duration
 
 def short_timeout_notes(scenario: Scenario, history: History) -> Iterator[str]:
     """Yield a note if a time-out is that short, and a leader was replaced before any fault."""
-    consensus = scenario.consensus
-    short = [
-        f"consensus.{name} ({show_duration(getattr(consensus, name))})"
-        for name in ("request_timeout", "view_change_timeout")
-        if getattr(consensus, name) < 2 * consensus.block_interval
-    ]
-    if not short or conduct(scenario).follows_besu:  # Besu's timer starts after the interval.
+    if conduct(scenario).follows_besu:  # Besu's timer starts after the interval.
         return
-    starts_us = [change.started_us for change in history.view_changes.values() if change.entered]
-    if starts_us and not any(f.began and f.from_us <= min(starts_us) for f in history.faults):
-        yield (
-            f"a leader was replaced without any fault; raise {' and '.join(short)} to twice "
-            f"consensus.block_interval ({show_duration(consensus.block_interval)})"
-        )
+    for change in history.view_changes.values():
+        is_disturbed = any(f.began and f.from_us <= change.started_us for f in history.faults)
+        if not change.entered or is_disturbed:
+            continue
+        parameters = change.committee.settings.over(history.settings.first)
+        timeouts_us = {
+            "request_timeout": parameters.request_timeout_us,
+            "view_change_timeout": parameters.view_change_timeout_us,
+        }
+        short = [
+            f"consensus.{name} ({show_duration(timeout_us)})"
+            for name, timeout_us in timeouts_us.items()
+            if timeout_us < 2 * parameters.block_interval_us
+        ]
+        if short:
+            yield (
+                f"a leader was replaced without any fault; raise {' and '.join(short)} to twice "
+                f"consensus.block_interval ({show_duration(parameters.block_interval_us)})"
+            )
+            return

@@ -52,7 +52,7 @@ measured in ounces."""
 SYSTEM_LINES: Final = {
     receipts.DVP_EXPIRE: "trade {dvp} expires unsettled",
     receipts.DVP_SETTLE: "matched trade {dvp} settles",
-    receipts.EPOCH_END: "the validators of epoch {epoch} take over after this block",
+    receipts.EPOCH_END: "epoch {epoch} begins after this block",
     receipts.NETTING: "the ledger posts the net amounts of {payments}",
     receipts.PAYMENT_EXPIRE: "the queued payment of {amount} from {source} to {target} expires",
     receipts.PAYMENT_SETTLE: "the queued payment of {amount} from {source} to {target} settles",

@@ -4,6 +4,7 @@ import pytest
 
 from chainsim.results.comparison.causes import Causes
 from chainsim.results.comparison.outcomes import Outcomes
+from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.wording import changes as wording
 from chainsim.runs.build import build
 from tests.properties.sales import censor
@@ -46,7 +47,7 @@ def causes_of(steps, fault):
     results = [it.run() for it in simulations]
     runs = (Outcomes(it.measures.tables.requests, it.chain) for it in results)
     owner = results[1].measures.tables.settlements.owner
-    return Causes(*runs, simulations[1].context, 2_100_000, owner)
+    return Causes(*runs, simulations[1].context, NormalWait(2_100_000), owner)
 
 
 def queued(at, source, target, more=""):

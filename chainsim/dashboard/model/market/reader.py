@@ -140,7 +140,7 @@ class MarketReader:
         self._note_delays((*finished_rows, *table.rows))
         finished = list(items_of_rows(finished_rows, steps, self._valuation))
         items = list(items_of_rows(table.rows, steps, self._valuation))
-        items += items_of_steps(steps, (*finished, *items), now_us - table.tolerance_us)
+        items += items_of_steps(steps, (*finished, *items), now_us - table.normal_wait.at(now_us))
         # The current interval of the day's chart and the two before it count as recent.
         recent_us = max(0, now_us // self._days.interval_us - 2) * self._days.interval_us
         self._update_finished(finished, recent_us)
@@ -149,7 +149,7 @@ class MarketReader:
             waited_us = 0 if item.planned_us is None else now_us - item.planned_us
             if item.ended_us is not None:
                 ended.append(item)
-            elif item.is_overdue or waited_us > table.tolerance_us:
+            elif item.is_overdue or table.normal_wait.is_exceeded(now_us - waited_us, now_us):
                 held.append(item)
             elif item.is_routine:
                 continue

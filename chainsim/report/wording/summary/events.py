@@ -13,12 +13,14 @@ from typing import Final, NamedTuple
 from chainsim.report.wording.business import NOUNS, counted
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.permissions import holdings, licence_template, seats_clause
+from chainsim.report.wording.network.settings_changes import setting_clauses
 from chainsim.results.values.acts import RULINGS, Act
 from chainsim.results.values.highlights import (
     Highlights,
     LicenceChange,
     MembershipVote,
 )
+from chainsim.results.values.settings_changes import SettingsChange
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.prose import join_with_and
@@ -51,6 +53,7 @@ def event_rows(summary: RunSummary, names: Names) -> list[EventRow]:
     """Returns a row for each event, earliest first. Events of unknown time come before all."""
     highlights = summary.highlights or Highlights()
     events = [*_licence_and_membership_events(summary, names)]
+    events += map(_settings_event, summary.settings_changes)
     events += (_contested_vote(vote, names) for vote in highlights.membership_votes or ())
     events += (_act_event(act, summary, names) for act in highlights.all_acts)
     if moved := [counted(count, NOUNS[kind]) for kind, count in highlights.moved.items()]:
@@ -100,6 +103,13 @@ def _licence_and_membership_events(summary: RunSummary, names: Names) -> Iterato
     if kept := [node.id for node in summary.nodes if node.id in revoked and not node.removed]:
         seat = "still had a validator's seat, despite the revocation"
         yield NEVER_US, "membership", f"{names.of(kept)} {seat}"
+
+
+def _settings_event(change: SettingsChange) -> _Timed:
+    what = "; ".join(setting_clauses(change))
+    if change.at_us is None:
+        return change.accepted_us, "settings", f"accepted, but never in force: {what}"
+    return change.at_us, "settings", what
 
 
 def _contested_vote(vote: MembershipVote, names: Names) -> _Timed:

@@ -5,6 +5,8 @@ as "validator (leader) down, 5 s to 8 s". The first lane shows when the network 
 each fault has a lane; a fault that repeats still has only one, and similar faults with the same
 start and end share one.
 
+Changes of the consensus settings are marked in lanes of their own, at the time they took effect.
+
 A last lane lists the *site switches*, in which a node restarts at its standby site. They aren't
 shown in a fault's lane, because a run doesn't record which fault caused a switch.
 """
@@ -15,6 +17,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from chainsim.report.wording.network.faults import EVENTS, by_deed, drawn_span
+from chainsim.report.wording.network.settings_changes import setting_clauses, setting_name
 from chainsim.report.wording.network.targets import Targets
 from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.story.opening import outage_length
@@ -25,7 +28,7 @@ from chainsim.results.values.service.voters import Exclusion
 from chainsim.results.values.summary import FaultLine, RunSummary
 from chainsim.results.values.window import bound_note
 from chainsim.support.text.names import fit_names
-from chainsim.support.text.prose import collapse_spaces, first_few, format_times
+from chainsim.support.text.prose import collapse_spaces, first_few, format_times, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.trace.inability import Inability
 from scenarios.schema import Scenario
@@ -33,6 +36,8 @@ from scenarios.values.client_ids import party_of
 
 NAME_CELLS: Final = 18
 """The maximum width of a list of names, in terminal columns."""
+MAX_SETTINGS_LANES: Final = 2
+"""The number of changes of settings that get a lane each. More of them share one lane."""
 ABSENCES: Final = ("crash", "pause", "isolate", "partition", "late-start", "power-loss")
 """The kinds of fault that take a node away for their whole period."""
 
@@ -45,6 +50,8 @@ class Lane(NamedTuple):
     what: str
     when: str
     periods: Sequence[FaultLine] = ()
+    changes_us: Sequence[int] = ()
+    """The times of the changes of settings that the lane marks."""
 
     @property
     def remark(self) -> str:
@@ -59,6 +66,7 @@ class Timeline(NamedTuple):
     service: Lane
     faults: list[Lane]
     """The lanes of the faults, the worst first."""
+    settings: list[Lane]
     standbys: list[Lane]
     short_ends: tuple[str, str]
     """Shorter axis labels for a narrow screen: only the dates, if the run spans several days."""
@@ -72,32 +80,37 @@ class Timeline(NamedTuple):
             what = f"{plural(len(rest), 'more fault')}: "
             faults = [f"{lane.periods[0].kind} {lane.name}" for lane in rest]
             shown.append(Lane("others", what + fit_names(faults, room - len(what)), "", periods))
-        return [self.service, *shown, *self.standbys]
+        return [self.service, *shown, *self.settings, *self.standbys]
 
     def fault_texts(self, count: int) -> list[str]:
         """Returns the lanes of faults and site switches as text, for outputs without a drawing."""
         lanes = self.lanes(count, NAME_CELLS)[1:]
-        return [f"{lane.name}: {lane.remark}" for lane in lanes]
+        return [f"{lane.name}: {lane.remark}" for lane in lanes if not lane.changes_us]
 
     def states(self, summary: RunSummary, lane: Lane, cells: int) -> list[str]:
         """Returns the state of each cell in a lane's strip. It is a state of the service, such as
-        "serving", or else "closed", "absent", "impaired" or "blank"."""
+        "serving", or else "closed", "absent", "impaired", "changed" or "blank"."""
         if lane is self.service:
             return list(summary.service.strip(cells)) or ["unknown"] * cells
-        return _lane_cell_states(summary, lane.periods, cells)
+        states = _lane_cell_states(summary, lane.periods, cells)
+        for at_us in lane.changes_us:
+            states[min(at_us * cells // _end_us(summary), cells - 1)] = "changed"
+        return states
 
 
 def timeline_of(
     summary: RunSummary, recovery: Recovery, scenario: Scenario | None
 ) -> Timeline | None:
-    """Returns a run's timeline; None if no fault had an effect and the network always served."""
-    faults = fault_lanes(summary, scenario)
-    if not faults and all(period.state == "serving" for period in summary.service.periods):
+    """Returns a run's timeline; None if no fault had an effect, no setting changed, and the
+    network always served."""
+    faults, settings = fault_lanes(summary, scenario), _settings_lanes(summary)
+    has_served = all(period.state == "serving" for period in summary.service.periods)
+    if has_served and not (faults or settings):
         return None
     start, end = clock_time(summary, 0), clock_time(summary, _end_us(summary))
     service = _service_lane(summary, recovery)
     short_ends = _date_label(summary, 0) or start, _date_label(summary, _end_us(summary)) or end
-    return Timeline(start, end, service, faults, list(_standby_lane(summary)), short_ends)
+    return Timeline(start, end, service, faults, settings, list(_standby_lane(summary)), short_ends)
 
 
 def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
@@ -194,6 +207,21 @@ def _downtime(summary: RunSummary, recovery: Recovery) -> str:
             length = f"at least {length}"
         words += f"; longest stop {length}, from {clock_time(summary, longest.from_us)}"
     return words
+
+
+def _settings_lanes(summary: RunSummary) -> list[Lane]:
+    """The lanes that say when changes of settings took effect, and what they changed."""
+    changes = {each.at_us: each for each in summary.settings_changes if each.at_us is not None}
+    if len(changes) > MAX_SETTINGS_LANES:
+        named = (setting_name(each) for change in changes.values() for each in change.settings)
+        what = f"{len(changes)} changes of {join_with_and(first_few(named))}"
+        first, last = (clock_time(summary, at_us) for at_us in (min(changes), max(changes)))
+        return [Lane("settings", what, f"first at {first}, last at {last}", (), list(changes))]
+    lanes = []
+    for at_us, change in changes.items():
+        what = "; ".join(first_few(setting_clauses(change)))
+        lanes.append(Lane("settings", what, f"at {clock_time(summary, at_us)}", (), [at_us]))
+    return lanes
 
 
 def _standby_lane(summary: RunSummary) -> Iterator[Lane]:

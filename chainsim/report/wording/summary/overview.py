@@ -37,7 +37,7 @@ class Overview(NamedTuple):
     opening: str
     """One or two sentences on the most important thing that happened."""
     timeline: Timeline | None
-    """None if no fault had an effect and the network always served."""
+    """None if no fault had an effect, no setting changed, and the network always served."""
     steps: list[Row]
     """The scenario's steps that ended unexpectedly, and its unmet expectations."""
     figures: list[Row]

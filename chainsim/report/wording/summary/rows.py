@@ -24,7 +24,11 @@ This module and ``validator_rows`` make rows with these labels:
 - ``auction``: How many of an auction's figures equal the published ones.
 - ``refused``: How many steps or transactions the ledger refused.
 - ``no quorum``, ``no leader``, ``stalled``: The main cause of the longest outage.
+- ``new epoch``: Which change stopped service, by giving the lead to a validator that was out.
 - ``leaders``: Which validators may lead, if ``consensus.leaders`` is set.
+- ``before``, ``across``, ``after``: The waits and stops around each change of the settings. A wait
+  that spans the change counts on neither side.
+- ``settings``: Which accepted change never took effect.
 - ``time-out``: By how much a doubled time-out prolonged an outage.
 - ``no service``, ``waited``: Which parties lost time while the network served others.
 - ``validators``, ``observers``: Which nodes did not end in good order.
@@ -49,6 +53,7 @@ from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import format_moment
 from chainsim.report.wording.network.fork import side
 from chainsim.report.wording.network.permissions import holdings
+from chainsim.report.wording.network.settings_changes import comparison_rows, pending_change_rows
 from chainsim.report.wording.network.steady_load import brief_load_text, load_text
 from chainsim.report.wording.outcome.concerns import UNTESTED, business_wait
 from chainsim.report.wording.outcome.harms import with_branch_prefix
@@ -158,6 +163,7 @@ def figures(
     for limit in (summary.highlights or Highlights()).above_limits or ():
         yield Row("limit", with_branch_prefix(summary, excess(limit)), Topic.LOSS, "warning")
     yield from _early_warnings(summary, reported)
+    yield from pending_change_rows(summary)
     if "overnight" not in reported:
         owed = with_branch_prefix(summary, credit_wording.explain_overnight_credit(summary.money))
         yield Row("overnight", owed, Topic.LOSS, "warning")
@@ -181,6 +187,7 @@ def figures(
         yield Row(
             "evidence", f"signed proof that {join_with_and(first_few(summary.culprits))} cheated"
         )
+    yield from comparison_rows(summary)
     # A refusal only shows that a rule worked, so it comes after warnings and proofs of cheating.
     yield from _limit_refusal_rows(summary)
     yield Row("observers", GAP.join(_abnormal_state_phrases(summary, summary.observers)))

@@ -52,6 +52,11 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
         # Older releases recorded only the text of a cause.
         cause = origin.reason.worded("; ", is_over=outage.is_over) or origin.cause
         yield Row("stalled", which + (cut_off_cause(outage) or cause))
+    # Other changes of the leader need no row, because the fault's lane explains them.
+    handovers = (outage.origin for outage in outages if outage.origin.state == "changing-leader")
+    if period := next((period for period in handovers if period.reason.handed_by), None):
+        cause = period.reason.worded("; ", is_over=True)
+        yield Row("new epoch", f"stop at {format_moment(summary, period.from_us)}: {cause}")
     waits = [outage.doubled for outage in outages if outage.doubled]
     if doubled := max(waits, key=lambda period: period.length_us, default=None):
         timeout = long_duration(doubled.reason.timeout_us)
@@ -80,24 +85,39 @@ def _quorum_shortage_text(summary: RunSummary, period: Period, scenario: Scenari
 
 
 def leader_rows(summary: RunSummary) -> Iterator[Row]:
-    """Yield a row if the scenario restricts who may lead. While the validator set has none of the
-    listed leaders, all may lead, and the row says when that was so."""
-    if not summary.leaders:
+    """Yield a row on who could lead when, if the scenario restricts that. While the validator set
+    has none of the listed leaders, all may lead. If only ``configure`` restricts it, the timeline
+    says enough, unless that list lapsed too."""
+    lists = {0: summary.leaders or ()}
+    for change in summary.settings_changes:
+        for setting in change.settings:
+            if change.at_us is not None and isinstance(setting.after, tuple):
+                lists[change.at_us] = setting.after
+    if not any(lists.values()):
         return
-    listed, sets = names(summary.leaders), voters_of(summary).sets
-    text = f"only {listed} may lead"
-    was_in_force = not sets or not set(summary.leaders).isdisjoint(sets[0].members)
-    if not was_in_force:
-        text = f"all could lead, as the first validators included none of the list ({listed})"
-    for validators in sets:
-        is_in_force = not set(summary.leaders).isdisjoint(validators.members)
-        since = format_moment(summary, validators.from_us)
-        if was_in_force and not is_in_force:
-            text += f"; from {since} all could, as the validator set had no listed one"
+    voters, clauses = voters_of(summary), []
+    listed: tuple[str, ...] = ()
+    was_in_force, is_notable = True, bool(summary.leaders)
+    for at_us in sorted({*lists, *(validators.from_us for validators in voters.sets)}):
+        before, listed = listed, lists.get(at_us, listed)
+        members = voters.set_at(at_us).members if voters.sets else listed
+        is_in_force = not listed or not set(listed).isdisjoint(members)
+        who, since = f"only {names(listed)}" if listed else "all", format_moment(summary, at_us)
+        if not at_us and not is_in_force:
+            why = f"the first validators included none of the list ({names(listed)})"
+            clauses.append(f"all could lead, as {why}")
+        elif not at_us:
+            clauses.append(f"at first, {who} could lead" if len(lists) > 1 else f"{who} may lead")
+        elif was_in_force and not is_in_force:
+            clauses.append(f"from {since} all could, as the validator set had no listed one")
+            is_notable = True
+        elif is_in_force and listed != before:
+            clauses.append(f"from {since} {who}")
         elif is_in_force and not was_in_force:
-            text += f"; from {since} the list applied"
+            clauses.append(f"from {since} the list applied")
         was_in_force = is_in_force
-    yield Row("leaders", text)
+    if is_notable:
+        yield Row("leaders", "; ".join(clauses))
 
 
 def cut_off_cause(outage: Outage, name: Callable[[str], str] = str) -> str:

@@ -131,7 +131,7 @@ def hold_ups(
     ``table`` must have been joined with that of the run without faults, from which ``days`` comes.
     ``more`` has the waits of payments that the table lacks.
     """
-    rule = HoldUpRule(calendar, table.tolerance_us)
+    rule = HoldUpRule(calendar, table.normal_wait.longest_us)
     waits = defaultdict[str, list[HeldAmount]](list, {valuation.home: []})
     for wait in chain(more, _waits_in(table, valuation)):
         period = wait.from_us, wait.until_us

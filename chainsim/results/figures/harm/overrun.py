@@ -39,7 +39,7 @@ def overruns(table: SettlementTable, valuation: Valuation) -> tuple[Overrun, ...
             close_us = _missed_close_us(row, table)
             if close_us is None or row.settled_us is None or twin.settled_us is None:
                 continue
-            is_delayed = row.settled_us - twin.settled_us > table.tolerance_us
+            is_delayed = table.normal_wait.is_exceeded(twin.settled_us, row.settled_us)
             if twin.settled_us > close_us and not is_delayed:
                 continue  # The settlement is just as late without the faults.
             for asset, minor in row.by_asset(account, row.value(account), valuation):

@@ -32,7 +32,9 @@ def queued(undisturbed: SettlementTable, valuation: Valuation) -> tuple[Queued, 
     waited = defaultdict[str, Counter[str]](Counter)
     for row in undisturbed.rows:
         delay_us = row.delay_us or 0
-        if row.kind not in ("payment", "trade") or delay_us <= undisturbed.tolerance_us:
+        settled_us = row.settled_us or 0
+        is_delayed = undisturbed.normal_wait.is_exceeded(settled_us - delay_us, settled_us)
+        if row.kind not in ("payment", "trade") or not is_delayed:
             continue
         for account in row.amounts:
             for asset, minor in row.by_asset(account, row.value(account), valuation):

@@ -23,6 +23,7 @@ from chainsim.results.figures.highlights.permissions import (
     licence_steps,
     reconfigurations,
 )
+from chainsim.results.figures.highlights.settings_changes import measured_settings_changes
 from chainsim.results.figures.highlights.steps import (
     early_refusals,
     is_incidental,
@@ -94,6 +95,7 @@ def highlights_of(result: RunResult) -> Highlights:
     fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
     completion, omits_blocked = _judge_completion(result)
     licence_changes = _licence_changes(result)
+    changes = measured_settings_changes(result.measures.tables.of_workload.requests)
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_firms_by_licence_state(steps),
@@ -130,6 +132,7 @@ def highlights_of(result: RunResult) -> Highlights:
         unplanned=result.unplanned or UNSET,
         stranded_by_faults=_stranded_by_faults(result) or UNSET,
         leader_kept=history.views_with_same_leader or UNSET,
+        settings_changes=tuple(changes) or UNSET,
     )
 
 

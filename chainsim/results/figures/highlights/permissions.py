@@ -72,6 +72,8 @@ def reconfigurations(history: History, untraced: Container[str] = ()) -> Iterato
     for old, new in pairwise(history.epochs.all()):
         if new.epoch not in history.entered:  # it is decided, but not yet in force
             continue
+        if new.members == old.members:  # only the settings changed
+            continue
         changed = (member.id for member in new.members if member not in old.members)
         joined = tuple(id_ for id_ in new.ids if id_ not in old)
         traced = (id_ for id_ in joined if id_ not in untraced)

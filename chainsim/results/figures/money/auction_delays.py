@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.money.market import Auction, ExtendedOffer, LateBid
+from chainsim.results.values.normal_wait import NormalWait
 from nodes.ledger import transactions as tx
 from nodes.ledger.outcomes.deals import types_of
 from scenarios.plan.order import body_of
@@ -29,11 +30,11 @@ _TYPES: Final = types_of("auction", "bid", "offer")
 class AuctionDelays:
     """Indexes a run's closing requests and delayed bids by auction, and lists extended offers."""
 
-    def __init__(self, requests: Requests, late_us: int) -> None:
-        """A request is late if it waits longer than ``late_us``."""
+    def __init__(self, requests: Requests, normal_wait: NormalWait) -> None:
+        """A request is late if it waits longer than ``normal_wait``."""
         self._absent: Final = requests.absent
         """The planned requests that were held up because some client was unreachable."""
-        self._late_us: Final = late_us
+        self._normal_wait: Final = normal_wait
         self._closes: Final[dict[str, RequestRow]] = {}
         self._ends_us: Final[dict[str, int]] = {}
         """The ``closes_at`` of each auction that has one."""
@@ -56,7 +57,8 @@ class AuctionDelays:
             elif isinstance(body, tx.OfferOpen) and row.succeeded:
                 series[body.id] = body.amount.asset
             elif isinstance(body, tx.OfferClose) and row.succeeded and not body.cancel:
-                if (delay_us := (row.executed_us or 0) - row.due_us) > late_us:
+                delay_us = (row.executed_us or 0) - row.due_us
+                if normal_wait.is_exceeded(row.due_us, row.due_us + delay_us):
                     offer = ExtendedOffer(body.offer, series.get(body.offer, body.offer), delay_us)
                     self.extended_offers.append(offer)
             elif isinstance(body, tx.AuctionBid) and self._is_delayed(row):
@@ -87,6 +89,6 @@ class AuctionDelays:
         return replace(auction, late_bids=tuple(late.values()) or UNSET)
 
     def _is_delayed(self, row: RequestRow) -> bool:
-        if row.executed_us is None or row.executed_us - row.due_us > self._late_us:
+        if row.executed_us is None or self._normal_wait.is_exceeded(row.due_us, row.executed_us):
             return True
         return row.type != "AUCTION_CLOSE" and row.step in self._absent

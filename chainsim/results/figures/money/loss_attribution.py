@@ -117,7 +117,7 @@ def split_by_origin(row: Movement, account: str, table: SettlementTable) -> Iter
         7. Both are late, and the row is later.             faults, with the result "later"
         8. Otherwise, both went wrong alike.                anyway
 
-    "Later" means by more than ``table.tolerance_us``, the longest wait that is normal.
+    "Later" means by more than ``table.normal_wait``, the longest wait that is normal.
 
     In cases 6 and 8, a row may fail only with faults while another takes its place, as when another
     order in a sale is served instead. That is no net loss, so the portion is marked as *offset*.
@@ -141,10 +141,10 @@ def split_by_origin(row: Movement, account: str, table: SettlementTable) -> Iter
     caused = anyway._replace(origin="faults", cause=cause)
     if twin.is_offset(row.outcome):
         anyway = anyway._replace(cause=cause, is_offset=True)
-    added_us = 0
+    added_us, is_later = 0, False
     if row.settled_us is not None and twin.settled_us is not None:
         added_us = row.settled_us - twin.settled_us
-    is_later = added_us > table.tolerance_us
+        is_later = table.normal_wait.is_exceeded(twin.settled_us, row.settled_us)
     if anyway.result == "delayed":
         yield caused._replace(longest_us=added_us) if is_later else anyway
     elif twin.effect == "extra" and twin.harm == 0:

@@ -95,7 +95,7 @@ def settlement(scenario: Scenario, blocks: Iterable[Block], tables: Tables) -> S
         if isinstance(workload, AuctionWorkload) and isinstance(workload.bids, str)
     }
     clock = clock_of(scenario)
-    delays = AuctionDelays(tables.requests, tables.settlements.tolerance_us)
+    delays = AuctionDelays(tables.requests, tables.settlements.normal_wait)
     # The day on which each auction settled. With 24-hour days it comes from the clock, because the
     # ledger's own date lags behind after an outage.
     settled_on = {

@@ -49,7 +49,8 @@ def extension_of(table: SettlementTable) -> Extension | None:
             continue
         if row.outcome == "open" and overtime.close_us > table.end_us:  # the run ended first
             continue
-        if _is_no_better_without_faults(row, overtime.limit_us, table.tolerance_us):
+        tolerance_us = table.normal_wait.at(overtime.close_us)
+        if _is_no_better_without_faults(row, overtime.limit_us, tolerance_us):
             continue
         close_us, limit_us = overtime
         overrun_us = hours.extension_until(close_us, min(row.ended_us or table.until_us, limit_us))

@@ -81,7 +81,7 @@ class RunningTable:
         # so all steps of verbs take part.
         verbs = {position: self._step(position) for position in self._verbs}
         rows = list(verbs.values())
-        set_starts(rows, (), self._log.seated_us, Spans(), self._settlements.tolerance_us)
+        set_starts(rows, (), self._log.seated_us, Spans(), self._settlements.normal_wait)
         steps = {n: verbs.get(n) or self._step(n) for n in sorted(self._current)}
         planned = list(steps.values())
         # Without its clean-up, the deal of a failed verb would look cancelled by choice.

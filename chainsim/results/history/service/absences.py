@@ -26,6 +26,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.results.history.service.censors import Censors
+from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.service.periods import (
     OUTAGE_STATES,
     Absence,
@@ -52,16 +53,16 @@ class Absences:
         availability: Availability,
         cluster: ClusterState,
         users: Collection[NodeId],
-        late_us: int,
+        normal_wait: NormalWait,
         censors: Censors,
     ) -> None:
         """``users`` are the clients that the scenario gives transactions to send. If there are
-        fewer than two, all clients count as users. A wait of more than ``late_us`` is late."""
+        fewer than two, all clients count as users."""
         self._availability: Final = availability
         self._requests: Final = cluster.requests
         """``sent`` maps each waiting client to its requests: number -> time sent, oldest first."""
         self.censors: Final = censors
-        self._late_us: Final = late_us
+        self._normal_wait: Final = normal_wait
         self.users: Final = set(users if len(users) > 1 else availability.clients)
         self._reconnect_and_resend_us: Final = (
             cluster.context.client_retry_us + cluster.context.link_recovery_us
@@ -118,7 +119,7 @@ class Absences:
 
     def answered(self, node: NodeId, sent_us: int, at_us: int) -> None:
         self._last_result_us[node] = at_us
-        if at_us - sent_us > self._late_us:
+        if self._normal_wait.is_exceeded(sent_us, at_us):
             self._late_waits.setdefault(node, []).append((sent_us, at_us))
 
     def next_witness_us(self, at_us: int) -> int:
@@ -182,7 +183,7 @@ class Absences:
             elif obstacle:
                 # A wait during an outage doesn't count, since the client would have waited anyway.
                 parts = waits.between(from_us, at_us)
-                late = Spans((start, end) for start, end in parts if end - start > self._late_us)
+                late = Spans(part for part in parts if self._normal_wait.is_exceeded(*part))
                 yield from (Absence(start, end, *obstacle) for start, end in late & healthy)
             obstacle, from_us, began_by = new, at_us, trigger
 

@@ -47,13 +47,22 @@ class Doubling:
         self._context: Final = cluster.context
         self._history: Final = history
         self._voting: Final = voting
-        self._ordinary_us: Final = 2 * cluster.bounds.timeout_us
-        """A change of leader may take this long without any doubling: one time-out to give up on
-        the leader, and one for its successor."""
         self._running: Final[dict[NodeId, _Wait]] = {}
         self._ended: Final[list[_Wait]] = []
-        """The finished waits of voting validators whose time-outs were longer than
-        ``_ordinary_us``."""
+        """The finished waits of voting validators whose time-outs had doubled."""
+
+    def _timeout_us(self, at_us: int) -> int:
+        """The longer of the two time-outs that are configured at a time."""
+        parameters = self._history.settings.at(at_us)
+        return max(parameters.request_timeout_us, parameters.view_change_timeout_us)
+
+    def _ordinary_us(self, at_us: int) -> int:
+        """The time that a change of leader may take without any doubling: one time-out to give up
+        on the leader, and one for its successor."""
+        return 2 * self._timeout_us(at_us)
+
+    def _has_doubled(self, wait: _Wait) -> bool:
+        return wait.timeout_us > self._ordinary_us(wait.from_us)
 
     def on_view(self, record: Reached) -> None:
         """Record that a validator leaves or enters a view: one wait ends, and the next begins."""
@@ -61,12 +70,14 @@ class Doubling:
         if protocol.opaque or node not in self._context.honest:
             return
         allowed = self._cluster.validators[node].timeouts
-        last = self._running.get(node, _Wait(0, 0, self._cluster.bounds.timeout_us))
+        last = self._running.get(node, _Wait(0, 0, self._timeout_us(0)))
+        if self._timeout_us(last.from_us) != self._timeout_us(at_us):
+            last = _Wait(last.from_us, last.from_us, self._timeout_us(at_us))
         cause = parse_cause(record.cause)
         if cause and cause.is_timeout:
             length_us = min(allowed.longest_at(at_us - 1), at_us - last.from_us)
             last = _Wait(at_us - length_us, at_us, length_us, has_expired=True)
-        if last.timeout_us > self._ordinary_us and node in self._voting.working:
+        if self._has_doubled(last) and node in self._voting.working:
             self._ended.append(last._replace(until_us=min(last.until_us, at_us)))
         next_us = allowed.longest_at(at_us)
         if not protocol.rounds:
@@ -81,7 +92,8 @@ class Doubling:
         served_from = {period.from_us for period in periods if period.state not in OUTAGE_STATES}
         for could_serve, group in groupby(periods, _is_unblocked_outage):
             stall = list(group)
-            if could_serve and stall[-1].until_us - stall[0].from_us > self._ordinary_us:
+            from_us, until_us = stall[0].from_us, stall[-1].until_us
+            if could_serve and until_us - from_us > self._ordinary_us(from_us):
                 yield from self._doubled_timeout_periods(stall, blocked_until, served_from)
 
     def _doubled_timeout_periods(
@@ -93,7 +105,7 @@ class Doubling:
         the end times of blockages, and ``served_from`` the times at which service resumed.
         """
         from_us, until_us = stall[0].from_us, stall[-1].until_us
-        waits = self._waits(from_us, until_us)
+        waits, ordinary_us = self._waits(from_us, until_us), self._ordinary_us(from_us)
         expiries_us = [
             wait.until_us for wait in waits if wait.has_expired and wait.until_us <= until_us
         ]
@@ -108,7 +120,7 @@ class Doubling:
         back_us = from_us if from_us in blocked_until else min(ends_us, default=NEVER_US)
         # If a long timer began at the very start, an earlier outage doubled it. All that exceeds an
         # ordinary change of leader is then due to the doubling.
-        ordinary_end_us = from_us + self._ordinary_us
+        ordinary_end_us = from_us + ordinary_us
         if any(wait.has_expired and wait.from_us <= ordinary_end_us for wait in waits):
             back_us = min(back_us, ordinary_end_us)
         for fault in faults:
@@ -122,10 +134,10 @@ class Doubling:
         # If service resumed long after the last expiry or end of a fault, validators were
         # reconnecting or catching up in the meantime. Don't blame the timers for that time.
         last_us = max((*expiries_us, *ends_us), default=from_us)
-        if until_us in served_from and until_us - last_us > self._ordinary_us:
+        if until_us in served_from and until_us - last_us > ordinary_us:
             until_us = last_us
         waits = self._waits(back_us, until_us)
-        if not waits or until_us - back_us <= self._ordinary_us:
+        if not waits or until_us - back_us <= ordinary_us:
             return
         timed = Spans.merged((wait.from_us, wait.until_us) for wait in waits)
         # Blame the long timers only if they ran for at least half of the time that is left.
@@ -148,8 +160,7 @@ class Doubling:
         return [
             wait
             for wait in (*self._ended, *self._running.values())
-            if wait.timeout_us > self._ordinary_us
-            and max(from_us, wait.from_us) < min(until_us, wait.until_us)
+            if self._has_doubled(wait) and max(from_us, wait.from_us) < min(until_us, wait.until_us)
         ]
 
     def _reason(self, period: Period, timeout_us: int) -> Reason:

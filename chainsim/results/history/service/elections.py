@@ -34,7 +34,7 @@ def is_planned(cluster: ClusterState, history: History, waits_since_us: int | No
     )
     if any(issubclass(fault_class(fault.kind), ClockFault) for fault in faults):
         return False  # its time-out may have expired early
-    timeout = leader_timeout(cluster.context.protocol, cluster.context.parameters)
+    timeout = leader_timeout(cluster.context.protocol, history.settings.now)
     since_us = max(before.at_us, history.decided_us.get(lead.node, 0))
     if cluster.context.protocol.fault_model == "byzantine":
         since_us = max(since_us, waits_since_us or 0)
@@ -47,7 +47,7 @@ def with_election_details(
     """Adds to the ``reason`` for a leader change the number of failed elections, and whether the
     disks of a quorum were too slow for the time-out."""
     context, committee = cluster.context, history.committee
-    timeout = leader_timeout(context.protocol, context.parameters)
+    timeout = leader_timeout(context.protocol, history.settings.now)
     writes_us = [
         cluster.bounds.queue_us(node, "disk", since_us, until_us) for node in committee.ids
     ]

@@ -30,6 +30,7 @@ from chainsim.results.history.request_log import Agreement, RequestLog
 from chainsim.results.history.service.absences import Absences
 from chainsim.results.history.service.blockages import Blockages
 from chainsim.results.history.service.elections import is_planned, with_election_details
+from chainsim.results.history.service.expected_pace import ExpectedPace
 from chainsim.results.history.service.saturation import Saturation
 from chainsim.results.values.service.periods import (
     HALTED_STATES,
@@ -59,6 +60,7 @@ class Gaps:
         blockages: Blockages,
         absences: Absences,
         saturation: Saturation,
+        pace: ExpectedPace,
     ) -> None:
         self._cluster: Final = cluster
         self._context: Final = cluster.context
@@ -67,10 +69,7 @@ class Gaps:
         self._blockages: Final = blockages
         self._absences: Final = absences
         self._saturation: Final = saturation
-        self._interval_us: Final = cluster.context.parameters.block_interval_us
-        self._timeout_us: Final = cluster.context.parameters.request_timeout_us
-        self._needed_us: Final = cluster.bounds.needed_timeout_us(cluster.bounds.conditions((), 0))
-        """The longest time between results in a healthy network without load or loss."""
+        self._pace: Final = pace
         self.served_us: Final = [-1]
         """The time of each result, and of each block with requests. The initial -1 stands for the
         time before the run."""
@@ -98,6 +97,14 @@ class Gaps:
         so their time-outs are no evidence of a gap before then."""
         self._returned_in_one_round = False
         """Whether a quorum of validators was in the same round when the quorum last came back."""
+
+    @property
+    def _interval_us(self) -> int:
+        return self._pace.parameters.block_interval_us
+
+    @property
+    def _timeout_us(self) -> int:
+        return self._pace.parameters.request_timeout_us
 
     def outages(self, now_us: int) -> list[Period]:
         """The sorted outages up to ``now_us``."""
@@ -136,7 +143,10 @@ class Gaps:
         """If a block was proposed on time, update when the next one is due. If it was also decided
         in its first round, stop blaming a leader for the current gap."""
         # A block that was prepared long ago reveals a gap, even if no witness was waiting.
-        if self._since_us > at_us and (agreement.prepared_us or at_us) < at_us - self._needed_us:
+        if (
+            self._since_us > at_us
+            and (agreement.prepared_us or at_us) < at_us - self._pace.needed_us
+        ):
             self._begin_gap(max(agreement.prepared_us or 0, self.served_us[-1]))
         self._parent_us = parent_us = agreement.proposed_us
         if parent_us is not None and parent_us - self._interval_us <= self._since_us <= at_us:
@@ -159,7 +169,7 @@ class Gaps:
             return
         self._end_term(at_us)
         called_us = self._history.terms.get(self._history.leads[-2].view + 1, at_us)
-        if at_us - called_us > self._saturation.late_us:
+        if self._pace.normal_wait.is_exceeded(called_us, at_us):
             self._begin_gap(max(called_us, self.served_us[-1], self._regrouped_us))
         before = self._history.leader_before(at_us)
         self._blame_leader(before)
@@ -278,7 +288,7 @@ class Gaps:
         newly elected leader stalls."""
         since_us, due_us = self._since_us, max(self._due_us, self._after_result_us)
         # Allow for normal delays, unless a request is known to have been blocked after ``due_us``.
-        explained_us = 0 if blocked_us > due_us else self._needed_us - self._interval_us
+        explained_us = 0 if blocked_us > due_us else self._pace.needed_us - self._interval_us
         if until_us - due_us <= explained_us:
             return []
         if blockage := self._blockages.first(since_us, until_us):
@@ -325,7 +335,8 @@ class Gaps:
     ) -> list[Period]:
         """The outage in a wait, as a list of one period; empty if normal delays explain the wait.
         ``replaced`` is the reason for a leader change in the wait, if there was one."""
-        cluster, bounds, late_us = self._cluster, self._cluster.bounds, self._saturation.late_us
+        cluster, bounds = self._cluster, self._cluster.bounds
+        late_us = self._pace.normal_wait.during(since_us, until_us)
         length_us = until_us - since_us
         if until_us <= due_us:
             return []
@@ -341,7 +352,9 @@ class Gaps:
         # On ordered links, a lost message appears as a queueing delay, so cap that at ``late_us``.
         excess_us = max(0, bounds.queue_us("", "link", since_us, since_us + late_us) - late_us)
         conditions = conditions._replace(step_us=conditions.step_us - excess_us)
-        allowed_us = max(late_us, bounds.needed_timeout_us(conditions)) + self._timeout_us
+        allowed_us = (
+            max(late_us, self._pace.bounds.needed_timeout_us(conditions)) + self._timeout_us
+        )
         # Loss excuses a wait only as long as a further attempt can succeed.
         if conditions.delivery_ppm < PPM and not self._context.loses_all_messages:
             allowed_us = conditions.with_loss(allowed_us + bounds.repair_us)

@@ -13,6 +13,8 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Final
 
+from chainsim.results.history.settings_log import SettingsLog
+from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.service.periods import Period
 from chainsim.results.values.service.reasons import Reason
 from chainsim.trace.records import Delayed
@@ -32,10 +34,9 @@ DELAY_SHARE: Final = 4
 class Saturation:
     """Tracks when requests were slow to complete, and which exhausted resource explains it."""
 
-    def __init__(self, late_us: int, block_interval_us: int = 0) -> None:
-        self._block_interval_us: Final = block_interval_us
-        self.late_us: Final = late_us
-        """The waiting time after which a request counts as late."""
+    def __init__(self, normal_wait: NormalWait, settings: SettingsLog) -> None:
+        self._normal_wait: Final = normal_wait
+        self._settings: Final = settings
         self.height = 0
         """The height of the last block that was recorded."""
         self._late: Final[list[tuple[int, int]]] = []
@@ -65,16 +66,20 @@ class Saturation:
     def result(self, at_us: int, waited_us: int, latency_us: int, *, is_own: bool = False) -> None:
         """Records a late result, ``waited_us`` after its request was due and ``latency_us`` after
         it was sent. ``is_own`` says that a fault hit this client in particular during the wait."""
-        _append_span(self._late, at_us - waited_us + self.late_us, at_us)
+        self._append_if_late(self._late, at_us - waited_us, at_us)
         self._results.append((at_us, latency_us, waited_us > 2 * latency_us, is_own))
 
     def late(self, now_us: int, open_us: int) -> Iterable[Period]:
         """The periods in which a request was late. ``open_us`` is the age of the oldest request
         that still has no result."""
         spans = [*self._late]
-        if open_us > self.late_us:
-            _append_span(spans, now_us - open_us + self.late_us, now_us)
+        self._append_if_late(spans, now_us - open_us, now_us)
         return (Period("saturated", *span) for span in spans)
+
+    def _append_if_late(self, spans: list[tuple[int, int]], from_us: int, until_us: int) -> None:
+        """Append the part of a wait that is longer than normal, if there is one."""
+        if (late_from_us := from_us + self._normal_wait.during(from_us, until_us)) < until_us:
+            _append_span(spans, late_from_us, until_us)
 
     def reason(self, period: Period) -> Reason | None:
         """The resource or limit that made requests late in this period; None if none did."""
@@ -82,15 +87,17 @@ class Saturation:
         results = self._results[
             bisect_left(self._results, (from_us,)) : bisect_left(self._results, (until_us + 1,))
         ]
-        latency_us = min(self.late_us, max((result[1] for result in results), default=self.late_us))
+        late_us = self._normal_wait.at(from_us)
+        latency_us = min(late_us, max((result[1] for result in results), default=late_us))
         # Each of these flags holds if it is true of most late requests. A fault of the client
         # itself fills its window and blocks its links, so then neither is blamed.
         is_own = 2 * sum(own_fault for *_, own_fault in results) > len(results)
         is_held_back = 2 * sum(held_back for _, _, held_back, _ in results) > len(results)
         # If requests, once sent, mostly wait for the block interval, no queue is holding them up.
-        prompt = sum(took_us <= 2 * self._block_interval_us for _, took_us, _, _ in results)
+        interval_us = self._settings.at(from_us).block_interval_us
+        prompt = sum(took_us <= 2 * interval_us for _, took_us, _, _ in results)
         is_prompt = 2 * prompt > len(results)
-        queue = self.queue(from_us - self.late_us, until_us, latency_us, links=not is_own)
+        queue = self.queue(from_us - late_us, until_us, latency_us, links=not is_own)
         if queue and not (is_held_back and is_prompt):
             return queue
         # Blame the size of blocks if at least half of the period's blocks were full.

@@ -30,7 +30,9 @@ from chainsim.results.history.service.absences import Absences
 from chainsim.results.history.service.blockages import Blockages
 from chainsim.results.history.service.censors import Censors
 from chainsim.results.history.service.doubling import DEGRADING, Doubling
+from chainsim.results.history.service.expected_pace import ExpectedPace
 from chainsim.results.history.service.gaps import Gaps
+from chainsim.results.history.service.handovers import handed_by
 from chainsim.results.history.service.saturation import Saturation
 from chainsim.results.values.service.periods import (
     OUTAGE_STATES,
@@ -90,15 +92,14 @@ class ServiceTracker:
         self._voters: Final = VoterLog(self.voting)
         self._revision = 0
         """The last seen value of ``_availability.revision``, a counter of changes."""
-        bounds, parameters = cluster.bounds, cluster.context.parameters
-        needed_us = bounds.needed_timeout_us(bounds.conditions((), 0))
-        late_us = max(needed_us, parameters.answer_us)
-        self.late_us: Final = late_us
-        """The waiting time after which a request counts as late."""
+        self._pace: Final = ExpectedPace(cluster.context)
+        self.normal_wait: Final = self._pace.normal_wait
         self._blockages: Final = Blockages(self._context)
-        self._saturation: Final = Saturation(late_us, parameters.block_interval_us)
+        self._saturation: Final = Saturation(self.normal_wait, log.history.settings)
         self.censors: Final = Censors(cluster, log, self._availability, fault)
-        self.absences: Final = Absences(self._availability, cluster, users, late_us, self.censors)
+        self.absences: Final = Absences(
+            self._availability, cluster, users, self.normal_wait, self.censors
+        )
         self._trigger: Trigger | None = None
         """The event, such as a repair or a restart, that caused the current trace record."""
         self._barriers: tuple[object, ...] = ()
@@ -108,7 +109,7 @@ class ServiceTracker:
         self.sidelined: Final = Membership()
         """The validators that are down, can't vote or are cut off."""
         self._gaps: Final = Gaps(
-            cluster, log, self.voting, self._blockages, self.absences, self._saturation
+            cluster, log, self.voting, self._blockages, self.absences, self._saturation, self._pace
         )
         self._doubling: Final = Doubling(cluster, log.history, self.voting)
         """Finds the parts of outages in which validators only wait for a doubled time-out."""
@@ -117,6 +118,11 @@ class ServiceTracker:
         self.inferred: Final[list[Period]] = []
         """Sorted periods that the command ``collect`` adds for a network of real nodes. It infers
         them from waits whose end no client recorded."""
+
+    @property
+    def late_us(self) -> int:
+        """The waiting time after which a request counts as late, under the present settings."""
+        return self._pace.late_us
 
     def listen(self, recorder: Recorder) -> None:
         subscribe, gaps = recorder.subscribe, self._gaps
@@ -192,7 +198,7 @@ class ServiceTracker:
         for day, (opens_us, closes_us) in self._days.items():
             index = bisect_left(self._opened, (day,))
             end_us = min(closes_us, until_us, *(us for _, us, _ in self._opened[index : index + 1]))
-            if end_us - opens_us > self.late_us:
+            if self.normal_wait.is_exceeded(opens_us, end_us):
                 reason = Reason("day-not-opened", subject=str(day))
                 yield Period("stalled", opens_us, end_us, reason=reason)
 
@@ -278,7 +284,10 @@ class ServiceTracker:
                 faults.update(cut_by)  # a partition may name only the other side
             reason = replace(period.reason, faults=tuple(sorted(faults)), cut_by=cut_by)
             ended_by = self._ending_trigger(period, absences)
-            return replace(period, reason=replace(reason, ended_by=ended_by))
+            reason = replace(reason, ended_by=ended_by)
+            if change := handed_by(period, self._history, self.sidelined):
+                return replace(period, cause="", reason=replace(reason, handed_by=change))
+            return replace(period, reason=reason)
 
         return tuple(
             period if period.state == "serving" else with_causes(period) for period in periods
@@ -311,7 +320,8 @@ class ServiceTracker:
         apart = self._availability.singled_out | self._availability.down
         waits = (self._waited_us(row, now_us) for row in oldest if row and row.client not in apart)
         for period in uncovered(self._saturation.late(now_us, max(waits, default=0)), outages):
-            is_long = period.length_us >= self._context.parameters.request_timeout_us
+            timeout_us = self._history.settings.at(period.from_us).request_timeout_us
+            is_long = period.length_us >= timeout_us
             if is_long and (cause := self._saturation.reason(period)):
                 yield Period("saturated", period.from_us, period.until_us, reason=cause)
 
@@ -345,9 +355,9 @@ class ServiceTracker:
         self.absences.answered(record.node, record.at_us - record.latency_us, record.at_us)
         self._gaps.on_result(record.at_us)
         row = self._log.sent(record.node, record.number)
-        if row is not None and record.at_us - row.due_us > self.late_us:
+        if row is not None and self.normal_wait.is_exceeded(row.due_us, record.at_us):
             waited_us = self._waited_us(row, record.at_us)
-            if waited_us > self.late_us:
+            if self.normal_wait.is_exceeded(record.at_us - waited_us, record.at_us):
                 is_own = self.absences.was_singled_out(record.node, row.due_us)
                 self._saturation.result(record.at_us, waited_us, record.latency_us, is_own=is_own)
 
@@ -360,6 +370,8 @@ class ServiceTracker:
         if block:
             self.censors.on_block(block)
         self._gaps.on_block(record.at_us, block, self._log.batches[record.batch_digest])
+        # An epoch's last block is still judged by the old settings, so this comes after the gaps.
+        self._pace.follow(record.at_us, self._history.settings.now)
         if block and self._days:
             for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
                 is_opening = receipt.type == "DAY_OPEN" and receipt.code == "OK"

@@ -100,9 +100,9 @@ def trend_of(
 ) -> Trend:
     """Judges the ``waits`` of a ``period``, which are in order of due time.
 
-    ``changes_us`` are the times at which faults began or ended, and ``end_us`` is the end of the
-    run. ``long_us`` is from ``long_load_us``. ``block_gap_us`` is the measured time between blocks,
-    which exceeds the setting ``block_interval_us`` if blocks take long to make.
+    ``changes_us`` are the times at which faults or settings changed, and ``end_us`` is the end of
+    the run. ``long_us`` is from ``long_load_us``. ``block_gap_us`` is the measured time between
+    blocks, which exceeds the setting ``block_interval_us`` if blocks take long to make.
     """
     start_us, stop_us = period
     has_waited = end_us >= stop_us + drain_us(block_interval_us)

@@ -125,9 +125,13 @@ def _periods(
 ) -> Iterator[LoadPeriod]:
     """Yield the periods of a load. Each gets its own trend, because any backlog drains between
     them, for example overnight."""
-    lag_us, interval_us = workload.last_step_us, scenario.consensus.block_interval
+    lag_us, settings = workload.last_step_us, requests.history.settings
     starts_us = [start_us + lag_us for start_us, _ in planned]
+    # As after a fault, only the time after the last change of settings shows a trend.
     changes_us = fault_changes_us(scenario, requests.history.faults)
+    for old, new in pairwise(settings.epochs):
+        if old.committee.members == new.committee.members or old.parameters != new.parameters:
+            changes_us.append(new.at_us)
     groups: list[list[RequestRow]] = [[] for _ in planned]
     for row in rows:
         groups[max(0, bisect_right(starts_us, row.due_us) - 1)].append(row)
@@ -135,6 +139,7 @@ def _periods(
         stop_us = min(planned_stop_us, end_us - lag_us)
         if start_us >= stop_us:
             continue
+        interval_us = settings.at(stop_us).block_interval_us
         judge = partial(
             trend_of,
             period=(start_us + lag_us, stop_us + lag_us),

@@ -31,6 +31,7 @@ from chainsim.results.history.request_log import (
 from chainsim.results.history.run_history import History
 from chainsim.results.tables.requests.machine_waits import MachineWaits
 from chainsim.results.tables.requests.wait_starts import set_starts
+from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.service.periods import OUTAGE_STATES, Absence, Service
 from chainsim.results.values.spans import NEVER_US, Spans
 from consensus.support.lazy import lazy
@@ -307,11 +308,11 @@ def read_requests(
     plan: Iterable[tuple[Submission, NodeId]] = (),
     window: int = 64,
     positions: Iterable[int] | None = None,
-    tolerance_us: int = 0,
+    normal_wait: NormalWait | None = None,
 ) -> Requests:
     """Build the table of requests at ``end_us`` from the request log and the ``plan``, a list of
     (planned transaction, client). If ``plan`` is only a part of the whole, ``positions`` gives each
-    step's index. A step that takes at most ``tolerance_us`` counts as not delayed."""
+    step's index. A step that takes at most ``normal_wait`` counts as not delayed."""
     later = {ticket: row for ticket, row in log.rows.items() if row.open}
     rows = log.rows | {ticket: copy(row) for ticket, row in later.items()} if later else log.rows
     held = {
@@ -332,7 +333,9 @@ def read_requests(
             if row.is_superseded and row.step is not None:
                 row.plan = rows[log.steps[row.step]].plan
     due.sort(key=attrgetter("due_us"))
-    set_starts(planned, due, log.seated_us, service.spans(*OUTAGE_STATES), tolerance_us)
+    set_starts(
+        planned, due, log.seated_us, service.spans(*OUTAGE_STATES), normal_wait or NormalWait()
+    )
     clients = dict.fromkeys((*log.tickets, *(row.client for row in held.values())))
     downtime = {client: log.history.downtime(client) for client in clients}
     return Requests(

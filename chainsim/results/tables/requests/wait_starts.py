@@ -19,6 +19,7 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from chainsim.results.history.request_log import RequestRow
+from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.spans import NEVER_US, Spans
 from nodes.ledger.values.receipts import EPOCH_CHANGES
 from scenarios.verbs.spec import PlannedVerb
@@ -44,7 +45,7 @@ def set_starts(
     due: Sequence[RequestRow],
     seated_us: Mapping[int | None, int],
     outages: Spans,
-    tolerance_us: int,
+    normal_wait: NormalWait,
 ) -> None:
     """Set ``prompt``, the intervals that don't count as waiting, in the requests of verbs.
 
@@ -79,7 +80,7 @@ def set_starts(
             if (ended_us := row.final_us or row.refused_us) is None:
                 continue
             ended = _Progress(ended_us, began.prompt)
-            if ended_us - began.at_us <= tolerance_us:
+            if not normal_wait.is_exceeded(began.at_us, ended_us):
                 ended = began.promptly_until(ended_us)
             insort(results, ended, key=_TIME)
             # Also excuse the time until a new validator set takes effect, unless it had an outage.

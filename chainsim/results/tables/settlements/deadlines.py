@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from chainsim.results.tables.settlements.movement import Due, Lateness, Movement, Overtime
 from chainsim.results.values.money.clock import BusinessClock, RealCalendar
 from chainsim.results.values.money.obligations import Deadline, Outcome
+from chainsim.results.values.normal_wait import NormalWait
 from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.values.units import CLOCK_DAY_US
 
@@ -38,7 +39,7 @@ class Deadlines(NamedTuple):
     """The time up to which the delay of an unpaid row counts."""
     until_us: int
     """An unsettled row is unpaid if it is due by this time."""
-    tolerance_us: int = 0
+    normal_wait: NormalWait = NormalWait()
     """A row is delayed if it settles on time, but more than this after its planned time."""
     duration_us: int = 0
     """The planned end of the run. Until then, an extended day may still save an unsettled row."""
@@ -67,7 +68,7 @@ class Deadlines(NamedTuple):
         is_delayed = (
             outcome == "on-time"
             and plan.start_us is not None
-            and end_us - plan.start_us > self.tolerance_us
+            and self.normal_wait.is_exceeded(plan.start_us, end_us)
             and not self._is_late_only_by_turn(row, end_us)
         )
         return replace(
@@ -165,7 +166,7 @@ class Deadlines(NamedTuple):
             return cut_off_us
         # A market that never closes takes requests up to midnight, and even a healthy network
         # can't settle the last of them before it. They get the time of a normal wait.
-        return max(cut_off_us, planned_us + self.tolerance_us)
+        return max(cut_off_us, planned_us + self.normal_wait.at(planned_us))
 
     def _overtime(self, row: Movement, due_us: int) -> Overtime | None:
         """The period by which an extension could postpone ``due_us``. None unless that is a closing

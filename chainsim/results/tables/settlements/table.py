@@ -56,6 +56,7 @@ from chainsim.results.values.money.totals import (
     TotalHarm,
     Valued,
 )
+from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.window import ends_with_duration
 from chainsim.support.text.amounts import token_decimals, unit_of
@@ -74,8 +75,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     rows: Sequence[Movement] = ()
     clock: BusinessClock = BusinessClock({}, 0)
-    tolerance_us: int = 0
-    """The longest wait that is normal; a row that waits longer is delayed."""
+    normal_wait: NormalWait = NormalWait()
+    """A row that waits longer than this is delayed."""
     until_us: int = 0
     """The time up to which the rows are known: the end of the run or, if it is idle, of its day."""
     end_us: int = 0
@@ -195,7 +196,7 @@ class SettlementLog:
         suite: CheckSuite,
         plan: Sequence[Submission] | None,
         planned_us: Callable[[Digest], int | None],
-        tolerance_us: int,
+        normal_wait: NormalWait,
     ) -> None:
         """``plan`` is None for real nodes. ``planned_us`` returns a request's planned time."""
         assert suite.audit is not None, "a run has a genesis"
@@ -206,7 +207,7 @@ class SettlementLog:
         self._openings: Final = None if plan is None else planned_openings(plan)
         self._hours: Final = None if plan is None else hours_of(scenario)
         self._weeks: Final = None if plan is None else real_weeks_of(scenario)
-        self.tolerance_us: Final = tolerance_us
+        self.normal_wait: Final = normal_wait
         self.register: Final = Register(suite, planned_us)
         self.register.blocking.follow_moves(plan or ())
         self._requested: Final = Requested(books)
@@ -276,7 +277,7 @@ class SettlementLog:
                 for row in filter(wanted, rows)
             ],
             clock=clock,
-            tolerance_us=self.tolerance_us,
+            normal_wait=self.normal_wait,
             until_us=max(deadlines.until_us, deadlines.foresees_us),
             end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
             sales_us=planned_sale_times_us(steps),
@@ -334,7 +335,7 @@ class SettlementLog:
             books.closed,
             end_us,
             until_us,
-            self.tolerance_us,
+            self.normal_wait,
             scenario.duration,
             is_cut=ends_before_plan(scenario),
             first_fault_us=min((fault.from_us for fault in requests.history.faults), default=None),

@@ -36,8 +36,8 @@ State = Literal[
 """The state of the service in a period.
 
 - ``no-quorum``: Down. Too few validators can exchange votes, whether or not any client is sending.
-- ``no-leader``: Down. A quorum could vote, but no validator in ``consensus.leaders`` is able to
-  lead it. If they can send but not receive, this shows only while requests wait.
+- ``no-leader``: Down. A quorum could vote, but no validator that may lead is able to. If they can
+  send but not receive, this shows only while requests wait.
 - ``changing-leader``: Down. Requests wait because the leader has failed or is being replaced.
   Raft's first election counts only if it takes 10 s, or if an attempt fails after a fault has
   begun.
@@ -280,7 +280,8 @@ class Service(msgspec.Struct, frozen=True):
     periods: tuple[Period, ...] = ()
     """The service periods. ``reason`` has the ``cause`` as data: ``kind``, ``nodes``, the indexes
     of ``faults`` and ``ended_by``. If a doubled time-out prolonged an outage, it also has
-    ``timeout_us``, and in ``cap`` any setting that would have helped."""
+    ``timeout_us``, and in ``cap`` any setting that would have helped. ``handed_by`` is
+    ``validators`` or ``settings`` if their change gave the lead to a validator that was out."""
     clients: tuple[ClientDowntime, ...] = ()
     """The ten clients with the most downtime: ``id``, ``down_us``, ``cut_off_us``, its part
     ``entry_us`` that ``entry_nodes`` caused, ``absences``."""

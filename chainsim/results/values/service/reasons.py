@@ -23,6 +23,7 @@ Kind = Literal[
     "unexplained", "unanswered", "queue-full", "blocks-full", "windows-full", "untraced",
     "unrecorded", "recorded", "doubled-timeout", "leaders-out",
 ]  # fmt: skip
+EpochChange = Literal["", "validators", "settings"]
 TEMPLATES: Final[dict[Kind, str]] = {
     "links-cut": "links between validators [are|were] cut",
     "leaders-out": "no other validator [may|could] lead",
@@ -91,6 +92,8 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
     """If validators could serve again, but waited for a time-out that had doubled: its length."""
     cap: str = ""
     """The name of an unused setting that would have kept ``timeout_us`` shorter, as advice."""
+    handed_by: EpochChange = ""
+    """Set if a change of these left the lead to ``nodes`` when they were already out."""
 
     def __str__(self) -> str:
         return self.worded("; ")
@@ -111,6 +114,8 @@ class Reason(msgspec.Struct, frozen=True, omit_defaults=True):
             nodes = names(self.nodes)
             parts.append(template.format(nodes=nodes, subject=self.subject, timeout=timeout))
         text = separator.join(filter(None, parts))
+        if self.handed_by:
+            text += f", after a change of the {self.handed_by} gave the lead to {names(self.nodes)}"
         if self.elections:
             failed = f"{plural(self.elections, 'election')} failed"
             leaderless = f"{plural(self.elections, 'term')} passed without an honest leader"

@@ -40,7 +40,7 @@ class FastEstimates:
     def __init__(self, baseline: Undisturbed, payments: Mapping[int, PlannedPayment]) -> None:
         self._baseline: Final = baseline
         self._payments: Final = payments
-        self._punctual: Final = Punctual(baseline.table.tolerance_us)
+        self._punctual: Final = Punctual(baseline.table.normal_wait.longest_us)
         self._twins: Final[dict[int, Movement]] = {}
         """The undisturbed row of each payment, by position."""
         self._on_time: Final[dict[int, tuple[int, int]]] = {}

@@ -83,11 +83,11 @@ class Market:
         self._recorder: Final = Recorder()
         self._log: Final = RequestLog(History(context.committee, context.protocol, context.honest))
         self._log.listen(self._recorder)
-        suite, late_us = CheckSuite(context, ()), setup.measurement.service.late_us
+        suite, normal_wait = CheckSuite(context, ()), setup.measurement.service.normal_wait
         self.audit: Final = Audit(context, setup.genesis, (), trusts_queue=True)
         suite.audit = self.audit
         self.settlements: Final = SettlementLog(
-            scenario, suite, setup.plan, self._log.planned_us, late_us
+            scenario, suite, setup.plan, self._log.planned_us, normal_wait
         )
         self._is_periodic: Final = setup.world.settings.has_frequent_empty_blocks
         """Whether the protocol makes blocks at a fixed rhythm, even without requests."""
@@ -164,7 +164,7 @@ class Market:
             Service((Period("unknown", 0, duration_us),)),
             ((step.plan, step.client) for step in self._logged),
             positions=(step.index for step in self._logged),
-            tolerance_us=self.settlements.tolerance_us,
+            normal_wait=self.settlements.normal_wait,
         )
 
     def tables(

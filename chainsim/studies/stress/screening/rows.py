@@ -105,7 +105,7 @@ class Screening:
     def obstacle(self) -> NotScreenable | None:
         """The reason why this market's rows can't be screened, if there is one."""
         if self._refusal is None and self.baseline.changes_validators:
-            return NeedsFullRuns("the ledger changes its validators during the run")
+            return NeedsFullRuns("the ledger changes its validators or settings during the run")
         if self._refusal is None and self.races.without_outage:
             return NeedsFullRuns(
                 "screening can't judge the race between an authority's order and what it blocks, "

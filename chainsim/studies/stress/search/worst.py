@@ -234,7 +234,7 @@ class _Search:
         self._timing: Final = Timing(setup.scenario, latest_us)
         self._instructions: Final = instructions_of(setup.plan, valuation)
         self._orders: Final = screening.races.due
-        rule = HoldUpRule(setup.scenario.calendar, screening.baseline.table.tolerance_us)
+        rule = HoldUpRule(setup.scenario.calendar, screening.baseline.table.normal_wait.longest_us)
         self._sketch: Final = Sketch(
             screening.baseline, setup.genesis, valuation, self._timing.closes_us, rule
         )
