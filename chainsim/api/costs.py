@@ -25,6 +25,7 @@ from chainsim.studies.planning.trades import Kind, Trades
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
 from scenarios.derived_facts import protocol_declaration
+from scenarios.plan.retuning import planned_retunings, with_last_settings
 from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 from scenarios.workload.days import Days
@@ -64,7 +65,8 @@ def price(
     if trades is None:
         return Costs(scenario, replace(measure(unchecked, horizon, watch), source=source))
     try:
-        stream = Trades(scenario, kind or "transfer", _per_hour(trades, horizon.market_us))
+        per_hour = _per_hour(trades, horizon.market_us)
+        stream = Trades(with_last_settings(scenario), kind or "transfer", per_hour)
     except ValueError as error:
         raise Refused(f"--trades: {error}") from None
     return Costs(scenario, replace(measure_trades(stream, horizon, watch), source=source))
@@ -165,6 +167,9 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
         ):
             day = long_duration(scenario.calendar.day)
             yield "calendar", f"a business day lasts {day} here, so these hours hold many of them"
+    if planned_retunings(scenario):
+        loaded = "" if costs.trade_kind else "changed as planned; idle hours assume "
+        yield "settings", f"{loaded}those after the last configure"
     yield "business days", costs.horizon.basis
     if costs.horizon.whole.idle_us:
         hourly = byte_count(sum(costs.traffic(Period(0, HOUR_US)).values()))

@@ -19,6 +19,7 @@ from chainsim.results.figures.validators.coalitions import (
     attack_thresholds_for,
     cities_needed,
     leaders_among,
+    members_at,
     require_correct_quorum,
     smallest,
     to_fork,
@@ -37,6 +38,7 @@ from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.places.sites import standby_cities
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import named_owners
+from scenarios.plan.retuning import planned_retunings
 from scenarios.schema import Scenario, Validator
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
@@ -44,7 +46,8 @@ from scenarios.tables.table import ROLES
 
 
 class Seats(GivesHints):
-    """The result of ``seats`` for the ``current`` validator set and any ``changed`` one."""
+    """The result of ``seats`` for the ``current`` validator set and any ``changed`` one, both under
+    the first settings, and for the ``configured`` one after each planned change of settings."""
 
     def __init__(
         self, scenario: Scenario, add: Iterable[str], remove: Iterable[str], move: Iterable[str]
@@ -58,15 +61,25 @@ class Seats(GivesHints):
             )
         current, reliability = seats(scenario), scenario.reliability
         changed = _validators_after_changes(scenario, add, remove, move)
-        self._scenario: Final = scenario
         self.fault_model: Final = protocol_declaration(scenario).fault_model
         self.fault_bound: Final = protocol_declaration(scenario).fault_bound
         self.sets: Final = {"current": current} | (
             {} if changed == current else {"changed": changed}
         )
-        """The validator sets ``current`` and, after a change, ``changed``."""
+        """The validator sets by name: ``current``, ``changed``, ``configured``, ``configured-2``
+        and so on."""
+        self.scenarios: Final = dict.fromkeys(self.sets, scenario)
+        """For each set, the scenario with the consensus settings that it assumes."""
+        self.ordered_us: Final[dict[str, int]] = {}
+        """For each configured set, the time for which its change is planned."""
+        for retuning in planned_retunings(scenario):
+            # Settings other than the leaders affect only the downtime.
+            if retuning.settings.leaders is not None or reliability is not None:
+                name = f"configured-{len(self.ordered_us) + 1}" if self.ordered_us else "configured"
+                self.sets[name] = list(members_at(scenario, retuning.at_us))
+                self.scenarios[name], self.ordered_us[name] = retuning.scenario, retuning.at_us
         self.downtime: Final = {
-            name: yearly_downtime(scenario, members, reliability)
+            name: yearly_downtime(self.scenarios[name], members, reliability)
             for name, members in self.sets.items()
             if reliability is not None
         }
@@ -77,7 +90,7 @@ class Seats(GivesHints):
     def report(self) -> dict[str, Any]:
         """The fields of ``seats --json``."""
         described = {name: msgspec.to_builtins(self._describe(name)) for name in self.sets}
-        return {"current": described["current"], "changed": described.get("changed")}
+        return {"current": None, "changed": None} | described
 
     @cached_property
     def table(self) -> Table:
@@ -159,10 +172,11 @@ class Seats(GivesHints):
           losing any one city; null if no number is enough.
         - ``downtime``: The yearly downtime; null without ``[reliability]``.
         - ``leaders``: The ids of the members that may lead, in the order of their turns.
+        - ``ordered_us``: Only in a set that the verb ``configure`` leads to: its planned time.
         """
-        members, bound = self.sets[name], self.fault_bound
+        members, bound, scenario = self.sets[name], self.fault_bound, self.scenarios[name]
         ids, n = [member.id for member in members], len(members)
-        leaders = leaders_among(self._scenario, ids)
+        leaders = leaders_among(scenario, ids)
 
         def coalitions(needed: int, sufficient: Sequence[str] = ()) -> dict[str, object]:
             """The smallest groups that have ``needed`` validators, or that include all of the
@@ -177,7 +191,7 @@ class Seats(GivesHints):
                 described[f"by_{kind}"] = groups if kind != "owner" or named_owners(members) else ()
             return described
 
-        goals = attack_thresholds_for(self._scenario, ids, ids)
+        goals = attack_thresholds_for(scenario, ids, ids)
         return {
             "validators": members,
             "quorum": quorum_size(n, bound),
@@ -188,10 +202,10 @@ class Seats(GivesHints):
             "fault_model": self.fault_model,
             "max_faulty": max_faulty(n, bound),
             "cities_needed": cities_needed(n, bound) if len(leaders) > 1 else None,
-            "hold_lead": coalitions(to_hold_lead(self._scenario, n), leaders),
+            "hold_lead": coalitions(to_hold_lead(scenario, n), leaders),
             "goals": {goal.value: needed for goal, needed in goals.items()},
             "leaders": leaders,
-        }
+        } | ({"ordered_us": self.ordered_us[name]} if name in self.ordered_us else {})
 
     def _unused(self, reliability: Reliability) -> Iterator[str]:
         """Warns of failure and repair times that are set for names that no validator has."""

@@ -14,7 +14,6 @@ from chainsim.cli.common.scenario_argument import complete, load
 
 if TYPE_CHECKING:
     from chainsim.api.seats import Seats
-    from scenarios.schema import Scenario
 
 
 @click.command("seats")
@@ -48,20 +47,23 @@ def command(
     if as_json:
         output.write_json(seats.report)
     else:
-        _print_seats(loaded, seats)
+        _print_seats(seats)
         output.line("To see what a group could do to a market, use the command attack.")
 
 
-def _print_seats(scenario: Scenario, seats: Seats) -> None:
+def _print_seats(seats: Seats) -> None:
     from chainsim.report.terminal.downtime import assumptions_view, downtime_view
     from chainsim.report.terminal.seats import committee_view, placement_warning
     from chainsim.results.figures.validators.coalitions import leaders_among
+    from scenarios.values.units import show_duration
 
     console = output.console()
     for name, members in seats.sets.items():
-        if name == "changed":
+        if name != "current":
             console.print()
-        label = name if len(seats.sets) > 1 else ""
+        scenario, label = seats.scenarios[name], name if len(seats.sets) > 1 else ""
+        if name in seats.ordered_us:
+            label = f"configured at {show_duration(round(seats.ordered_us[name], -3))}"
         console.print(committee_view(scenario, members, label))
         if warning := placement_warning(members, seats.fault_bound):
             console.print(warning, style="yellow")

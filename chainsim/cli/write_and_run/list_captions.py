@@ -65,6 +65,7 @@ CAPTIONS: Final = {
     "sealed-sukuk-auction": "A sukuk is auctioned with sealed bids",
     "stale-vault-attestation": "The vault stops attesting its metal",
     "state-transfer-source-lies": "A validator detects false pieces of the state",
+    "take-back-the-lead": "The state takes the lead from a slow exchange",
     "upgrade-and-new-holiday": "After an upgrade, a new holiday moves a coupon",
     "weekly-bills-egypt": "Three months of weekly treasury bills in Egypt",
     "wrong-allotment": "An allotment that is one paisa wrong is refused",

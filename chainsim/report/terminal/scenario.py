@@ -7,6 +7,7 @@ its planned load and faults, and the results that it expects.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from operator import attrgetter
 from typing import Final
 
 from rich.console import Console, ConsoleOptions, Group, RenderableType, RenderResult
@@ -16,7 +17,7 @@ from rich.text import Text
 from chainsim.report.terminal.layout import borderless_table, section
 from chainsim.report.terminal.seats import committee_view
 from chainsim.report.terminal.timeline_chart import timeline
-from chainsim.results.figures.validators.coalitions import sittings
+from chainsim.results.figures.validators.coalitions import Sitting, members_at, sittings
 from chainsim.results.judging.expectations import expected_receipts_text, metric_wanted
 from chainsim.results.values.summary import IGNORED
 from chainsim.support.text.amounts import scenario_units
@@ -26,6 +27,7 @@ from consensus.declaring.external import command_of
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
+from scenarios.plan.retuning import planned_retunings
 from scenarios.schema import Scenario, Validator
 from scenarios.support import shell
 from scenarios.support.short_lists import join_capped
@@ -143,13 +145,19 @@ def _parties(scenario: Scenario) -> str:
 
 
 def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
-    """Yields who can halt or fork the first validator set, and the set after each planned
-    change."""
-    for sitting in sittings(scenario):
-        when = (
-            f" (ordered at {show_duration(round(sitting.from_us, -3))})" if sitting.change else ""
-        )
-        yield committee_view(scenario, sitting.members, f"{sitting.change}{when}")
+    """Yields who can halt or fork the first validator set, and the set after each planned change
+    of its members or leaders."""
+    retunings = [each for each in planned_retunings(scenario) if each.settings.leaders is not None]
+    stages = list(sittings(scenario))
+    for at_us, *_ in retunings:
+        stages.append(Sitting(at_us, "with new leaders", members_at(scenario, at_us)))
+    for stage in sorted(stages, key=attrgetter("from_us")):
+        earlier = [each.scenario for each in retunings if each.at_us <= stage.from_us]
+        if not stage.change:
+            yield committee_view(scenario, stage.members)
+        else:
+            label = f"{stage.change} (ordered at {show_duration(round(stage.from_us, -3))})"
+            yield committee_view(earlier[-1] if earlier else scenario, stage.members, label)
 
 
 def _expectation_phrases(scenario: Scenario) -> Iterable[str]:

@@ -62,6 +62,7 @@ def attack_findings(
         assumed_roles=tuple(market.assumed_roles),
         leaders=members.leaders if members.has_leader_list else (),
         leader_remedy=leader_remedy,
+        assumes_last_settings=market.is_retuned,
     )
 
 

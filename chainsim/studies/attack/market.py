@@ -46,6 +46,7 @@ from scenarios.derived_facts import conduct, ledger_nodes, seats
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.plan.order import phase_of
+from scenarios.plan.retuning import planned_retunings
 from scenarios.plan.submissions import workload_submissions
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -130,12 +131,18 @@ class TargetLicence(NamedTuple):
 
 class AttackedMarket:
     """The user's scenario, prepared for attacks: its faults are removed, and parties that an attack
-    needs are added. ``who`` selects the coalition's members."""
+    needs are added. ``who`` selects the coalition's members. If the scenario plans to change its
+    consensus settings, the attacks meet the last ones."""
 
     def __init__(self, scenario: Scenario, who: Sequence[str]) -> None:
-        self.scenario: Final = scenario
         self._keys: Final = Keys(scenario.seed, scenario.consensus.signatures)
         self.genesis: Final = make_genesis(scenario, self._keys)
+        steps = self._planned(scenario)
+        self.plan: Final = sorted(steps, key=lambda step: (step.at_us, phase_of(step)))
+        retunings = planned_retunings(scenario)
+        self.is_retuned: Final = bool(retunings)
+        scenario = retunings[-1].scenario if retunings else scenario
+        self.scenario: Final = scenario
         self.members: Final = Members(scenario, who)
         self.added: Final[list[str]] = []
         """The ids of the parties that were added for the attacks."""
@@ -157,7 +164,6 @@ class AttackedMarket:
             explore=None,
             warnings=None,
         )
-        self.plan: Final = sorted(self._planned(), key=lambda step: (step.at_us, phase_of(step)))
 
         tuning = scenario.consensus
         self.block_us: Final = max(tuning.block_interval, conduct(scenario).empty_block_us or 0)
@@ -206,11 +212,11 @@ class AttackedMarket:
         genesis = replace(self.genesis, parties=tuple(parties.values()))
         return Powers(genesis, self.members.parties, self.plan, self.names)
 
-    def _planned(self) -> Iterator[Submission]:
+    def _planned(self, scenario: Scenario) -> Iterator[Submission]:
         """Yield the scenario's steps, except those of workloads that generate steady load."""
-        for index, workload in enumerate(self.scenario.workload):
+        for index, workload in enumerate(scenario.workload):
             if not isinstance(workload, Steady):
-                yield from workload_submissions(self.scenario, self.genesis, self._keys, index)
+                yield from workload_submissions(scenario, self.genesis, self._keys, index)
 
     def changes_validators(self, step: Submission) -> bool:
         """Whether a planned step may change the validator set."""
@@ -228,6 +234,8 @@ class AttackedMarket:
         # The results describe the initial validator set, so steps that change it are left out. If
         # such a step belongs to a verb, ``_complete_verbs`` drops that entire verb.
         steps = [step for step in steps if not self.changes_validators(step)]
+        # The base has the last settings already, which an earlier change would undo.
+        steps = [step for step in steps if step.type != "SETTINGS_UPDATE"]
         script = tuple(step_of(step, self._keys) for step in steps if step.verb is None)
         return Excerpt(script, at_us, tuple(_complete_verbs(steps)))
 

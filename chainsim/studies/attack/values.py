@@ -244,6 +244,8 @@ class AttackFindings(msgspec.Struct, frozen=True, kw_only=True):
     """The validators that ``consensus.leaders`` lets lead; empty if it doesn't apply."""
     leader_remedy: LeaderRemedy | None = None
     """None if no list is possible, or if the one that was tried ruled out no goal."""
+    assumes_last_settings: bool = False
+    """Whether the scenario changes its consensus settings. The answers then assume the last."""
 
     @property
     def holds_all_leaders(self) -> bool:

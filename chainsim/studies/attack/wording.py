@@ -245,6 +245,8 @@ class AttackWording:
                 )
         if self.findings.changes_validators:
             yield "The scenario changes its validators. These answers hold only for the first set."
+        if self.findings.assumes_last_settings:
+            yield "The scenario changes its settings. These answers assume the last ones."
 
     def remarks(self) -> Iterator[str]:
         """Yield sentences on whether the successful attacks leave signed proof of guilt, and on

@@ -41,6 +41,7 @@ from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
 from scenarios.derived_facts import conduct
+from scenarios.plan.retuning import with_last_settings
 from scenarios.plan.timetable import Timetable, timetable_of
 from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US
@@ -86,6 +87,7 @@ def _measure_idle(scenario: Scenario, horizon: Horizon) -> Idle:
     has_days = scenario.calendar.hours or has_real_days(scenario)
     if not (horizon.whole.idle_us or has_days or scenario.load_test):
         return Idle()
+    scenario = with_last_settings(scenario)
     settings = scenario.consensus
     empty_us = conduct(scenario).empty_block_us or 0
     length_us = IDLE_INTERVALS * max(settings.status_interval, settings.request_timeout, empty_us)

@@ -28,6 +28,20 @@ def test_a_view_change_counts_once_however_many_nodes_enter_the_view():
     assert (found.leader_before(3), found.leader_before(4)) == ("v1", "v3")
 
 
+def test_under_qbft_the_leader_of_a_later_round_is_recorded_at_every_height():
+    first = block(1, b"")
+    first = replace(first, batch=replace(first.batch, proposer="v0"))
+    records = [
+        Executed(10, "a", 1, b"", b"", b"", b"", 1, False, first),
+        Reached(20, "a", "new-view-entered", 1, 1, b""),
+    ]
+    leads = measured(*records, protocol="qbft").history.leads
+    assert [(lead.at_us, lead.view, lead.node) for lead in leads[-2:]] == [
+        (10, 0, "v1"),
+        (20, 1, "v2"),
+    ]
+
+
 def test_view_changes_are_counted_separately_per_committee():
     data = (("epoch", "1"), ("a", "00"))
     last = Receipt(height=5, index=0, client="", number=0, type=EPOCH_END, code="OK", data=data)

@@ -174,8 +174,9 @@ def require_correct_quorum(scenario: Scenario, command: str) -> None:
 
 
 def leaders_among(scenario: Scenario, ids: Iterable[str]) -> tuple[str, ...]:
-    """The validators among ``ids`` that may lead, in the order in which they take turns."""
-    return keyless_committee(scenario).keyless_successor(0, ids, UNCHANGED).leaders  # SETTINGS?
+    """The validators among ``ids`` that ``consensus.leaders`` lets lead, in the order of their
+    turns. For the time after a ``configure``, pass the scenario of its ``Retuning``."""
+    return keyless_committee(scenario).keyless_successor(0, ids, UNCHANGED).leaders
 
 
 def to_halt(n: int, fault_model: Bound = "byzantine") -> int:
@@ -340,6 +341,11 @@ def closest(
         if leaders_suffice and leading.spare == 0:
             shares.append(leading)
     return min(shares, key=lambda share: (share.spare, share.epoch))
+
+
+def members_at(scenario: Scenario, at_us: int) -> tuple[Validator, ...]:
+    """The validators after all changes that are ordered until ``at_us``."""
+    return [each.members for each in sittings(scenario) if each.from_us <= at_us][-1]
 
 
 def sittings(scenario: Scenario) -> Iterator[Sitting]:

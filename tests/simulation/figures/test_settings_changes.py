@@ -1,0 +1,152 @@
+"""A run reports its changes of settings, and judges each wait by the settings of its time."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+import chainsim
+from chainsim.report.wording.names import names_of
+from chainsim.report.wording.summary.events import event_rows
+from chainsim.report.wording.summary.overview import overview_of
+from chainsim.results.values.settings_changes import ChangedSetting
+from chainsim.results.values.summary import from_json, to_json
+
+pytestmark = pytest.mark.slow
+
+SECOND = 1_000_000
+PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
+PAYMENTS = {"kind": "transfers", "rate": "4/s", "stop": "30s", "arrivals": "even", "ordered": False}
+
+
+def summary_of(changes, *faults, load=PAYMENTS, consensus=(), **fields):
+    """Run payments, with a ``configure`` at each of the seconds in ``changes``."""
+    steps = [{"at": f"{at}s", "by": "v2", "configure": change} for at, change in changes.items()]
+    scenario = {
+        "duration": "60s",
+        "consensus": {"signatures": "fast", **dict(consensus)},
+        "workload": [load],
+        "steps": steps,
+        "faults": list(faults),
+    }
+    return chainsim.run(scenario | fields).summary
+
+
+def rows_of(summary, *labels):
+    return [(row.label, row.text) for row in overview_of(summary).figures if row.label in labels]
+
+
+def test_every_request_counts_before_across_or_after_the_change():
+    summary = chainsim.run("take-back-the-lead").summary
+    (change,) = summary.settings_changes
+    assert change.settings == (
+        ChangedSetting("leaders", (), ("ministry", "central-bank", "regulator")),
+    )
+    assert 10 * SECOND < change.accepted_us < change.at_us == change.before.until_us
+    before, across, after = change.before.waits, change.spanning, change.after.waits
+    assert before.requests + across.requests + after.requests == 245
+    assert before.p50 > SECOND > 3 * after.max
+    assert summary.highlights.reconfigurations == ()
+    stored = to_json(summary)
+    assert from_json(stored.encode()).settings_changes == (change,)
+    assert json.loads(stored)["highlights"]["settings_changes"][0]["at_us"] == change.at_us
+    timeline = overview_of(summary).timeline
+    (lane,) = timeline.settings
+    assert lane.what == "leaders from all to [ministry, central-bank, regulator]"
+    assert timeline.states(summary, lane, 60).index("changed") == change.at_us // SECOND
+    assert [row.event for row in event_rows(summary, names_of(summary, None))] == ["settings"]
+
+
+def test_several_changes_share_their_periods_and_each_stop_counts_once():
+    changes = {5: {"request_timeout": "1s"}, 15: {"request_timeout": "3s"}}
+    changes[40] = {"block_max_bytes": 9000}
+    summary = summary_of(changes, "crash node=v0 at=10s")
+    first, second, third = summary.settings_changes
+    assert second.settings == (ChangedSetting("request_timeout_us", SECOND, 3 * SECOND),)
+    assert third.settings == (ChangedSetting("block_max_bytes", None, 9000),)
+    assert (first.after, second.after) == (second.before, third.before)
+    periods = first.before, first.after, second.after, third.after
+    assert [period.stops for period in periods] == [0, 1, 0, 0]
+    assert first.after.stopped_us == summary.service.longest_outage().length_us
+    assert third.after.waits is third.spanning is None
+    assert rows_of(summary, "after")[-1][1].endswith(": no request; no stop")
+    (lane,) = overview_of(summary).timeline.settings
+    assert lane.what == "3 changes of request_timeout and block_max_bytes"
+
+
+def test_a_change_that_never_took_effect_is_a_warning_without_a_comparison():
+    slow = {"block_interval": "1s"}
+    summary = summary_of({5: {"block_max_txs": 9}}, "crash node=v0,v1 at=6500ms", consensus=slow)
+    (change,) = summary.settings_changes
+    assert change.at_us is change.before is change.after is None
+    assert overview_of(summary).timeline.settings == []
+    ((label, text),) = rows_of(summary, "settings", "before", "after")
+    assert label == "settings"
+    assert "but never in force: block_max_txs from " in text
+
+
+@PROTOCOLS
+def test_a_longer_block_interval_is_neither_an_outage_nor_a_delay(protocol):
+    slower = {"block_interval": "5s", "request_timeout": "12s", "view_change_timeout": "12s"}
+    load = PAYMENTS | {"stop": "50s"}
+    summary = summary_of({5: slower}, load=load, consensus={"protocol": protocol}, duration="90s")
+    assert summary.settings_changes[0].after.waits.max > 4 * SECOND
+    assert {period.state for period in summary.service.periods} == {"serving"}
+    assert not any(line.delayed for line in summary.money.totals)
+
+
+def test_a_delay_counts_by_the_time_out_of_its_own_epoch():
+    patient = {"request_timeout": "20s", "view_change_timeout": "20s"}
+    before = summary_of({20: patient}, "crash node=v0 at=5s")
+    after = summary_of({3: patient}, "pause node=v0 at=10s for=5s")
+    assert any(line.delayed for line in before.money.totals)
+    assert not any(line.delayed for line in after.money.totals)
+
+
+@PROTOCOLS
+def test_a_failover_under_a_longer_time_out_is_not_blamed_on_doubling(protocol):
+    patient = {"request_timeout": "9s", "view_change_timeout": "9s"}
+    summary = summary_of({3: patient}, "crash node=leader at=10s", consensus={"protocol": protocol})
+    assert summary.service.longest_outage().length_us > 8 * SECOND
+    assert not any(outage.doubled for outage in summary.service.outages())
+
+
+def test_a_time_out_that_a_change_made_too_short_is_named():
+    hasty = {"block_interval": "1s", "request_timeout": "600ms"}
+    summary = summary_of({3: hasty})
+    assert any("consensus.request_timeout (600ms)" in note for note in summary.notes)
+
+
+def handovers(summary):
+    return [(each.origin.state, each.origin.reason.handed_by) for each in summary.service.outages()]
+
+
+def test_a_stop_names_the_admission_that_returned_the_lead_under_older_rules():
+    steps = [{"at": "15s", "by": "v2", "admit": "new"}]
+    older = {"validators": 6, "genesis": {"rules_version": 11}}
+    summary = summary_of({}, "crash node=v0 at=2s", steps=steps, **older)
+    assert handovers(summary) == [("changing-leader", ""), ("changing-leader", "validators")]
+    ((_, text),) = rows_of(summary, "new epoch")
+    assert text.endswith("v0 was down, after a change of the validators gave the lead to v0")
+
+
+def test_a_stop_names_the_new_list_only_if_its_leader_was_out_already():
+    change = {10: {"leaders": ["v3", "v1"]}}
+    early = summary_of(change, "crash node=v3 at=2s")
+    assert handovers(early) == [("changing-leader", "settings")]
+    assert (early.settings_changes[0].before.stops, early.settings_changes[0].after.stops) == (0, 1)
+    assert handovers(summary_of(change, "crash node=v3 at=20s")) == [("changing-leader", "")]
+
+
+@PROTOCOLS
+def test_a_list_of_one_crashed_leader_is_named_and_its_waits_are_lower_bounds(protocol):
+    listed = {"protocol": protocol, "leaders": ["v0", "v1"]}
+    summary = summary_of({10: {"leaders": ["v3"]}}, "crash node=v3 at=2s", consensus=listed)
+    assert handovers(summary) == [("no-leader", "settings")]
+    waits = summary.settings_changes[0].after.waits
+    assert waits.open == waits.requests > 0
+    assert "median at least " in rows_of(summary, "after")[0][1]
+    ((_, text),) = rows_of(summary, "leaders")
+    assert text.startswith("at first, only v0, v1 could lead; from ")
+    assert text.endswith(" only v3")
