@@ -229,10 +229,10 @@ def _change_entries(scene: Scene) -> Iterator[Entry]:
             yield Entry(record.at_us, Rank.CHANGE, BYZANTINE, text)
         elif record in halts:
             yield Entry(record.at_us, Rank.ACTIVE, ("•", "warn"), record.text, _lasting(scene))
-        elif isinstance(record, Notice) and record.is_about_settings:
+        elif record.is_about_settings:
             # The user has ordered it, so it ranks with the faults.
             yield Entry(record.at_us, Rank.FAULT, NEW_SETTINGS, record.text)
-        elif isinstance(record, Notice):
+        else:
             yield Entry(record.at_us, Rank.CHANGE, ("•", "lead"), record.text)
 
 

@@ -76,8 +76,9 @@ def test_several_changes_share_their_periods_and_each_stop_counts_once():
 
 
 def test_a_change_that_never_took_effect_is_a_warning_without_a_comparison():
-    slow = {"block_interval": "1s"}
-    summary = summary_of({5: {"block_max_txs": 9}}, "crash node=v0,v1 at=6500ms", consensus=slow)
+    # The change is executed after four message trips, and needs four more to take effect.
+    slow = {"latency": {"kind": "constant", "value": "100ms"}}
+    summary = summary_of({5: {"block_max_txs": 9}}, "crash node=v0,v1 at=5600ms", network=slow)
     (change,) = summary.settings_changes
     assert change.at_us is change.before is change.after is None
     assert overview_of(summary).timeline.settings == []

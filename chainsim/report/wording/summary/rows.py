@@ -6,7 +6,7 @@ freeze. A *step* is one action that the scenario plans, such as a payment. The o
 adds a fault to a scenario, and may make the run longer. A *probe* is an empty transaction that only
 tests the network.
 
-This module and ``validator_rows`` make rows with these labels:
+This module, ``validator_rows`` and ``settings_rows`` make rows with these labels:
 
 - ``load``: The rate served, the latency and any limit of the first steady load, and of any other
   that falls behind.
@@ -53,7 +53,6 @@ from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import format_moment
 from chainsim.report.wording.network.fork import side
 from chainsim.report.wording.network.permissions import holdings
-from chainsim.report.wording.network.settings_changes import comparison_rows, pending_change_rows
 from chainsim.report.wording.network.steady_load import brief_load_text, load_text
 from chainsim.report.wording.outcome.concerns import UNTESTED, business_wait
 from chainsim.report.wording.outcome.harms import with_branch_prefix
@@ -78,6 +77,7 @@ from chainsim.report.wording.summary.figure_texts import (
     settlement_counts_text,
 )
 from chainsim.report.wording.summary.lanes import clock_time
+from chainsim.report.wording.summary.settings_rows import comparison_rows, pending_change_rows
 from chainsim.report.wording.summary.table import Row, Topic
 from chainsim.results.judging.outcome import (
     idle_faults,
