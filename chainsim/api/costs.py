@@ -25,7 +25,7 @@ from chainsim.studies.planning.trades import Kind, Trades
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
 from scenarios.derived_facts import protocol_declaration
-from scenarios.plan.retuning import planned_retunings, with_last_settings
+from scenarios.plan.later_settings import retuned_scenarios, with_last_settings
 from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 from scenarios.workload.days import Days
@@ -167,7 +167,7 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
         ):
             day = long_duration(scenario.calendar.day)
             yield "calendar", f"a business day lasts {day} here, so these hours hold many of them"
-    if planned_retunings(scenario):
+    if retuned_scenarios(scenario):
         loaded = "" if costs.trade_kind else "changed as planned; idle hours assume "
         yield "settings", f"{loaded}those after the last configure"
     yield "business days", costs.horizon.basis

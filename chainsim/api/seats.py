@@ -36,9 +36,9 @@ from scenarios.derived_facts import protocol_declaration, seats
 from scenarios.errors import did_you_mean, join
 from scenarios.places.cities import city_matrix, matrix_names
 from scenarios.places.sites import standby_cities
+from scenarios.plan.later_settings import retuned_scenarios
 from scenarios.plan.node_names import NodeNames
 from scenarios.plan.owners import named_owners
-from scenarios.plan.retuning import planned_retunings
 from scenarios.schema import Scenario, Validator
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.reliability_spec import ADDED_PREFIX, OVERRIDES, Reliability
@@ -72,7 +72,7 @@ class Seats(GivesHints):
         """For each set, the scenario with the consensus settings that it assumes."""
         self.ordered_us: Final[dict[str, int]] = {}
         """For each configured set, the time for which its change is planned."""
-        for retuning in planned_retunings(scenario):
+        for retuning in retuned_scenarios(scenario):
             # Settings other than the leaders affect only the downtime.
             if retuning.settings.leaders is not None or reliability is not None:
                 name = f"configured-{len(self.ordered_us) + 1}" if self.ordered_us else "configured"

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from consensus.settings import Settings
 from nodes.ledger.transactions import SettingsUpdate, ValidatorUpdate, decode_body
-from nodes.ledger.values.codes import OK
+from nodes.ledger.values.codes import E_DEADLINE, OK
 from scenarios.derived_facts import seats
 from scenarios.plan.context import cheap_context, fault_changes
 from scenarios.plan.newcomers import governance_verbs
@@ -44,6 +44,8 @@ class PlannedRetuning(NamedTuple):
     """The settings in its transaction."""
     written: Settings
     """The same, but with ``leaders`` as the file has them, which may be selectors."""
+    may_succeed: bool = True
+    """False if the verb expects the ledger to refuse it."""
 
 
 def has_seat_verbs(scenario: Scenario) -> bool:
@@ -104,7 +106,10 @@ def planned_retunings(scenario: Scenario) -> list[PlannedRetuning]:
                 # A value out of range makes the transaction unreadable. Validation reports it.
                 sent = body.settings if isinstance(body, SettingsUpdate) else verb.settings
                 written = replace(sent, leaders=verb.settings.leaders)
-                retunings.append(PlannedRetuning(step.at_us, f"{path}.configure", sent, written))
+                may_succeed = step.verb.spec.expect_code in (None, "", OK, ANY_CODE, E_DEADLINE)
+                retunings.append(
+                    PlannedRetuning(step.at_us, f"{path}.configure", sent, written, may_succeed)
+                )
             elif isinstance(body, SettingsUpdate) and step.expect_code in ("", OK, ANY_CODE):
                 sent = body.settings
                 retunings.append(PlannedRetuning(step.at_us, f"{path}.body.settings", sent, sent))

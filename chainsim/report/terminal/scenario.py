@@ -27,7 +27,7 @@ from consensus.declaring.external import command_of
 from scenarios.market.genesis import has_assets
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.places.sites import NEAREST, entry_nodes, party_standbys
-from scenarios.plan.retuning import planned_retunings
+from scenarios.plan.later_settings import retuned_scenarios
 from scenarios.schema import Scenario, Validator
 from scenarios.support import shell
 from scenarios.support.short_lists import join_capped
@@ -147,7 +147,7 @@ def _parties(scenario: Scenario) -> str:
 def _coalitions(scenario: Scenario) -> Iterator[RenderableType]:
     """Yields who can halt or fork the first validator set, and the set after each planned change
     of its members or leaders."""
-    retunings = [each for each in planned_retunings(scenario) if each.settings.leaders is not None]
+    retunings = [each for each in retuned_scenarios(scenario) if each.settings.leaders is not None]
     stages = list(sittings(scenario))
     for at_us, *_ in retunings:
         stages.append(Sitting(at_us, "with new leaders", members_at(scenario, at_us)))

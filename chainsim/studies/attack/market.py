@@ -45,8 +45,8 @@ from nodes.ledger.values.records import Account
 from scenarios.derived_facts import conduct, ledger_nodes, seats
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
 from scenarios.market.genesis_merge import merged_genesis
+from scenarios.plan.later_settings import retuned_scenarios
 from scenarios.plan.order import phase_of
-from scenarios.plan.retuning import planned_retunings
 from scenarios.plan.submissions import workload_submissions
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -139,7 +139,7 @@ class AttackedMarket:
         self.genesis: Final = make_genesis(scenario, self._keys)
         steps = self._planned(scenario)
         self.plan: Final = sorted(steps, key=lambda step: (step.at_us, phase_of(step)))
-        retunings = planned_retunings(scenario)
+        retunings = retuned_scenarios(scenario)
         self.is_retuned: Final = bool(retunings)
         scenario = retunings[-1].scenario if retunings else scenario
         self.scenario: Final = scenario

@@ -41,7 +41,7 @@ from nodes.state_tree import StateTree
 from nodes.store_file import SnapshotRecord
 from nodes.validator import Validator
 from scenarios.derived_facts import conduct
-from scenarios.plan.retuning import with_last_settings
+from scenarios.plan.later_settings import with_last_settings
 from scenarios.plan.timetable import Timetable, timetable_of
 from scenarios.schema import Scenario
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US

@@ -13,7 +13,8 @@ from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.settings_changes import ChangedSetting
 from chainsim.results.values.summary import from_json, to_json
 
-pytestmark = pytest.mark.slow
+# Some tests ask for a single leader or too short a time-out, of which the loader warns.
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.ScenarioWarning")]
 
 SECOND = 1_000_000
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])

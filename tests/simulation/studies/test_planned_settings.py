@@ -9,7 +9,7 @@ from chainsim.studies.attack.findings import attack_findings
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.stress.screening.refusals import screening_obstacle
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*may lead")]
 
 
 def planning(*changes, **fields):
@@ -26,6 +26,14 @@ def test_seats_adds_a_set_for_each_new_list_of_leaders():
     assert report["configured"]["halt"]["validators"] == 1
     assert report["configured"]["ordered_us"] == 10_000_000
     assert list(report["configured-2"]["leaders"]) == ["v2", "v3"]
+
+
+def test_seats_follows_a_lifted_list_and_ignores_a_change_that_is_to_be_refused():
+    refused = {"at": "20s", "configure": {"leaders": ["v1"]}, "expect_code": "E_STATE"}
+    steps = [{"at": "10s", "configure": {"leaders": "all"}}, refused]
+    report = chainsim.seats(planning(steps=steps, consensus={"leaders": ["v0", "v1"]})).report
+    assert list(report) == ["current", "changed", "configured"]
+    assert list(report["configured"]["leaders"]) == ["v0", "v1", "v2", "v3"]
 
 
 def test_attacks_meet_the_last_list_of_leaders_and_replay_no_earlier_change():

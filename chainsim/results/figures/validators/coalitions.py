@@ -175,7 +175,7 @@ def require_correct_quorum(scenario: Scenario, command: str) -> None:
 
 def leaders_among(scenario: Scenario, ids: Iterable[str]) -> tuple[str, ...]:
     """The validators among ``ids`` that ``consensus.leaders`` lets lead, in the order of their
-    turns. For the time after a ``configure``, pass the scenario of its ``Retuning``."""
+    turns. For the time after a ``configure``, pass one of ``retuned_scenarios``."""
     return keyless_committee(scenario).keyless_successor(0, ids, UNCHANGED).leaders
 
 
