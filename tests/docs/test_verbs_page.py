@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import msgspec
 import pytest
 
 import chainsim
 from chainsim.dashboard.actions.command_syntax import read_verb
 from nodes.ledger.transactions import TYPES
+from scenarios.syntax.toml_writer import to_document
 from scenarios.verbs.table import VERBS
 
 pytestmark = pytest.mark.slow
@@ -41,7 +41,7 @@ def example_step(name):
     values = {"amount": "10 USD", "goods": "BOND", "payer": "bank-a", "payee": "bank-b"}
     values["stock"] = "100 oz GOLD"
     verb = read_verb(name, VERBS[name].example.format(**values).split())
-    return {key: value for key, value in msgspec.to_builtins(verb).items() if value}
+    return {key: value for key, value in to_document(verb).items() if value}
 
 
 def test_every_verb_sends_the_transactions_that_it_declares() -> None:

@@ -48,7 +48,7 @@ def test_workloads_page_lists_every_field_of_every_workload_including_nested_one
 
 def test_verbs_page_has_an_example_of_every_verb_and_lists_every_other_field() -> None:
     examples = " ".join(rows(PAGE, "## Business") + rows(PAGE, "## Governance"))
-    verbs = set(re.findall(r"\{ (\w+) =", examples))
+    verbs = set(re.findall(r"(?<!= )\{ (\w+) =", examples))
     assert verbs == set(VERBS), "the docstring of each verb in `Verb` needs an example of that verb"
     shown = verbs | (set(rows(PAGE, "## Fields")) - set(VERBS) - {"field"})
     assert shown == set(json_schema()["$defs"]["Verb"]["properties"])

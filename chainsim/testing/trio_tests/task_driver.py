@@ -22,6 +22,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 import trio
 
 from chainsim.results.history.request_log import RequestRow
+from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.testing.errors import WrongUse
 from chainsim.testing.parties.party import READ_US, Controls
 from chainsim.testing.parties.pending import Pending
@@ -231,8 +232,11 @@ class TaskDriver:
         times_us = [since_us, self._answered_us.get(party, 0)]
         for fault in self._cluster.stepper.recording.faults:
             times_us.append(fault.until or (fault.at or 0) + (fault.length_us() or 0))
-        timeout_us = self._cluster.stepper.simulation.world.settings.patience_us
-        return max(times_us) + max(STALL_US, 10 * timeout_us)  # for networks with long time-outs
+        # A network with long time-outs gets longer.
+        simulation = self._cluster.stepper.simulation
+        response = ResponseTimes(simulation.world.settings)
+        response.follow(simulation.suite.cluster.connectivity.committee.settings)
+        return max(times_us) + max(STALL_US, 10 * response.patience_us)
 
     def discard_unawaited(self) -> bool:
         """Closes the calls that were never awaited, and returns whether there were any."""

@@ -36,6 +36,7 @@ from scenarios.tables.qbft_spec import PRESET
 from scenarios.tables.settings import settings_of
 
 PATH = "consensus.protocol"
+MIN_REQUEST_TIMEOUT_US = 1_000
 
 
 def protocol_problems(
@@ -74,12 +75,18 @@ def is_variant(name: str) -> bool:
 
 
 def timing_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report the time-outs and intervals that are zero, or don't fit their caps."""
+    """Report the time-outs and intervals that are too short, or don't fit their caps."""
     yield from _qbft_problems(scenario)
     yield from _cap_problems(scenario)
     for name in ("request_timeout", "view_change_timeout", "status_interval", "block_interval"):
         if getattr(scenario.consensus, name) == 0:
             yield ScenarioError(f"consensus.{name}", "expected a duration above zero")
+    timeout_us = scenario.consensus.request_timeout
+    if isinstance(timeout_us, int) and 0 < timeout_us < MIN_REQUEST_TIMEOUT_US:
+        reason = "clients resend at this rate, which would leave validators no time for a block"
+        yield ScenarioError(
+            "consensus.request_timeout", f"expected at least 1ms: {reason}", only_new_runs=True
+        )
 
 
 def _qbft_problems(scenario: Scenario) -> Iterator[ScenarioError]:

@@ -55,7 +55,9 @@ def change_problems(
         yield ScenarioError("leaders", NO_LEADERS)
         return
     after = with_changes(before, change)
-    errors = list(timing_problems(after))
+    # A stored chain may have begun with a value that is refused today.
+    old_errors = set(timing_problems(before))
+    errors = [error for error in timing_problems(after) if error not in old_errors]
     for field, value in change.stated.items():
         if field.endswith("_us") and value > LONGEST_US:
             errors.append(ScenarioError(field.removesuffix("_us"), "expected at most 30 years"))

@@ -25,9 +25,12 @@ from scenarios.plan.node_names import NodeNames
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.support.short_lists import join_capped
+from scenarios.syntax.conversion import entries
 from scenarios.syntax.overrides import Setting, parse_setting, quote_override
 from scenarios.syntax.raw import array_at, tables
 from scenarios.syntax.shorthands import node_ids
+from scenarios.verbs.spec import Verb
+from scenarios.workload.verbs import Verbs
 
 SANDBOX: Final = "sandbox"
 """The shipped market for runs that name no scenario."""
@@ -194,10 +197,17 @@ class HandChanges:
 
         Such a fault would otherwise be accepted, and silently hit the party's client instead.
         """
-        for index, name in enumerate(scenario.consensus.leaders or ()):
-            if name in self._removed:
-                message = f'{VALIDATORS} removes "{name}"; keep more validators, or change the list'
-                yield ScenarioError(f"consensus.leaders[{index}]", message)
+        lists = {"consensus": scenario.consensus.leaders}
+        for path, workload in entries("workload", scenario.workload, Verbs):
+            for step, verb in entries(f"{path}.steps", workload.steps, Verb):
+                if verb.configure:
+                    lists[f"{step}.configure"] = verb.configure.settings.leaders
+        for path, leaders in lists.items():
+            for index, name in enumerate(leaders or ()):
+                if name in self._removed:
+                    remedy = "keep more validators, or change the list"
+                    message = f'{VALIDATORS} removes "{name}"; {remedy}'
+                    yield ScenarioError(f"{path}.leaders[{index}]", message)
         for path, name in fault_selectors(scenario):
             if name in self._removed:
                 remedy = "keep more validators"

@@ -7,6 +7,7 @@ import pytest
 import chainsim
 from chainsim.runs.build import build
 from chainsim.simulation.dispatch.response_times import ResponseTimes
+from chainsim.support.text.refusals import refusal
 from chainsim.testing import WrongUse, cluster
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, SeatDecided
@@ -127,6 +128,13 @@ def test_the_kit_refuses_a_wrong_change_before_it_is_sent(protocol, settings, wo
     with pytest.raises(WrongUse, match=words):
         c.party("r1").configure(**settings)
     assert c.party("dealer-a").pay("5.00 PKR", to="dealer-b").ok
+
+
+def test_the_kit_names_the_rules_under_which_a_small_network_grows():
+    c = cluster(scenario=load_text(NETWORK + "validators = 1\ngenesis.rules_version = 11"))
+    result = c.party("v0").admit("second")
+    assert result.code == "E_QUORUM"
+    assert "rules version 12" in refusal(result.code, result.detail)
 
 
 def test_a_typed_change_first_upgrades_older_rules():

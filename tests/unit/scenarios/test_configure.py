@@ -7,6 +7,7 @@ import pytest
 from consensus.settings import EpochSettings, Settings
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import brief_toml, load_text, resolved_toml
+from scenarios.loading.stage1_read.by_hand import VALIDATORS
 from scenarios.loading.stage4_warn.retuning import prepare_change
 from scenarios.market.committee import keyless_committee
 from scenarios.plan.seats import planned_retunings
@@ -83,6 +84,7 @@ def test_only_a_timeout_that_was_never_stated_follows_the_interval(head, changes
     [
         ("", "", "", "expected one of leaders"),
         ("", 'request_timeout = "0s"', ".request_timeout", "above zero"),
+        ("", 'request_timeout = "999us"', ".request_timeout", "at least 1ms"),
         ("", 'block_interval = "0s"', ".block_interval", "above zero"),
         ("", 'request_timeout = "300000h"', ".request_timeout", "at most"),
         ("", "block_max_txs = 0", ".block_max_txs", "1"),
@@ -113,6 +115,27 @@ def test_a_wrong_change_is_not_reported_again_for_the_next():
     assert list(errors('request_timeout = "0s"', "block_max_txs = 5")) == [
         "steps[0].configure.request_timeout"
     ]
+
+
+def test_a_flooding_timeout_is_refused_in_the_consensus_table_unless_the_run_is_stored():
+    text = NETWORK + 'consensus.request_timeout = "1us"'
+    assert load_text(text, stored=True).consensus.request_timeout == 1
+    with pytest.raises(ScenarioErrors, match=r"consensus\.request_timeout"):
+        load_text(text)
+
+
+def test_older_rules_refuse_the_growth_of_two_validators_on_loading():
+    text = 'duration = "60s"\nname = "pilot"\nsteps = [{ admit = "east" }]'
+    load_text(text, overrides=["validators=3", "genesis.rules_version=11"])
+    with pytest.raises(ScenarioErrors) as refusal:
+        load_text(text, overrides=["validators=2", "genesis.rules_version=11"])
+    assert [error.path for error in refusal.value.errors] == ["steps[0].admit"]
+
+
+def test_a_smaller_network_may_not_drop_a_new_leader():
+    text = NETWORK + 'steps = [{ configure = { leaders = ["ministry", "exchange-b"] } }]'
+    with pytest.raises(ScenarioErrors, match=r'leaders\[1\]: --validators removes "exchange-b"'):
+        load_text(text, overrides=[f"{VALIDATORS}=3"])
 
 
 def test_a_script_cannot_lock_the_chain_either():

@@ -8,6 +8,7 @@ import pytest
 import trio
 import trio.testing
 
+from chainsim import ScenarioWarning
 from chainsim.testing import CheckFailed, NotReached, WrongUse
 from tests.cases import sized
 from tests.settlement_bot import MARKET, settle_invoices
@@ -34,6 +35,14 @@ async def test_a_retry_pays_once(network, scenario, cents):
         await trio.sleep(3600)
         assert (await bob.balance("bob/cash")).free("USD") == cents
         assert (await bob.pay("1 USD", to="alice")).ok
+    assert saved_digest(net) == net.digest
+
+
+async def test_a_task_awaits_a_change_of_settings(network):
+    async with network(scenario=MARKET) as net:
+        with pytest.warns(ScenarioWarning, match="first upgrades"):
+            assert (await net.party("v1").configure(leaders=["v2", "v3"])).ok
+        assert net.primary == "v2"
     assert saved_digest(net) == net.digest
 
 
