@@ -2,7 +2,7 @@
 
 The original nodes are listed in ``peers.toml``. A later validator is not, so it announces its
 signed address in every handshake, and its peers pass that on (see ``processes.gate``). Each node
-and client stores these addresses, with the newest validator set, in its file ``members.toml``.
+and client stores these addresses, with the newest validator set and settings, in ``members.toml``.
 
 A later validator dials all original nodes itself, so only clients and other later validators dial
 it.
@@ -43,6 +43,9 @@ def members_toml(members: Members) -> bytes:
         "[addresses]",
         *(f"{id_} = {json.dumps(place)}" for id_, place in members.addresses.items()),
     ]
+    if settings := members.settings.stated:
+        lines += ["\n# The consensus settings that the chain has changed.", "[settings]"]
+        lines += (f"{name} = {json.dumps(value)}" for name, value in settings.items())
     return ("\n".join(lines) + "\n").encode()
 
 
@@ -71,8 +74,9 @@ class MemberTracker:
         self._dial(announced)
         try:
             stored = folder.read_members()  # a node and a client may share the folder
-            epoch, ids = max((stored.epoch, stored.validators), (committee.epoch, committee.ids))
-            members = Members(epoch, ids, stored.addresses | announced)
+            learnt = Members(committee.epoch, committee.ids, settings=committee.settings)
+            newest = stored if stored.epoch > learnt.epoch else learnt
+            members = msgspec.structs.replace(newest, addresses=stored.addresses | announced)
             if members != stored:
                 temporary = folder.path / f".{MEMBERS}-{os.getpid()}"
                 replace_file(temporary, members_toml(members), sync_folder=False)

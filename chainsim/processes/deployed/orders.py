@@ -30,15 +30,18 @@ from msgspec import inspect
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Intent, Intents, Order
 from chainsim.processes.deployed.order_amounts import with_plain_amounts
+from chainsim.processes.deployed.order_settings import read_settings
 from chainsim.support import wall_clock
 from chainsim.support.text.amounts import token_decimals
 from consensus.crypto import Signer
 from consensus.encoding import digest_of
 from consensus.limits import MAX_OPERATION_BYTES
+from consensus.types import Committee
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.rules import RuleSet
-from nodes.ledger.transactions import BODIES, Transaction
+from nodes.ledger.transactions import BODIES, SettingsUpdate, Transaction
 from nodes.ledger.versions import RULES_V1
+from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.support.unicode_files import read_unicode
 from scenarios.syntax.minor_units import LATER_CODES, from_minor
@@ -70,6 +73,9 @@ class ChainNow(NamedTuple):
     """The chain's time 0, in microseconds since 1970; None for a simulation."""
     earlier_use: Callable[[str], Intent | None] = lambda _reference: None
     """Finds the transaction that the party has already signed under a reference."""
+    consensus: Callable[[], tuple[Scenario, Committee]] | None = None
+    """Returns the scenario with which the chain began, and its newest committee. Only a
+    SETTINGS_UPDATE needs them."""
 
 
 def _chain_now(folder: Folder | ChainNow) -> ChainNow:
@@ -78,7 +84,11 @@ def _chain_now(folder: Folder | ChainNow) -> ChainNow:
     intents = cache(partial(Intents, folder.path))  # the file is long, and seldom needed
     now_us = wall_clock.calendar_us() - folder.began_us
     return ChainNow(
-        folder.spec.genesis, now_us, folder.began_us, lambda name: intents().holder(name)
+        folder.spec.genesis,
+        now_us,
+        folder.began_us,
+        lambda name: intents().holder(name),
+        lambda: (folder.scenario, folder.committee),
     )
 
 
@@ -117,6 +127,11 @@ def order_of(folder: Folder | ChainNow, type_name: str, body: Any, reference: An
             raise Unusable(f"body: {error}") from None
     type_name, fields = type_name.upper(), _parse_body(body)
     written = digest_of("order", type_name, json.dumps(fields, sort_keys=True, default=str))
+    if type_name == "SETTINGS_UPDATE":
+        assert chain.consensus is not None, "every client knows its chain's consensus"
+        settings, doubts = read_settings(fields, *chain.consensus())
+        operation = Transaction(SettingsUpdate(settings=settings)).encode()
+        return Order(operation, reference or "", written, tuple(doubts))
     warnings: list[str] = []
     relative = tuple(
         f"{key.removesuffix('_us')}_us"

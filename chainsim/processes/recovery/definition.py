@@ -23,7 +23,6 @@ from chainsim.processes.recovery.salvage import Doubt, Salvage
 from chainsim.support.stopping import signals_postponed
 from chainsim.support.text.json_input import decode_json
 from chainsim.support.text.settings import describe_settings
-from consensus.settings import Settings
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis, Seat
 from nodes.ledger.governance.validators import FEWEST
@@ -31,8 +30,8 @@ from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.succession import successor_of
 from scenarios.derived_facts import ledger_nodes
 from scenarios.loader import resolved_toml
-from scenarios.schema import Consensus, Observer, Scenario, Validator
-from scenarios.tables.settings import settable
+from scenarios.plan.retuning import with_changes
+from scenarios.schema import Observer, Scenario, Validator
 from scenarios.tables.table import Name
 
 SUCCESSOR: Final = "successor.json"
@@ -196,8 +195,8 @@ def define_successor(
         salvage.notes.append(f"The changed settings stay: {changed}.")
     # The genesis has the whole list of leaders. A scenario may name only the nodes that it knows.
     leaders = tuple(id_ for id_ in genesis.leaders or () if id_ in nodes)
-    consensus = replace(_with_settings(scenario.consensus, settings), leaders=leaders or None)
-    scenario = replace(scenario, validators=validators, observers=observers, consensus=consensus)
+    scenario = with_changes(scenario, replace(settings, leaders=leaders))
+    scenario = replace(scenario, validators=validators, observers=observers)
     if problems := genesis.problems():
         raise Unusable(f"the successor network is invalid: {'; '.join(problems)}")
     return Definition(
@@ -211,13 +210,6 @@ def define_successor(
         genesis=genesis,
         replies=tuple(sorted(salvage.ledger.trees[1].items())),  # trees are (state, replies)
     )
-
-
-def _with_settings(consensus: Consensus, settings: Settings) -> Consensus:
-    """Returns a scenario's ``[consensus]`` with the changed ``settings`` written into it."""
-    values = {name: getattr(settings, field.name) for name, field in settable(Settings).items()}
-    stated = {name: value for name, value in values.items() if value is not None}
-    return replace(consensus, **stated)
 
 
 def read_disk_image(folder: Folder) -> dict[str, bytes]:
