@@ -27,7 +27,7 @@ rest. Lines are also dropped if standard error is a full pipe.
 - ``block``: A block was executed.
 - ``state-fetched``: The ledger's state was fetched from peers.
 - ``new-view-entered``: The validator takes part in a new view.
-- ``epoch-entered``: A new validator set is in force.
+- ``epoch-entered``: A change of validators or settings is in force.
 - ``peer-connected``: A peer was admitted.
 - ``peer-disconnected``: A peer's connection has ended.
 - ``peer-unreachable``: A peer can't be reached.
