@@ -51,4 +51,5 @@ def test_verbs_page_has_an_example_of_every_verb_and_lists_every_other_field() -
     verbs = set(re.findall(r"(?<!= )\{ (\w+) =", examples))
     assert verbs == set(VERBS), "the docstring of each verb in `Verb` needs an example of that verb"
     shown = verbs | (set(rows(PAGE, "## Fields")) - set(VERBS) - {"field"})
-    assert shown == set(json_schema()["$defs"]["Verb"]["properties"])
+    definitions = json_schema()["$defs"]
+    assert shown == set(paths(definitions["Verb"], "", definitions))

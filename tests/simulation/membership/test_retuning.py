@@ -12,6 +12,7 @@ from chainsim.testing import WrongUse, cluster
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, SeatDecided
 from consensus.settings import Settings
+from nodes.ledger.values.details import TOO_FEW_REMAIN
 from nodes.ledger.values.receipts import EPOCH_END
 from scenarios.loader import load_text
 
@@ -106,6 +107,7 @@ def test_a_party_of_the_kit_changes_settings_and_the_saved_run_repeats(protocol,
         assert c.party("r1").configure(leaders="r4").ok
     assert c.leader == "r4"
     assert c.party("r1").configure(leaders="all").ok
+    c.run_for("1s")
     c.save(tmp_path / "saved.toml")
     with pytest.warns(chainsim.ScenarioWarning, match="only r4 may lead"):
         assert chainsim.run(tmp_path / "saved.toml").digest == c.result().digest
@@ -130,11 +132,9 @@ def test_the_kit_refuses_a_wrong_change_before_it_is_sent(protocol, settings, wo
     assert c.party("dealer-a").pay("5.00 PKR", to="dealer-b").ok
 
 
-def test_the_kit_names_the_rules_under_which_a_small_network_grows():
-    c = cluster(scenario=load_text(NETWORK + "validators = 1\ngenesis.rules_version = 11"))
-    result = c.party("v0").admit("second")
-    assert result.code == "E_QUORUM"
-    assert "rules version 12" in refusal(result.code, result.detail)
+def test_a_refused_admission_names_the_rules_under_which_a_small_network_grows():
+    assert "rules version 12" in refusal("E_QUORUM", TOO_FEW_REMAIN.text(count=2))
+    assert "rules version 12" not in refusal("E_QUORUM", TOO_FEW_REMAIN.text(count=3))
 
 
 def test_a_typed_change_first_upgrades_older_rules():

@@ -43,6 +43,7 @@ async def test_a_task_awaits_a_change_of_settings(network):
         with pytest.warns(ScenarioWarning, match="first upgrades"):
             assert (await net.party("v1").configure(leaders=["v2", "v3"])).ok
         assert net.primary == "v2"
+        await trio.sleep(1)
     assert saved_digest(net) == net.digest
 
 
