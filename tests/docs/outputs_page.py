@@ -10,7 +10,7 @@ from types import ModuleType
 
 from chainsim.api.browsing import RunChain
 from chainsim.chain.browse import values
-from chainsim.report.wording.summary import rows, validator_rows
+from chainsim.report.wording.summary import rows, settings_rows, validator_rows
 from chainsim.results.storage import run_folder
 from scenarios.syntax.descriptions import as_text
 from tests.docs.fields import table
@@ -31,7 +31,7 @@ def _labels(module: ModuleType) -> Iterator[str]:
 
 
 def summary_rows() -> str:
-    labels = {*_labels(rows), *_labels(validator_rows), *COMPUTED_LABELS}
+    labels = {*_labels(rows), *_labels(validator_rows), *_labels(settings_rows), *COMPUTED_LABELS}
     return listing("row", rows.__doc__ or "", labels)
 
 
