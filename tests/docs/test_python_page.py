@@ -31,7 +31,7 @@ def test_guide_goes_from_a_csv_file_to_a_chart_with_the_documented_columns(
     named = re.findall(r"`(\w+)`", "".join(re.findall(r"^\| [^|]+", section, re.M)))
     assert sorted(named) == sorted(names["run"].requests)
     listed = re.findall(r"^\| `(Run|Seats|Costs)\.(\w+)` \|.* \| (.*) \|$", REFERENCE, re.MULTILINE)
-    assert len(listed) == 19
+    assert len(listed) == 20
     for result, table, columns in listed:
         assert re.findall(r"`(\w+)`", columns) == list(getattr(names[result.lower()], table))
     assert 5 < float(names["capacity"].holds_up_to.removesuffix("/s")) < 30
