@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 
 import pytest
+from bokeh.plotting import figure
 
 import chainsim
+from chainsim.report.pages.backdrop import mark_settings_changes
+from chainsim.report.replay.observed import observe
 from chainsim.report.wording.names import names_of
 from chainsim.report.wording.summary.events import event_rows
 from chainsim.report.wording.summary.overview import overview_of
@@ -18,7 +22,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::chainsim.Sce
 
 SECOND = 1_000_000
 PROTOCOLS = pytest.mark.parametrize("protocol", ["pbft", "qbft"])
-PAYMENTS = {"kind": "transfers", "rate": "4/s", "stop": "30s", "arrivals": "even", "ordered": False}
+PAYMENTS = {"kind": "transfers", "rate": "4/s", "stop": "30s", "arrivals": "even"}
 
 
 def summary_of(changes, *faults, load=PAYMENTS, consensus=(), **fields):
@@ -79,7 +83,8 @@ def test_several_changes_share_their_periods_and_each_stop_counts_once():
 def test_a_change_that_never_took_effect_is_a_warning_without_a_comparison():
     # The change is executed after four message trips, and needs four more to take effect.
     slow = {"latency": {"kind": "constant", "value": "100ms"}}
-    summary = summary_of({5: {"block_max_txs": 9}}, "crash node=v0,v1 at=5600ms", network=slow)
+    change, load = {5: {"block_max_txs": 9}}, PAYMENTS | {"stop": "3s"}
+    summary = summary_of(change, "crash node=v0,v1 at=5600ms", load=load, network=slow)
     (change,) = summary.settings_changes
     assert change.at_us is change.before is change.after is None
     assert overview_of(summary).timeline.settings == []
@@ -96,6 +101,15 @@ def test_a_longer_block_interval_is_neither_an_outage_nor_a_delay(protocol):
     assert summary.settings_changes[0].after.waits.max > 4 * SECOND
     assert {period.state for period in summary.service.periods} == {"serving"}
     assert not any(line.delayed for line in summary.money.totals)
+
+
+def test_the_report_draws_the_change_on_its_charts(tmp_path):
+    run = chainsim.run("take-back-the-lead", out=tmp_path)
+    observed = observe(run.scenario, Path(run.summary.run_dir))
+    chart = figure()
+    assert mark_settings_changes(chart, observed, 0, 1) == [pytest.approx(16, abs=1)]
+    (line,) = chart.select(name="settings")
+    assert line.data_source.data["text"][0].startswith("leaders from all to ")
 
 
 def test_a_delay_counts_by_the_time_out_of_its_own_epoch():
