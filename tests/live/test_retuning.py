@@ -86,8 +86,10 @@ def test_the_verb_ends_on_real_processes_when_the_change_is_in_force() -> None:
     with started(possible(scenario, skip_faults=False), Recorder()) as run:
         result = run.finish()
         committee = run.world.committee()
+        beginnings = run.simulation.measurement.forks.logs.origin().beginnings
     assert result.exit_code == 0
     assert committee is not None
     assert committee.settings == EpochSettings(leaders=("v3", "v2"), request_timeout_us=5_000_000)
+    assert beginnings[1].state.settings == committee.settings, "evidence of epoch 1 needs this"
     [paid] = [b for b in result.chain if any(it.type == "TRANSFER" for it in b.receipts)]
     assert paid.header.epoch == 1

@@ -111,7 +111,7 @@ class Waits:
         slow = [
             wait
             for wait, interval_us in self._suspected
-            if wait.length_us + interval_us > service.late_us
+            if service.normal_wait.is_exceeded(wait.from_us - interval_us, wait.until_us)
             or any(spans.within(wait.from_us, wait.until_us) > 0 for spans in faults)
         ]
         # A missing leader is an outage only while an orphaned request waits, so find the rest.
