@@ -225,7 +225,7 @@ class Governance:
         register = self._predict(at_us)
         # A validator that is to lose the lead may be down or hostile, so a new leader proposes.
         leaders = [id_ for id_ in settings.leaders or () if id_ in register.members]
-        proposer = proposer or (leaders or register.members)[0]
+        proposer = proposer or (leaders[0] if leaders else register.proposer(""))
         return Part(proposer, tx.SettingsUpdate(settings=settings), tuple(register.keys_used))
 
 

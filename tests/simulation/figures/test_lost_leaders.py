@@ -176,7 +176,7 @@ def test_a_list_without_a_first_validator_is_told_as_not_in_force(tmp_path):
     text = DAY.replace("consensus.", 'consensus.leaders = ["a"]\nconsensus.', 1)
     scenario = load_text(text)
     (advice,) = few_leaders_warnings(scenario)
-    assert "names none of the first validators, so all may lead" in advice
+    assert "names none of the validators, so all may lead" in advice
     (row,) = leader_rows(run_recorded(scenario, tmp_path, "milestones"))
     assert row.text == "all could lead, as the first validators included none of the list (a)"
 

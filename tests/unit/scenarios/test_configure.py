@@ -111,6 +111,14 @@ def test_a_wrong_change_is_refused_at_its_place(head, change, field, words):
     assert words in message
 
 
+def test_a_change_without_validators_reports_only_their_absence():
+    with pytest.raises(ScenarioErrors) as refusal:
+        load_text(
+            NETWORK + "steps = [{ configure = { block_max_txs = 5 } }]", overrides=["validators=[]"]
+        )
+    assert [error.path for error in refusal.value.errors] == ["validators"]
+
+
 def test_a_wrong_change_is_not_reported_again_for_the_next():
     assert list(errors('request_timeout = "0s"', "block_max_txs = 5")) == [
         "steps[0].configure.request_timeout"
