@@ -50,7 +50,6 @@ from consensus.declaration import Declaration
 from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.messages import Proposal
 from consensus.misbehaviour import Misbehaviour
-from consensus.parameters import Parameters
 from consensus.support.cycles import break_cycles
 from consensus.types import Committee, FaultBound, NodeId
 from nodes.node import Node
@@ -98,8 +97,6 @@ class World:
         self.fault_bound: FaultBound = protocol.fault_bound if protocol else FaultBound()
         self.first_committee: Committee | None = None
         """The committee of the genesis, used to name the leader while no validator runs."""
-        self.first_parameters: Parameters | None = None
-        """The consensus parameters of the genesis, which later epochs may change."""
         self.plain = False
         """Whether to disable all fast paths. Tests use it to check that they change no result."""
         self.hosts: list[SimHost] = [cast("SimHost", None)]
@@ -392,9 +389,9 @@ class World:
     def epoch_entered(self) -> None:
         """Adopt the newest epoch's time scales, for measuring delays and skipping empty blocks."""
         committee = self.committee()
-        if committee is None or self.first_parameters is None:
+        if committee is None:
             return
-        settings = self.settings.under(committee.settings.over(self.first_parameters))
+        settings = self.settings.under(committee.settings.over(self.settings.parameters))
         if settings.timeout_us != self.settings.timeout_us:
             meters = [self.network.waits]
             for host in self.hosts[1:]:

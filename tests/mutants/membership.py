@@ -1,6 +1,7 @@
-"""Mutants that show only after several changes of the validator set, or with a list of leaders.
+"""Mutants that show only after several changes of the validator set, with a list of leaders, or
+after a change of settings.
 
-Run them with ``python -m chainsim mutants --module tests.mutants.membership``. The last one needs
+Run them with ``python -m chainsim mutants --module tests.mutants.membership``. Number 904 needs
 ``--set consensus.protocol=tests.mutants.membership:Variant``.
 """
 
@@ -10,8 +11,10 @@ from contextlib import AbstractContextManager
 
 from chainsim.simulation.patching import swapped
 from consensus.common.ballot import MORE, Ballot
+from consensus.common.membership import Membership
+from consensus.common.recovery import Recovery
 from consensus.common.replica import Replica
-from consensus.messages import Message, PrePrepare
+from consensus.messages import CertifiedState, Message, PrePrepare
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.replica import Replica as PbftReplica
 from consensus.types import Committee
@@ -79,11 +82,34 @@ def variant_ignores_list() -> AbstractContextManager[None]:
     return swapped((Variant, "_receive", _receive))
 
 
+def transfer_drops_settings() -> AbstractContextManager[None]:
+    """A replica that fetches the state of a later epoch adopts only its members."""
+
+    def jumped(self: Membership, certified: CertifiedState) -> None:
+        core, settings = self.core, self.core.committee.settings
+        original(self, certified)
+        committee = core.committee
+        core.set_committee(committee.successor(committee.epoch, committee.members, settings))
+
+    original = Membership.jumped
+    return swapped((Membership, "jumped", jumped))
+
+
 _ROWS: tuple[Row, ...] = (
     ("the votes of a second newcomer don't count", "liveness", one_spare_place),
     ("the votes of a validator that has returned don't count", "liveness", tombstones),
     ("nobody may propose once the listed leaders have left", "liveness", only_listed_propose),
     ("a variant expects all members to lead in turn", "liveness", variant_ignores_list),
+    (
+        "a replica forgets a change of settings at a restart",
+        "liveness",
+        ((Recovery, "_apply", "begun.settings", "core.committee.settings"),),
+    ),
+    (
+        "a replica forgets a change of settings after a state transfer",
+        "liveness",
+        transfer_drops_settings,
+    ),
 )
 
 MUTANTS = table(901, _ROWS)

@@ -264,6 +264,8 @@ class FollowsSpecification(Check):
             roots = (record.state_root, record.reply_root)
             state = (record.sequence, record.header_hash, roots)
             self._judge(record, record.sequence, self._specification.installs(tracked.node, *state))
+            if record.replayed:
+                self._specification.restores(tracked.node, record.sequence)
             self._on_step_traced(tracked)
 
     def _diverged(self, record: Diverged) -> None:

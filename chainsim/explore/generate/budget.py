@@ -6,7 +6,8 @@ three invariants must hold in every validator set that a run can reach:
 - at most f validators are Byzantine (``Fault.makes_hostile``, or a clock beyond the drift bound) or
   forget their votes in a restart, or diverge (compute a wrong state);
 - the validators that are neither Byzantine nor permanently unavailable form a quorum;
-- at least one validator in that quorum may be leader (``consensus.leaders`` can restrict this).
+- at least one validator in that quorum may be leader (``consensus.leaders`` and the verb
+  ``configure`` can restrict this).
 
 Drawn faults change the timing of a run, so the count is for the worst case. A fault names its
 targets by *selectors*, of which ``primary`` and ``random:N`` are resolved only during the run; they
@@ -43,7 +44,7 @@ from scenarios.loading.cross_field_rules.fault_budget import (
 from scenarios.loading.cross_field_rules.rules import problems
 from scenarios.market.committee import listed_leaders
 from scenarios.plan.attackers import client_targets
-from scenarios.plan.seats import planned_register
+from scenarios.plan.seats import planned_register, planned_retunings
 from scenarios.plan.selectors import selected_node_ids
 from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
@@ -103,9 +104,14 @@ class Usage:
 
     @property
     def keeps_leader(self) -> bool:
-        """Whether every reachable validator set keeps an honest, running validator that may lead.
-        A set without any of the listed leaders is no problem, because then all members may lead."""
-        listed = self._voters.intersection(listed_leaders(self._scenario))
+        """Whether the first list of leaders and each planned one keeps a leader."""
+        planned = (change.sent.leaders or () for change in planned_retunings(self._scenario))
+        return all(map(self.keeps_leader_in, (listed_leaders(self._scenario), *planned)))
+
+    def keeps_leader_in(self, leaders: Iterable[str]) -> bool:
+        """Whether every reachable validator set keeps an honest, running one of ``leaders``. A set
+        without any of them is no problem, because then all members may lead."""
+        listed = self._voters.intersection(leaders)
         unnamed = len(self.faulty & self.unresolved)
         if permanent := (listed & self._members) - self.leaving:
             return len(permanent - self.faulty) > unnamed
@@ -272,6 +278,7 @@ class Budget:
         """The time after which the base's own faults no longer change which nodes are faulty."""
         usage = self._base_usage
         changes = [at_us for _, _, at_us in _membership_changes(self._base)]
+        changes += (change.at_us for change in planned_retunings(self._base) if change.sent.leaders)
         if not changes and not usage.faulty & usage.unresolved:
             return 0
         starts = [

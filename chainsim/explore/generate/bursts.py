@@ -32,6 +32,7 @@ from scenarios.workload.base import Submission, Workload
 from scenarios.workload.requests import Requests
 from scenarios.workload.script import Script
 from scenarios.workload.transfers import Transfers
+from scenarios.workload.verbs import Verbs
 
 Generator = Callable[[Scenario, FaultModel, int], Scenario]
 """A pure function that adds random faults to a base scenario, given a fault model and a seed.
@@ -71,8 +72,10 @@ class Burst(NamedTuple):
 
     def workload(self, added: Workload, end_us: int) -> Workload:
         """Move the traffic that a generator added to the burst; it stops by ``end_us``."""
-        if isinstance(added, Script):
-            steps = (replace(step, at=min(end_us, self.moved(step.at))) for step in added.steps)
+        if isinstance(added, Script | Verbs):
+            steps = (
+                replace(step, at=min(end_us, self.moved(step.at or 0))) for step in added.steps
+            )
             return replace(added, steps=tuple(steps))
         assert isinstance(added, Transfers | Requests)
         start_us = self.moved(added.start)

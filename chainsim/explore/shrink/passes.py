@@ -29,6 +29,7 @@ from scenarios.market.genesis import has_assets, make_genesis
 from scenarios.plan.submissions import plan_of, workload_submissions
 from scenarios.schema import ClientSettings, Consensus, ConsensusLimits, Disk, Scenario
 from scenarios.support.keys import Keys
+from scenarios.tables.configure_spec import Configure
 from scenarios.tables.qbft_spec import Qbft
 from scenarios.values.units import HOUR_US
 from scenarios.workload.base import Workload
@@ -235,6 +236,30 @@ def default_protocol_options(scenario: Scenario) -> Iterator[Scenario]:
         yield replace(scenario, consensus=replace(consensus, qbft=rules))
 
 
+def fewer_changed_settings(scenario: Scenario) -> Iterator[Scenario]:
+    """Yield copies of the scenario in which a ``configure`` changes fewer settings, or lists fewer
+    leaders."""
+    for index, workload in enumerate(scenario.workload):
+        if not isinstance(workload, Verbs):
+            continue
+        for place, verb in enumerate(workload.steps):
+            for change in _smaller_changes(verb.configure or Configure()):
+                steps = list(workload.steps)
+                steps[place] = replace(verb, configure=change)
+                workloads = list(scenario.workload)
+                workloads[index] = replace(workload, steps=tuple(steps))
+                yield replace(scenario, workload=tuple(workloads))
+
+
+def _smaller_changes(change: Configure) -> Iterator[Configure]:
+    given = [item for item in msgspec.structs.asdict(change).items() if item[1] is not None]
+    for kept in filter(None, without_parts(given)):
+        yield Configure(**dict(kept))
+    if isinstance(change.leaders, tuple):
+        for leaders in filter(None, without_parts(change.leaders)):
+            yield replace(change, leaders=leaders)
+
+
 def plain_requests(scenario: Scenario) -> Iterator[Scenario]:
     """Yield copies of the scenario whose clients send directly, or without payload."""
     clients = scenario.clients
@@ -265,6 +290,7 @@ def default_settings(scenario: Scenario) -> Iterator[Scenario]:
 PASSES: Final[dict[str, Pass]] = {
     "fewer faults": drop_faults,
     "less work": drop_workload,
+    "fewer changed settings": fewer_changed_settings,
     "fewer validators": fewer_validators,
     "default limits": default_limits,
     "default rules": default_protocol_options,

@@ -65,6 +65,7 @@ from chainsim.explore.generate.faults.view_changes import draw_view_changes
 from chainsim.explore.generate.limits import slows_transfers
 from chainsim.explore.generate.model import BYZANTINE, FaultModel, behaviours_of, cast_of, drawn_as
 from chainsim.explore.generate.options import with_drawn_options, with_real_signatures
+from chainsim.explore.generate.settings_changes import with_settings_changes
 from chainsim.explore.generate.strategies.bare_quorum import draw_bare_quorum
 from nodes.byzantine.sampling import Drawn
 from scenarios.faults import Fault
@@ -82,6 +83,7 @@ ADDITIONS: Final[dict[str, Callable[[Draw, Scenario], Scenario]]] = {
     "needed-laggard": with_needed_laggard,
     "one-type-sent": with_one_type_sent,
     "two-alterations": with_two_alterations,
+    "settings-changes": with_settings_changes,
 }
 """Optional extras that are applied to a drawn scenario in this order. Each key names the
 generator's random stream. An addition that exceeds the fault budget is left out."""

@@ -1,0 +1,127 @@
+"""Draws changes of the consensus settings on a running chain (the verb ``configure``).
+
+A change comes into force at the end of an epoch, a few blocks after it is sent. Independent faults
+would seldom hit that moment, so each change is sent near one of the run's faults, and brings some
+of its own: a view change, an admission, an absence that ends with a state transfer, or a restart.
+
+A ``Draw`` holds the random stream, the validators (``cast``) and the fault model. Probabilities are
+in parts per million (ppm).
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from chainsim.explore.generate.budget import Usage
+from chainsim.explore.generate.environment import with_faults
+from chainsim.explore.generate.faults.draw import Draw
+from chainsim.explore.generate.faults.rare_faults import rare_kinds
+from chainsim.explore.generate.faults.reconfiguration import JOINER, with_joiner
+from chainsim.explore.generate.faults.single_faults import drawn_kinds
+from chainsim.explore.generate.limits import may_shrink_windows
+from nodes.ledger.versions import RULES_V12
+from scenarios.derived_facts import conduct
+from scenarios.faults import Fault, When
+from scenarios.faults.membership import LASTING, AddValidator
+from scenarios.faults.network import Isolate
+from scenarios.faults.process import ChangeView, Crash, Restart
+from scenarios.market.genesis import has_assets, rules_version
+from scenarios.schema import Scenario
+from scenarios.support.rng import PPM
+from scenarios.tables.configure_spec import ALL, Configure
+from scenarios.verbs.spec import ANY_CODE, Verb
+from scenarios.workload.verbs import Verbs
+
+CHANCE: Final = 80_000
+"""Probability (ppm) that a run changes settings, unless ``explore.configure`` gives another."""
+QUARTERS: Final = (1, 2, 3, 8, 16)
+"""The lengths of a new time-out or block interval, in quarters of the first one."""
+ALL_LEAD_CHANCE: Final = PPM // 4
+"""Probability (ppm) that a change of leaders lifts the list."""
+
+
+def with_settings_changes(draw: Draw, scenario: Scenario) -> Scenario:
+    """Sometimes add one or two changes of settings, and faults that meet the first."""
+    stream, timeout_us = draw.stream, draw.cast.timeout_us
+    if not stream.chance(_chance(draw, scenario)) or not Usage(scenario).keeps_progress:
+        return scenario
+    starts_us = [fault.at for fault in scenario.faults if fault.at and fault.at < draw.begin_us]
+    first_us = max(1, stream.pick((draw.moment_us(), *starts_us)) - stream.below(timeout_us))
+    # A second change may overlap with the first, or come once that is in force.
+    times_us = (first_us, first_us + stream.below(8 * timeout_us))[: stream.between(1, 2)]
+    verb = Verb(wait=False, expect_code=ANY_CODE, origin="drawn by explore")
+    steps = tuple(replace(verb, at=at, configure=_draw_change(draw, scenario)) for at in times_us)
+    changed = replace(scenario, workload=(*scenario.workload, Verbs(steps=steps)))
+    return with_faults(changed, _faults_around(draw, scenario, first_us), with_joiner)
+
+
+def _chance(draw: Draw, scenario: Scenario) -> int:
+    """The probability (ppm) of changes in this scenario."""
+    if not has_assets(scenario) or rules_version(scenario) < RULES_V12:
+        return 0
+    if draw.model.configure is not None:
+        return draw.model.configure
+    # A user's time limit or checks may rely on the scenario's settings.
+    is_specific = draw.model.kinds or scenario.expect.within or scenario.expect.checks
+    is_built_in = scenario.consensus.protocol in ("pbft", "qbft")
+    return CHANCE if scenario.explore and is_built_in and not is_specific else 0
+
+
+def _draw_change(draw: Draw, scenario: Scenario) -> Configure:
+    """Draw new values for some of the settings, under which a correct protocol stays live."""
+    stream, consensus, rules = draw.stream, scenario.consensus, conduct(scenario)
+
+    def timeout_us(first_us: int) -> int:
+        drawn_us = max(1, first_us * stream.pick(QUARTERS) // 4)
+        return min(drawn_us, rules.max_timeout_us or drawn_us)
+
+    interval_us = consensus.block_interval * stream.pick(QUARTERS) // 4
+    interval_us = min(interval_us, max(consensus.block_interval, draw.cast.timeout_us // 2))
+    if rules.max_build_us:  # a shorter interval might leave no time for one transaction
+        interval_us = max(interval_us, consensus.block_interval)
+    values: dict[str, Any] = {
+        "leaders": _draw_leaders(draw, scenario),
+        "request_timeout": timeout_us(consensus.request_timeout),
+        "view_change_timeout": timeout_us(consensus.view_change_timeout),
+        "block_interval": interval_us,
+    }
+    if may_shrink_windows(scenario):  # small blocks would make a long load pile up
+        values["block_max_txs"] = stream.pick((1, 2, 2 * consensus.block_max_txs))
+        values["block_max_bytes"] = stream.pick((700, 1_000, 100_000))
+    names = stream.sample(tuple(values), stream.between(1, len(values)))
+    return Configure(**{name: values[name] for name in names})
+
+
+def _draw_leaders(draw: Draw, scenario: Scenario) -> tuple[str, ...] | str:
+    """Draw a list of leaders in a random order, at least one of which stays honest and running."""
+    stream, usage = draw.stream, Usage(scenario)
+    if stream.chance(ALL_LEAD_CHANCE):
+        return ALL
+    ids = (*draw.cast.ids, *sorted(usage.joining))
+    order = tuple(stream.sample(ids, len(ids)))
+    count = stream.between(1, len(ids))
+    while count < len(ids) and not usage.keeps_leader_in(order[:count]):
+        count += 1
+    return order[:count]
+
+
+def _faults_around(draw: Draw, scenario: Scenario, at_us: int) -> list[Fault]:
+    """Draw some of the faults that meet a change which is sent at ``at_us``."""
+    stream, cast = draw.stream, draw.cast
+    absent, restarting = stream.pick(cast.ids), stream.pick(cast.ids)
+    entered = When(event="epoch-entered", node=restarting)
+    faults: list[Fault] = [
+        ChangeView(nodes=cast.ids, at=at_us + stream.below(2 * cast.timeout_us)),
+        # The change fills more than a window with blocks, so this validator must fetch a state.
+        Isolate(node=absent, at=at_us, for_=cast.timeout_us * stream.between(4, 10)),
+        Restart(node=restarting, when=entered, downtime=draw.length_us()),
+        # The new time-outs and leaders matter only when a leader fails.
+        Crash(node="primary", when=When(event="epoch-entered"), for_=draw.length_us()),
+    ]
+    if not any(fault.kind in LASTING for fault in scenario.faults):
+        near_us = at_us - cast.timeout_us + stream.below(3 * cast.timeout_us)
+        faults.append(AddValidator(node=JOINER, at=max(1, near_us)))
+    kinds = (*drawn_kinds(draw.model), *rare_kinds(draw.model))
+    return [fault for fault in faults if stream.chance(PPM // 3) and fault.kind in kinds]
