@@ -88,7 +88,7 @@ SHARED: tuple[Row, ...] = (
         "a second membership change replaces a scheduled one",
         "liveness",
         validators,
-        "update",
+        "_changeable_configuration",
         "current.scheduled is not None",
         "False",
     ),
