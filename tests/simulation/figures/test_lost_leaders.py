@@ -143,8 +143,9 @@ def test_the_summary_says_since_when_all_may_lead(tmp_path):
 def test_loading_warns_if_f_or_fewer_may_lead(n, leaders, tables, start):
     advice = list(few_leaders_warnings(scenario_of(*tables, leaders=leaders, n=n)))
     assert len(advice) == bool(start)
-    for text in advice:
-        assert text.startswith(f"consensus.leaders: {start}")
+    for path, text in advice:
+        assert path == "consensus.leaders"
+        assert text.startswith(start)
 
 
 @pytest.mark.slow
@@ -175,7 +176,7 @@ def test_screening_an_outage_of_the_sole_leader_gives_the_amounts_of_full_runs(p
 def test_a_list_without_a_first_validator_is_told_as_not_in_force(tmp_path):
     text = DAY.replace("consensus.", 'consensus.leaders = ["a"]\nconsensus.', 1)
     scenario = load_text(text)
-    (advice,) = few_leaders_warnings(scenario)
+    ((_, advice),) = few_leaders_warnings(scenario)
     assert "names none of the validators, so all may lead" in advice
     (row,) = leader_rows(run_recorded(scenario, tmp_path, "milestones"))
     assert row.text == "all could lead, as the first validators included none of the list (a)"
