@@ -82,7 +82,7 @@ def timing_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         if getattr(scenario.consensus, name) == 0:
             yield ScenarioError(f"consensus.{name}", "expected a duration above zero")
     timeout_us = scenario.consensus.request_timeout
-    if isinstance(timeout_us, int) and 0 < timeout_us < MIN_REQUEST_TIMEOUT_US:
+    if is_fully_converted(timeout_us) and 0 < timeout_us < MIN_REQUEST_TIMEOUT_US:
         reason = "clients resend at this rate, which would leave validators no time for a block"
         yield ScenarioError(
             "consensus.request_timeout", f"expected at least 1ms: {reason}", only_new_runs=True
