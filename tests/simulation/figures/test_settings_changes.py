@@ -65,11 +65,14 @@ def test_every_request_counts_before_across_or_after_the_change():
 
 def test_several_changes_share_their_periods_and_each_stop_counts_once():
     changes = {5: {"request_timeout": "1s"}, 15: {"request_timeout": "3s"}}
-    changes[40] = {"block_max_bytes": 9000}
+    changes[40] = {"block_max_bytes": 9000, "block_max_txs": 200}
     summary = summary_of(changes, "crash node=v0 at=10s")
     first, second, third = summary.settings_changes
     assert second.settings == (ChangedSetting("request_timeout_us", SECOND, 3 * SECOND),)
-    assert third.settings == (ChangedSetting("block_max_bytes", None, 9000),)
+    assert third.settings == (
+        ChangedSetting("block_max_txs", 200, 200),
+        ChangedSetting("block_max_bytes", None, 9000),
+    )
     assert (first.after, second.after) == (second.before, third.before)
     periods = first.before, first.after, second.after, third.after
     assert [period.stops for period in periods] == [0, 1, 0, 0]
@@ -77,7 +80,7 @@ def test_several_changes_share_their_periods_and_each_stop_counts_once():
     assert third.after.waits is third.spanning is None
     assert rows_of(summary, "after")[-1][1].endswith(": no request; no stop")
     (lane,) = overview_of(summary).timeline.settings
-    assert lane.what == "3 changes of request_timeout and block_max_bytes"
+    assert lane.what == "3 changes of request_timeout, block_max_txs and block_max_bytes"
 
 
 def test_a_change_that_never_took_effect_is_a_warning_without_a_comparison():
@@ -101,6 +104,16 @@ def test_a_longer_block_interval_is_neither_an_outage_nor_a_delay(protocol):
     assert summary.settings_changes[0].after.waits.max > 4 * SECOND
     assert {period.state for period in summary.service.periods} == {"serving"}
     assert not any(line.delayed for line in summary.money.totals)
+
+
+def test_empty_blocks_that_slowly_fill_an_idle_epoch_are_no_outage():
+    # v1 proposes the same empty block each time, after a round that the crashed v0 loses.
+    listed = {"protocol": "qbft", "leaders": ["v0", "v1"], "request_timeout": "1s"}
+    change, load = {10: {"block_max_txs": 9}}, PAYMENTS | {"stop": "3s"}
+    summary = summary_of(change, "crash node=v0 at=5s", load=load, consensus=listed)
+    (change,) = summary.settings_changes
+    assert change.at_us - change.accepted_us > 10 * SECOND
+    assert all(outage.from_us < change.accepted_us for outage in summary.service.outages())
 
 
 def test_the_report_draws_the_change_on_its_charts(tmp_path):

@@ -36,8 +36,9 @@ from scenarios.values.client_ids import party_of
 
 NAME_CELLS: Final = 18
 """The maximum width of a list of names, in terminal columns."""
-MAX_SETTINGS_LANES: Final = 2
-"""The number of changes of settings that get a lane each. More of them share one lane."""
+MAX_LISTED_SETTINGS: Final = 3
+"""Several changes of settings get a lane each, unless together they state more than this many
+settings. They then share one, which leaves room for the faults and the rows on their effect."""
 ABSENCES: Final = ("crash", "pause", "isolate", "partition", "late-start", "power-loss")
 """The kinds of fault that take a node away for their whole period."""
 
@@ -212,8 +213,8 @@ def _downtime(summary: RunSummary, recovery: Recovery) -> str:
 def _settings_lanes(summary: RunSummary) -> list[Lane]:
     """The lanes that say when changes of settings took effect, and what they changed."""
     changes = {each.at_us: each for each in summary.settings_changes if each.at_us is not None}
-    if len(changes) > MAX_SETTINGS_LANES:
-        named = (setting_name(each) for change in changes.values() for each in change.settings)
+    named = [setting_name(each) for change in changes.values() for each in change.settings]
+    if len(changes) > 1 and len(named) > MAX_LISTED_SETTINGS:
         what = f"{len(changes)} changes of {join_with_and(first_few(named))}"
         first, last = (clock_time(summary, at_us) for at_us in (min(changes), max(changes)))
         return [Lane("settings", what, f"first at {first}, last at {last}", (), list(changes))]

@@ -142,12 +142,13 @@ class Gaps:
     def on_block(self, at_us: int, block: Block | None, agreement: Agreement) -> None:
         """If a block was proposed on time, update when the next one is due. If it was also decided
         in its first round, stop blaming a leader for the current gap."""
+        # The empty blocks that fill up an epoch can share a digest, and with it the agreement of
+        # the first one.
+        is_repeat = block and not block.batch.requests and agreement.executed_us != at_us
+        prepared_us = at_us if is_repeat else agreement.prepared_us or at_us
         # A block that was prepared long ago reveals a gap, even if no witness was waiting.
-        if (
-            self._since_us > at_us
-            and (agreement.prepared_us or at_us) < at_us - self._pace.needed_us
-        ):
-            self._begin_gap(max(agreement.prepared_us or 0, self.served_us[-1]))
+        if self._since_us > at_us and prepared_us < at_us - self._pace.needed_us:
+            self._begin_gap(max(prepared_us, self.served_us[-1]))
         self._parent_us = parent_us = agreement.proposed_us
         if parent_us is not None and parent_us - self._interval_us <= self._since_us <= at_us:
             if self._context.protocol.rounds and block and not block.certificate.view:
