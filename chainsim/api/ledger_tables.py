@@ -130,8 +130,9 @@ class Ledger:
 
     def programme_history(self, summary: RunSummary) -> Table:
         """One row per day and outstanding token. The run's ``summary`` has its calendar."""
-        from chainsim.chain.browse.programme_history import TokenDay, history_in
+        from chainsim.chain.browse.programme_history import history_in
         from chainsim.chain.browse.source import Source
+        from chainsim.chain.token_days import TokenDay
 
         rows: list[TokenDay] = []
         decimals: dict[str, int] = {}

@@ -7,12 +7,13 @@ import json
 import msgspec
 
 from chainsim.chain.browse.programme import Programme, Token
-from chainsim.chain.browse.programme_history import CapPeak, TokenDay
+from chainsim.chain.browse.programme_history import CapPeak
 from chainsim.chain.browse.statement_values import DealLine, Statement
 from chainsim.chain.browse.values import Account, ShownEntry
 from chainsim.chain.export import goaml_settings
 from chainsim.chain.proofs.checking import SignedFact
 from chainsim.chain.proofs.facts import Fact
+from chainsim.chain.token_days import TokenDay
 from chainsim.chain.verdict import Verification
 from chainsim.checks.base import Stall
 from chainsim.report.comparison.compared_money import Effect

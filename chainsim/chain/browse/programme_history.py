@@ -21,6 +21,7 @@ from chainsim.chain import lookup
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
+from chainsim.chain.token_days import TokenDay
 from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES, statement_of
 from chainsim.results.tables.settlements.cap_use import CAP_NOTE, cap_share_ppm
 from chainsim.results.values.reserves import backing_of
@@ -36,36 +37,6 @@ from scenarios.values.units import PPM
 
 if TYPE_CHECKING:
     from chainsim.chain.browse.source import Source
-
-TABLE: Final = "programme_history"
-"""The name of the history's table in exports and in Python."""
-
-
-class TokenDay(NamedTuple):
-    """One token at the end of one day. A token has a row for each calendar day on which any of it
-    was outstanding. Shares are in millionths."""
-
-    date: datetime.date
-    """The day. A run without dates has only one."""
-    series: str
-    """The token."""
-    unit: str
-    """The currency of its face value, or the unit of a commodity."""
-    outstanding: int
-    """The face value or quantity issued and not redeemed."""
-    cap_used: int | None
-    """Its use of the cap at the day's end, in US cents; empty without a cap."""
-    cap_used_ppm: int | None
-    """``cap_used`` as a share of the cap, rounded up."""
-    abroad_ppm: int | None
-    """The share whose owners have another country than the issuer, rounded down; empty if the
-    issuer has none. Owners without a country don't count."""
-    backed_ppm: int | None
-    """The share of a commodity that its vault's last stated stock covers, rounded down, even if the
-    ledger refused that statement as too small."""
-    programme_peak_ppm: int | None
-    """The highest share of the cap that all tokens together used during the day. The largest value
-    of this column is the figure ``cap used``."""
 
 
 class CapPeak(msgspec.Struct, frozen=True, kw_only=True):

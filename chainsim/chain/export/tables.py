@@ -8,11 +8,10 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
-from chainsim.chain.browse import programme_history
-from chainsim.chain.browse.programme_history import TokenDay
 from chainsim.chain.database import Database, empty_database, open_database
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import RUN_TABLES, Row
+from chainsim.chain.token_days import HISTORY_TABLE, TokenDay
 from chainsim.support.output_files import replace_atomically
 from chainsim.support.output_kinds import OutputKind
 from chainsim.support.text.foreign import sanitise_cell
@@ -50,7 +49,7 @@ def tables(
         elif header or name not in ("obligations", *RUN_TABLES):  # not every run has those
             yield name, header, database.rows(name)
     if history:
-        yield programme_history.TABLE, TokenDay._fields, iter(history)
+        yield HISTORY_TABLE, TokenDay._fields, iter(history)
 
 
 def kind_of(table: str) -> OutputKind:
@@ -62,7 +61,7 @@ def kind_of(table: str) -> OutputKind:
         names = line.rstrip("\r\n").split(",")
         with empty_database() as database:
             headers = {name: header for name, header, _ in tables(database)}
-        columns = TokenDay._fields if table == programme_history.TABLE else headers[table]
+        columns = TokenDay._fields if table == HISTORY_TABLE else headers[table]
         # The tables of earlier releases lack some of the columns.
         return set(names) <= set(columns) and len(names) >= min(len(columns), _MIN_COLUMNS)
 

@@ -15,9 +15,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
-from chainsim.chain.browse.programme_history import TokenDay
 from chainsim.chain.database import Database, open_database
 from chainsim.chain.export.tables import tables
+from chainsim.chain.token_days import TokenDay
 from chainsim.support.output_files import replace_atomically
 from chainsim.support.output_kinds import OutputKind
 from chainsim.support.text.foreign import sanitise_text

@@ -25,8 +25,8 @@ from chainsim.support.output_kinds import BEANCOUNT, GENESIS, refuse_replacing, 
 from chainsim.support.system.files import require_valid_name
 
 if TYPE_CHECKING:
-    from chainsim.chain.browse.programme_history import TokenDay
     from chainsim.chain.entries import ReceiptChain
+    from chainsim.chain.token_days import TokenDay
     from nodes.ledger.genesis import Genesis
 
 FORMATS = ("beancount", "goaml", "csv", "xlsx", "genesis")

@@ -106,7 +106,7 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     """The validators that the genesis lets lead; unset if all may."""
     beginning: CertifiedState | msgspec.UnsetType = msgspec.UNSET
     """The checkpoint that began ``epoch``, signed by ``committee_before``. It has the epoch's
-    changed leaders and its first leader. Unset in epoch 0, and before release 0.19.0."""
+    changed leaders and its first leader. Unset in epoch 0."""
     sha256: str = ""
     """Checksum of the other fields. Detects corruption, not forgery."""
 

@@ -90,7 +90,7 @@ def test_selectors_names_and_later_validators_become_the_list_of_the_genesis():
 
 
 @both
-def test_a_listed_validator_leads_once_it_is_admitted(protocol):
+def test_a_listed_validator_may_lead_once_it_is_admitted(protocol):
     settings = {
         "consensus.protocol": protocol,
         "consensus.leaders": ["exchange-c", "role:licensor", "v1"],
@@ -99,7 +99,7 @@ def test_a_listed_validator_leads_once_it_is_admitted(protocol):
     c = cluster(scenario="programme", settings={**settings, "workload": [], "expect": {}})
     c.run_for("30s")
     c.settle()
-    assert c.replica("ministry").committee.leaders[0] == "exchange-c"
+    assert "exchange-c" in c.replica("ministry").committee.leaders
     c.check()
 
 

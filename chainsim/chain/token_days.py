@@ -1,0 +1,36 @@
+"""The rows of the programme's history by day, which ``browse`` derives and ``export`` writes."""
+
+from __future__ import annotations
+
+import datetime
+from typing import Final, NamedTuple
+
+HISTORY_TABLE: Final = "programme_history"
+"""The name of the history's table in exports and in Python."""
+
+
+class TokenDay(NamedTuple):
+    """One token at the end of one day. A token has a row for each calendar day on which any of it
+    was outstanding. Shares are in millionths."""
+
+    date: datetime.date
+    """The day. A run without dates has only one."""
+    series: str
+    """The token."""
+    unit: str
+    """The currency of its face value, or the unit of a commodity."""
+    outstanding: int
+    """The face value or quantity issued and not redeemed."""
+    cap_used: int | None
+    """Its use of the cap at the day's end, in US cents; empty without a cap."""
+    cap_used_ppm: int | None
+    """``cap_used`` as a share of the cap, rounded up."""
+    abroad_ppm: int | None
+    """The share whose owners have another country than the issuer, rounded down; empty if the
+    issuer has none. Owners without a country don't count."""
+    backed_ppm: int | None
+    """The share of a commodity that its vault's last stated stock covers, rounded down, even if the
+    ledger refused that statement as too small."""
+    programme_peak_ppm: int | None
+    """The highest share of the cap that all tokens together used during the day. The largest value
+    of this column is the figure ``cap used``."""
