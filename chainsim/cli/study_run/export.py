@@ -97,15 +97,17 @@ def command(run: str, format_: str, target: Path | None, settings: Path | None) 
 
 def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
     """Raises ``Refused`` if exporting the chain in ``folder`` would replace a file of the user."""
-    from chainsim.chain.browse.programme_history import TABLE
     from chainsim.chain.export import tables, workbook
+    from chainsim.chain.token_days import HISTORY_TABLE
     from chainsim.results.storage.inputs import is_input_of
 
     if format_ == "goaml":  # Only the chain tells which files there will be.
         return
     place = target or folder / "export" / _DEFAULT_NAMES[format_]
     if format_ == "csv":
-        kinds = {place / f"{name}.csv": tables.kind_of(name) for name in (*tables.TABLES, TABLE)}
+        kinds = {
+            place / f"{name}.csv": tables.kind_of(name) for name in (*tables.TABLES, HISTORY_TABLE)
+        }
     else:
         kinds = {place: workbook.KIND if format_ == "xlsx" else BEANCOUNT}
     inputs = [file for file in kinds if is_input_of(folder, file)]
