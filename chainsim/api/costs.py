@@ -27,6 +27,7 @@ from chainsim.support.text.quantities import byte_count, long_duration, percent,
 from scenarios.derived_facts import protocol_declaration
 from scenarios.plan.later_settings import retuned_scenarios, with_last_settings
 from scenarios.schema import Scenario
+from scenarios.syntax.shorthands import DEFAULT_NODE_CITY
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US
 from scenarios.workload.days import Days
 
@@ -35,7 +36,7 @@ VOLUME: Final = re.compile(r"([0-9]{1,15})/(day|hour)")
 MAX_PER_DAY: Final = 1_000_000_000
 TRADES: Final = {
     "transfer": "cash transfers a day; --kind dvp prices trades of securities",
-    "dvp": "DvP trades a day, of three transactions each",
+    "dvp": "DvP trades a day, of three transactions each, in a stand-in bond without limits",
 }
 """The words that follow the number of trades in the assumptions, by kind of trade."""
 
@@ -170,6 +171,8 @@ def _assumptions(costs: Figures, scenario: Scenario) -> Iterator[tuple[str, str]
     if retuned_scenarios(scenario):
         loaded = "" if costs.trade_kind else "changed as planned; idle hours assume "
         yield "settings", f"{loaded}those after the last configure"
+    if any(node.city is DEFAULT_NODE_CITY for node in scenario.validators):
+        yield "cities", "defaults, where the scenario names none; its field cities sets them"
     yield "business days", costs.horizon.basis
     if costs.horizon.whole.idle_us:
         hourly = byte_count(sum(costs.traffic(Period(0, HOUR_US)).values()))

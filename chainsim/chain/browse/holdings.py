@@ -30,7 +30,7 @@ from chainsim.chain.browse.reserves import (
     stored_statements,
     uncovered_shares,
 )
-from chainsim.chain.browse.restrictions import Restrictions
+from chainsim.chain.browse.restrictions import Restrictions, pause_notes
 from chainsim.chain.browse.statements import Statements
 from chainsim.chain.browse.values import (
     Account,
@@ -100,8 +100,13 @@ class Holdings:
         # The investor's holdings that have a holding period, with the day on which each may be
         # sold.
         sellable = sellable_of(source.state, owner, source.amount) if source.state and owner else ()
+        held = {statement.closing.asset for statement in statements if statement.closing.minor}
         return Account(
-            (*notes, *self._restrictions.of(owner or name, accounts)),
+            (
+                *notes,
+                *self._restrictions.of(owner or name, accounts),
+                *self._restrictions.of_tokens(held),
+            ),
             id=name,
             owner=owner,
             name=source.parties.get(owner or "", ""),
@@ -177,7 +182,7 @@ class Holdings:
         if state and (in_force := state.get(kinds.SERIES, name)):
             history = partial(stored_history, source.database)
             asset = replace(asset, limits=holder_limits_in(state, in_force, source.amount, history))
-        notes = tuple(dict.fromkeys((*source.state_notes, *asset.notes)))
+        notes = tuple(dict.fromkeys((*source.state_notes, *asset.notes, *pause_notes(state))))
         return replace(asset, notes=notes, terms=self._terms(series))
 
     def holders(self, name: str) -> Asset:

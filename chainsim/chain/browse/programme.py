@@ -18,6 +18,7 @@ import msgspec
 from chainsim.chain.browse.holder_limits import holder_limits_in, stored_history
 from chainsim.chain.browse.programme_history import CapPeak, ProgrammeHistory
 from chainsim.chain.browse.reserves import recorded_backing, refused_backing, stored_statements
+from chainsim.chain.browse.restrictions import pause_notes
 from chainsim.chain.browse.token_order import series_in_order
 from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.database import Database
@@ -45,7 +46,7 @@ class Token(msgspec.Struct, frozen=True, kw_only=True):
     """Its value in USD at the rates and prices of its days of issue, as the ledger counts it; None
     without a cap."""
     cap_percent: Decimal | None
-    """``cap_used`` as a percentage of the cap."""
+    """``cap_used`` as a percentage of the cap, to the nearest hundredth; pages round it up."""
     holders: int
     """The number of parties that own any of it, however many accounts they have."""
     abroad: Amount | None
@@ -151,7 +152,7 @@ def programme_of(
     firms.sort(key=lambda firm: firm.id)
     listed = sorted(state.entries(kinds.SERIES).values(), key=lambda series: series.id)
     return Programme(
-        notes,
+        (*notes, *pause_notes(state)),
         height=state.height,
         cap=cap,
         cap_used=used,

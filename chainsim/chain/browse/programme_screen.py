@@ -19,10 +19,9 @@ from chainsim.chain.browse.values import Amount
 from chainsim.chain.browse.wording import cut, link
 from chainsim.support.text.holder_limits import LABELS, excess, format_limit_usage
 from chainsim.support.text.prose import first_few
-from chainsim.support.text.quantities import plural
+from chainsim.support.text.quantities import percent_up, plural
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
-from scenarios.values.units import PPM
 
 BARS: Final = "▁▂▃▄▅▆▇█"
 MAX_BARS: Final = 56
@@ -33,14 +32,13 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
     """Returns the screen of the cap, tokens, exchanges and the assets kept for investors."""
     tokens, omitted = cut(value.tokens_in_order, limit)
     columns = ("token", ">outstanding", ">of cap", ">holders", ">abroad", "turnover")
+    rows = [_token_row(token, value.cap) for token in tokens]
     remarks = [(remark,) for remark in _remarks(value)]
     firms, more_firms = cut(value.exchanges, limit)
     licences = [(firm.id, firm.licence, firm.name) for firm in firms]
     sections = [
         Section("", [(line,) for line in _cap_lines(value)]),
-        Section(
-            f"Tokens after block {value.height:,}", list(map(_token_row, tokens)), columns, omitted
-        ),
+        Section(f"Tokens after block {value.height:,}", rows, columns, omitted),
         *warning_sections(value.tokens_in_order),
         Section("", remarks),
         *limit_sections(value.limits, value.units, limit),
@@ -133,7 +131,7 @@ def _cap_lines(value: Programme) -> Iterator[str]:
     if not (cap and value.cap_used and value.cap_unused):
         yield "There is no cap on issuance."
         return
-    used = percent_or_dash(percent(value.cap_used.minor, cap.minor))
+    used = percent_up(value.cap_used.minor, cap.minor)
     yield (
         f"After block {value.height:,}, {_cash(value.cap_used)} ({used}) of the cap of "
         f"{_cash(cap)} are used and {_cash(value.cap_unused)} are unused."
@@ -143,18 +141,21 @@ def _cap_lines(value: Programme) -> Iterator[str]:
     if not (peak and peak.used.minor):
         return
     when = f"on {peak.date} (block {peak.height:,})" if peak.height else "at the start"
-    yield f"The peak was {_cash(peak.used)} ({percent(peak.used.minor, cap.minor)} %), {when}."
+    yield f"The peak was {_cash(peak.used)} ({percent_up(peak.used.minor, cap.minor)}), {when}."
     if len(peak.daily_ppm) > 1:
         last_date = peak.first_date + datetime.timedelta(len(peak.daily_ppm) - 1)
-        yield f"Each day's peak, from nothing ({BARS[0]}) to the whole cap ({BARS[-1]}):"
-        yield f"{peak.first_date} {_bars(peak.daily_ppm)} {last_date}"
+        days = -(-len(peak.daily_ppm) // MAX_BARS)
+        period = "day" if days == 1 else f"{days:,} days"
+        yield f"Highest use in every {period}, from nothing ({BARS[0]}) to the peak ({BARS[-1]}):"
+        yield f"{peak.first_date} {_bars(peak.daily_ppm, days)} {last_date}"
 
 
-def _bars(shares_ppm: Sequence[int]) -> str:
-    """A chart in one line. A bar that stands for several shares shows their highest."""
-    step = -(-len(shares_ppm) // MAX_BARS)
+def _bars(shares_ppm: Sequence[int], step: int) -> str:
+    """A chart in one line, with a bar for the highest of every ``step`` shares. Bars are rounded
+    down, so that only the peak has a full one."""
+    peak_ppm = max(shares_ppm)
     highest = (max(shares_ppm[at : at + step]) for at in range(0, len(shares_ppm), step))
-    return "".join(BARS[(min(ppm, PPM) * (len(BARS) - 1) + PPM // 2) // PPM] for ppm in highest)
+    return "".join(BARS[ppm * (len(BARS) - 1) // peak_ppm] for ppm in highest)
 
 
 def share_abroad_text(tokens: Sequence[Token]) -> str:
@@ -170,14 +171,14 @@ def share_abroad_text(tokens: Sequence[Token]) -> str:
             unknown += token.outstanding.minor
     if outstanding and unknown == outstanding:
         return "unknown"
-    return ("≥ " if unknown else "") + percent_or_dash(percent(foreign, outstanding))
+    return ("≥ " if unknown else "") + _percent_or_dash(percent(foreign, outstanding))
 
 
-def _token_row(token: Token) -> TableRow:
+def _token_row(token: Token, cap: Amount | None) -> TableRow:
     return (
         link(token.id, "asset"),
         f"{token.outstanding.major:,f} {token.unit}",
-        percent_or_dash(token.cap_percent),
+        percent_up(token.cap_used.minor, cap.minor) if token.cap_used and cap else "-",
         f"{token.holders:,}",
         share_abroad_text([token]),
         ", ".join(map(_cash, token.turnover)) or "none",
@@ -200,6 +201,6 @@ def _cash(amount: Amount) -> str:
     return f"{amount.major:,f} {amount.asset}"
 
 
-def percent_or_dash(value: Decimal | None) -> str:
+def _percent_or_dash(value: Decimal | None) -> str:
     """A percentage, or a dash if there is none."""
     return "-" if value is None else f"{value} %"

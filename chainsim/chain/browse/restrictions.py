@@ -1,20 +1,28 @@
 """Describes the restrictions on an account that its balances don't show, for ``chainsim show``.
 
 These are an authority's *orders* (a freeze of a whole party or account, or a *bar* that shuts a
-party out of the market), an unverified identity, the licence of an exchange (role ``vasp``), and a
-pause of the whole ledger.
+party out of the market), an unverified identity, the licence of an exchange (role ``vasp``), a
+pause of the whole ledger, and a halt or a shortfall of a token that it holds.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Final, NamedTuple
 
 from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
+from chainsim.chain.browse.reserves import (
+    recorded_backing,
+    refusal_text,
+    refused_backing,
+    shortfall_text,
+    stored_statements,
+)
 from chainsim.chain.lookup import ReceiptRow
 from chainsim.chain.state import LedgerState
+from chainsim.support.text.amounts import unit_of
 from nodes.ledger import transactions as tx
 from nodes.ledger.store import kinds
 
@@ -53,8 +61,22 @@ class Restrictions:
             firm = state.get(kinds.PARTY, id_)
             if firm and firm.role == "vasp" and (id_ == owner or firm.licence != "LICENSED"):
                 yield f"The exchange {id_} has the licence state {firm.licence}."
-        if state.get(*kinds.PAUSED):
-            yield "The ledger is paused."
+        yield from pause_notes(state)
+
+    def of_tokens(self, assets: Collection[str]) -> Iterator[str]:
+        """Yields a line for each of these assets that is halted, or short of backing."""
+        source = self._source
+        if (state := source.state) is None:
+            return
+        for id_ in sorted(assets):
+            troubles = ["halted"] if state.get(kinds.HALTED, id_) else []
+            if (series := state.get(kinds.SERIES, id_)) and series.metal:
+                quantity, unit = partial(source.amount, asset=id_), unit_of(series)
+                refused = refused_backing(stored_statements(source.database), id_, quantity)
+                troubles.append(shortfall_text(recorded_backing(state, id_, quantity), unit))
+                troubles.append(refusal_text(refused, unit))
+            if any(troubles):
+                yield f"The token {id_} as a whole: {'; '.join(filter(None, troubles))}."
 
     def _describe_order(self, order: _Order) -> str:
         if receipt := self._receipts_by_order.get(order):
@@ -82,6 +104,11 @@ class Restrictions:
                 case tx.PartyReadmit():
                     standing.pop(_Order(body.party), None)
         return standing
+
+
+def pause_notes(state: LedgerState | None) -> tuple[str, ...]:
+    """A note if the whole ledger is paused."""
+    return ("The ledger is paused.",) if state and state.get(*kinds.PAUSED) else ()
 
 
 def _orders_in_force(state: LedgerState, owner: str, accounts: Collection[str]) -> Iterator[_Order]:

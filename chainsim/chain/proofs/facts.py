@@ -243,7 +243,7 @@ def read_fact(
     holdings = tuple(_holding(*pair, subjects, lookup) for pair in sorted(set(claim.holdings)))
     supply = None if claim.asset is None else _proven_supply(claim.asset, holdings, lookup)
     transaction = _proven_transaction(receipts, subjects, lookup) if receipts else None
-    assets = {transaction.asset} if transaction else {holding.asset for holding in holdings}
+    assets = _assets_of(transaction) if transaction else {holding.asset for holding in holdings}
     has_status = version >= 2 and transaction is None
     tokens = {
         id_: _token_status(id_, lookup) if has_status else None
@@ -253,6 +253,13 @@ def read_fact(
     day = lookup(kinds.DAY)
     date = day.date if day else None
     return Fact(transaction, holdings, date, subjects.units, supply, subjects.mentioned, tokens)
+
+
+def _assets_of(transaction: ProvenTransaction) -> set[str]:
+    """The assets that a transaction names or moves, and those of its trade."""
+    legs = transaction.deal.legs if isinstance(transaction.deal, Instruction) else ()
+    moved = {change.asset for change in transaction.changes}
+    return {transaction.asset, *moved, *(leg.asset for leg in legs)}
 
 
 def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup) -> AccountAmount:

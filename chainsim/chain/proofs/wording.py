@@ -100,8 +100,9 @@ def _token_sentences(fact: Fact) -> Iterator[str]:
             others.append(named(id_))
     if others:
         yield f"There was no halt of {', '.join(others)}."
-    if silent:
-        yield f"The proof is silent on any halt or shortfall of {', '.join(silent)}."
+    # A transaction may concern a token that its proof can't name, as a refused settlement does.
+    if silent or fact.transaction:
+        yield f"The proof is silent on any halt or shortfall of {', '.join(silent) or 'a token'}."
 
 
 def _status_text(id_: str, status: TokenStatus, units: Units) -> str:

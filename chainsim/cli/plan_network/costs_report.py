@@ -8,6 +8,7 @@ hours; ``ALWAYS_OPEN`` is the default, one year around the clock. A column whose
 from __future__ import annotations
 
 from collections.abc import Sequence
+from decimal import Decimal
 from typing import Final
 
 from rich.table import Table
@@ -17,7 +18,7 @@ from chainsim.cli.common import output
 from chainsim.report.terminal.layout import borderless_table, section
 from chainsim.studies.planning.cost_figures import Costs, is_between_cities
 from chainsim.studies.planning.horizon import ALWAYS_OPEN
-from chainsim.support.text.quantities import byte_count, long_duration, percent, plural
+from chainsim.support.text.quantities import byte_count, long_duration, plural
 
 MAX_LINKS: Final = 12
 """Maximum number of routes between cities that get a row of their own."""
@@ -93,7 +94,9 @@ def _own_traffic(costs: Costs) -> Table:
 def _work(costs: Costs) -> Table:
     work = borderless_table("validator", ">signatures/day", ">verifications/day", ">CPU busy")
     for id_, done in costs.work_in(costs.horizon.business_day).items():
-        busy = percent(min(costs.work[id_].busy_us, costs.virtual_time_us), costs.virtual_time_us)
+        share = min(1, costs.work[id_].busy_us / max(1, costs.virtual_time_us))
+        # Two significant digits, so that a light load doesn't read as none.
+        busy = f"{Decimal(f'{100 * share:.2g}'):f} %"
         work.add_row(id_, f"{done.signatures:,}", f"{done.verifications:,}", busy)
     return work
 

@@ -13,8 +13,8 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from chainsim.chain.browse.programme import Token, asset_class_of, percent
-from chainsim.chain.browse.programme_screen import percent_or_dash, share_abroad_text
+from chainsim.chain.browse.programme import Token, asset_class_of
+from chainsim.chain.browse.programme_screen import share_abroad_text
 from chainsim.chain.browse.values import Amount
 from chainsim.dashboard.model.programme import MAX_SERIES
 from chainsim.dashboard.model.scene import Scene
@@ -23,7 +23,7 @@ from chainsim.dashboard.sentences.wording import bar, short_amount, short_number
 from chainsim.support.text.columns import column_widths
 from chainsim.support.text.holder_limits import LABELS, format_limit_usage
 from chainsim.support.text.prose import first_few
-from chainsim.support.text.quantities import format_ppm_percent
+from chainsim.support.text.quantities import format_ppm_percent, percent_up
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.values.records import LOST_LICENCES, UNKNOWN_COUNTRY
 
@@ -147,7 +147,7 @@ def figures_of(scene: Scene, name: str, tokens: list[Token]) -> list[str]:
     return [
         label,
         outstanding,
-        percent_or_dash(percent(cap_cents, cap.minor if cap else None)),
+        percent_up(cap_cents, cap.minor if cap else None),
         f"{sum(1 for party in register.parties if register.held(party, tokens)):,}",
         foreign,
         ", ".join(short_amount(turnover[asset], asset, units) for asset in sorted(turnover))

@@ -22,7 +22,7 @@ from chainsim.dashboard.sentences.situation import names_of
 from chainsim.dashboard.sentences.wording import in_whole_units, short_amount, short_number
 from chainsim.results.values.fork import Differences, Fork
 from chainsim.support.text.names import fit_names
-from chainsim.support.text.quantities import format_ppm_percent, percent
+from chainsim.support.text.quantities import format_ppm_percent, percent_up
 
 WIDE: Final = 56
 """The width from which the table has headings and all its columns."""
@@ -80,7 +80,7 @@ def _cap_note(scene: Scene, width: int) -> Row:
     if not (cap and used):
         return row(span(" no cap ", "dim"))
     if width < WIDE:
-        return row(f" {percent(used.minor, cap.minor)}", span(" of cap ", "dim"))
+        return row(f" {percent_up(used.minor, cap.minor, 0)}", span(" of cap ", "dim"))
     units = scene.model.subjects.units
     full = min(METER_CELLS, used.minor * METER_CELLS // max(1, cap.minor))
     return row(
@@ -101,7 +101,7 @@ def _table_rows(scene: Scene, width: int) -> list[Row]:
         line = [span(name, "lead"), span(outstanding)]
         if cap := scene.register.programme.cap:
             used = sum(token.cap_used.minor for token in groups[name] if token.cap_used)
-            line.append(span(f"{100 * used / cap.minor:.1f} %" if cap.minor else "-", "dim"))
+            line.append(span(percent_up(used, cap.minor, 1), "dim"))
         if width >= WIDE:
             line += map(span, others)
         if trouble := _describe_problem(groups[name]):

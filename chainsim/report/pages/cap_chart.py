@@ -8,9 +8,10 @@ from typing import Any, Final
 
 from bokeh.models import DatetimeTickFormatter, HoverTool, Range1d
 
-from chainsim.chain.browse.programme import asset_class_of, percent
+from chainsim.chain.browse.programme import asset_class_of
 from chainsim.chain.browse.programme_history import CapUse
 from chainsim.report.drawing import style
+from chainsim.support.text.quantities import percent_up
 from chainsim.support.text.scales import spoken
 from scenarios.values.units import PPM
 
@@ -57,7 +58,7 @@ def plot_cap_use(use: CapUse) -> Any:
     cap = f"cap: {spoken(use.cap_cents, peak.used.asset)}"
     style.text(drawn, ends[:1], [106], 12, text=[cap], text_color=style.RED)
     drawn.scatter([_ms(peak.date) + DAY_MS // 2], [max(peaks)], size=8, color=style.INK)
-    label = f"peak: {percent(peak.used.minor, use.cap_cents)} %"
+    label = f"peak: {percent_up(peak.used.minor, use.cap_cents)}"
     style.text(drawn, ends[1:], [106], 12, text=[label], text_align="right", x_offset=-4)
     style.place_legend(drawn)
     return drawn

@@ -51,8 +51,8 @@ class Measured(NamedTuple):
         """Format any value in this figure's unit."""
         if self.metric.unit == "money":
             return self.units.text(value, self.asset)
-        if self.name == CAP_USED:  # Pages round shares of the cap to the nearest hundredth.
-            value += 49
+        if self.name == CAP_USED:  # Pages round shares of the cap up to a hundredth.
+            value += 99
         return FORMATS[self.metric.unit](value)
 
     def meets(self, sign: str, bound: int) -> bool:

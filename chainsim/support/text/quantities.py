@@ -90,6 +90,11 @@ def percent(part: int | None, whole: int | None) -> str:
     return f"{(100 * part + whole // 2) // whole} %"
 
 
+def percent_up(part: int, whole: int | None, places: int = 2) -> str:
+    """Formats the use of a limit, rounded up so that no excess is hidden; "-" without a limit."""
+    return f"{-(-part * 100 * 10**places // whole) / 10**places:.{places}f} %" if whole else "-"
+
+
 def byte_count(count: int) -> str:
     """Formats a size in decimal units: ``812 B``, ``41.3 kB``, ``2.5 MB``."""
     for unit, size in (("TB", 10**12), ("GB", 10**9), ("MB", 10**6), ("kB", 10**3)):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -206,6 +207,21 @@ def test_every_dvp_trade_of_the_sample_settles(market: str) -> None:
     scenario = load(market) if is_shipped else load_text(MARKET, overrides=DVP_MARKETS[market])
     costs = measure_trades(Trades(scenario, "dvp", 20))
     assert (costs.failed, costs.sustained, costs.final) == (0, True, 3 * 20)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cities", ["", 'cities = ["london"]'])
+def test_costs_of_dvp_state_what_is_assumed_and_a_light_load(
+    chainsim: Chainsim, tmp_path: Path, cities: str
+) -> None:
+    (file := tmp_path / "market.toml").write_text(cities + MARKET)
+    done = chainsim("costs", str(file), "--trades", "20/hour", "--kind", "dvp")
+    text = " ".join(done.stdout.split())
+    assert "stand-in bond" in text
+    assert ("cities defaults" in text) == (not cities)
+    shares = [float(share) for share in re.findall(r"([0-9.]+) %", text)]
+    assert len(shares) == 4
+    assert all(0 < share < 0.1 for share in shares)
 
 
 def test_dvp_with_one_trader_is_refused_with_the_remedy() -> None:

@@ -137,6 +137,21 @@ def test_a_proof_without_the_status_says_that_it_is_silent(chain, chainsim):
     assert "The proof is silent on any halt or shortfall of GOLD." in verified["sentence"]
 
 
+def test_every_proof_of_a_transaction_says_that_it_is_silent(tmp_path):
+    sale = 'sell = "1 oz GOLD", from = "fund", to = "buyer", for = "4000 USD"'
+    text = SHORT_OF_GOLD.replace('issue = "500 oz SILVER", to = "fund"', sale).replace(
+        "parties = [", 'parties = [{ id = "buyer", role = "bank", balance = ["1m USD"] },'
+    )
+    chain = executed(text, tmp_path)
+    trades = []
+    for signed in (checked(proof, chain) for proof in chain.proofs):
+        if transaction := signed.fact.transaction:
+            assert "silent on any halt" in sentence(signed)
+            if transaction.type.startswith("DVP"):
+                trades.append(signed.fact.tokens)
+    assert trades == [{"GOLD": None}] * 3
+
+
 def test_a_pause_of_the_whole_ledger_is_proven_with_the_token(tmp_path):
     chain = executed(SHORT_OF_GOLD.replace('halt = "NOTE"', 'halt = "ledger"'), tmp_path)
     proof = chain.proofs[-1]

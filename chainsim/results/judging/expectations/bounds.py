@@ -232,9 +232,11 @@ def _readable(figure: Measured, sign: str, bound: int) -> str:
     # Leave out the size of the miss if it is zero, the whole value, or unknown.
     if not (excess and bound) or (figure.at_least and excess < 0):
         return prefix + value
-    return (
-        f"{prefix}{value}, which is {prefix}{rounded(abs(excess))} too {_MISSES[unit][excess > 0]}"
-    )
+    miss = rounded(abs(excess))
+    if unit == "share":
+        points = "percentage point" if abs(excess) == PPM // 100 else "percentage points"
+        miss = miss.replace("%", points)
+    return f"{prefix}{value}, which is {prefix}{miss} too {_MISSES[unit][excess > 0]}"
 
 
 def _format_metric_value(figure: Measured, value: int, bound: int) -> str:

@@ -14,10 +14,12 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from msgspec.structs import replace
 from python_calamine import CalamineWorkbook
 
 import chainsim
 from chainsim.chain.browse.programme_history import ProgrammeHistory
+from chainsim.chain.browse.programme_screen import programme_screen
 from chainsim.checks.money.books import Books
 from chainsim.cli.study_run.export import command as export
 from chainsim.report.pages.ledger import read_ledger_measures
@@ -196,6 +198,44 @@ def test_a_cent_above_a_limit_fails_it():
     scenario = market(expect={"metric": ["cap used <= 90%"]}, steps=[])
     scenario["genesis"]["policies"]["programme_cap"] = "1111.11 USD"  # 90 % are 999.999 USD
     assert not chainsim.run(scenario).ok
+
+
+def test_pages_round_the_share_of_the_cap_up(tmp_path):
+    scenario = market(steps=[])
+    scenario["genesis"]["policies"]["programme_cap"] = "1111.11 USD"
+    page = repr(chainsim.run(scenario, out=tmp_path).chain.programme())
+    assert (page.count("90.01 %"), page.count("90.00 %")) == (3, 0)
+
+
+@pytest.mark.parametrize(
+    ("bound", "miss"), [(58, "2 percentage points"), (59, "1 percentage point")]
+)
+def test_a_share_misses_its_limit_by_percentage_points(run, bound, miss):
+    with pytest.raises(AssertionError, match=f"60 %, which is {miss} too high"):
+        run.check(f"cap used <= {bound}%")
+
+
+def test_a_years_chart_names_its_period_and_only_the_peak_has_a_full_bar(run):
+    programme = run.chain.programme()
+    peak = replace(programme.cap_peak, daily_ppm=(919_000,) * 7 + (920_000,) + (0,) * 356)
+    lines = programme_screen(replace(programme, cap_peak=peak), None).sections[0].rows
+    assert "every 7 days" in lines[-2][0]
+    assert lines[-1][0].split()[1] == "▇█" + "▁" * 50
+
+
+def test_pages_tell_of_a_held_tokens_troubles_and_of_a_pause(run, tmp_path):
+    assert [run.chain.find(name).notes for name in ("mof", "GOLD", "programme")] == [()] * 3
+    scenario = market()
+    scenario["steps"] += [
+        {"at": datetime.datetime.fromisoformat(f"2027-03-09T11:0{minute}"), "halt": what}
+        for minute, what in enumerate(("GOLD", "ledger"))
+    ]
+    chain = chainsim.run(scenario, out=tmp_path).chain
+    paused = ("The ledger is paused.",)
+    assert [chain.find(name).notes for name in ("mof", "GOLD", "programme")] == [paused] * 3
+    assert chain.find("away").notes[1:] == (
+        "The token GOLD as a whole: halted; 50.00 % backed, with 1.500 fine ounces missing.",
+    )
 
 
 def test_a_limit_is_refused_without_a_cap():
