@@ -8,13 +8,16 @@ Run them with ``python -m chainsim mutants --module tests.mutants.membership``. 
 from __future__ import annotations
 
 from contextlib import AbstractContextManager
+from functools import partial
+
+from msgspec.structs import replace
 
 from chainsim.simulation.patching import swapped
 from consensus.common.ballot import MORE, Ballot
 from consensus.common.membership import Membership
 from consensus.common.recovery import Recovery
 from consensus.common.replica import Replica
-from consensus.messages import CertifiedState, Message, PrePrepare
+from consensus.messages import Message, PrePrepare
 from consensus.pbft.normal_case import NormalCase
 from consensus.pbft.replica import Replica as PbftReplica
 from consensus.types import Committee
@@ -82,17 +85,19 @@ def variant_ignores_list() -> AbstractContextManager[None]:
     return swapped((Variant, "_receive", _receive))
 
 
-def transfer_drops_settings() -> AbstractContextManager[None]:
-    """A replica that fetches the state of a later epoch adopts only its members."""
+def drops_changes(owner: type, name: str) -> AbstractContextManager[None]:
+    """In this method, a replica adopts an epoch's members and first leader, but keeps its old
+    settings."""
 
-    def jumped(self: Membership, certified: CertifiedState) -> None:
-        core, settings = self.core, self.core.committee.settings
-        original(self, certified)
-        committee = core.committee
-        core.set_committee(committee.successor(committee.epoch, committee.members, settings))
+    def method(self: Recovery | Membership, *arguments: object) -> None:
+        core, before = self.core, self.core.committee
+        original(self, *arguments)
+        if (after := core.committee) is not before:
+            settings = replace(before.settings, first_leader=after.settings.first_leader)
+            core.set_committee(after.successor(after.epoch, after.members, settings))
 
-    original = Membership.jumped
-    return swapped((Membership, "jumped", jumped))
+    original = getattr(owner, name)
+    return swapped((owner, name, method))
 
 
 _ROWS: tuple[Row, ...] = (
@@ -103,12 +108,12 @@ _ROWS: tuple[Row, ...] = (
     (
         "a replica forgets a change of settings at a restart",
         "liveness",
-        ((Recovery, "_apply", "begun.settings", "core.committee.settings"),),
+        partial(drops_changes, Recovery, "_apply"),
     ),
     (
         "a replica forgets a change of settings after a state transfer",
         "liveness",
-        transfer_drops_settings,
+        partial(drops_changes, Membership, "jumped"),
     ),
 )
 
