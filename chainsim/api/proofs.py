@@ -10,12 +10,16 @@ from pathlib import Path
 
 from chainsim.api.chains import block_source, fork_note, stored_summary
 from chainsim.chain.browse import values
+from chainsim.chain.browse.reserves import refused_backing
 from chainsim.chain.proofs import wording
 from chainsim.chain.proofs.making import MadeProof, Subject, checkpoint_remedy, make_proof
 from chainsim.chain.walk import Progress
+from chainsim.results.figures.money.shortfalls import StockStatement, stock_statements_in
 from chainsim.results.storage.run_folder import is_node_folder
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.prose import first_few
+from chainsim.support.text.quantities import format_ppm_percent
+from nodes.block import Block
 from nodes.ledger.genesis import Genesis
 
 
@@ -33,8 +37,19 @@ def prove(
             # up to its last checkpoint.
             assert isinstance(source, StoredChain)
             extra_checkpoints = journal_checkpoints(source.folder)
-        made = make_proof(source, subject, extra_checkpoints, progress)
-    notes = []
+        statements: list[StockStatement] = []
+
+        def keep_statements(block: Block) -> None:
+            statements.extend(stock_statements_in([block]))
+
+        made = make_proof(source, subject, extra_checkpoints, progress, keep_statements)
+    # The ledger's state has no trace of a refused statement, and so no proof has.
+    notes = [
+        f"The proof can't show that the vault later stated a stock that covers only "
+        f"{format_ppm_percent(refused.backed_ppm)} of {series}, because the ledger refused that."
+        for series in made.signed.fact.tokens
+        if (refused := refused_backing(statements, series, int))
+    ]
     if made.is_outdated:
         notes.append(
             f"This is out of date: it changed by block {source.height:,}, whose results no "

@@ -359,7 +359,7 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     price: Price | None = None
     """The price for ``issue``, ``sell`` and ``trades`` where they state none. For debt it is per
     100, without accrued interest; for a commodity per unit in the home currency, like ``"4000
-    USD"``."""
+    USD"``, and only until its first fixing: then the latest one applies."""
 
     def all_terms(self) -> TermsSpec | None:
         """The series' ``terms``, including a first coupon date that stands beside them."""

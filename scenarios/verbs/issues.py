@@ -24,7 +24,7 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments import bonds
-from nodes.ledger.instruments.pricing import PER_100_E4
+from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.request_checks.access import access_row_for
@@ -32,6 +32,7 @@ from nodes.ledger.values.records import Account, Series
 from scenarios.tables.genesis_spec import plain_role
 from scenarios.values.units import UnitError, show_duration, ten_thousandths
 from scenarios.verbs.cash_accounts import CashAccounts
+from scenarios.verbs.fixings import Fixings
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part, authority
 from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE, PAR
@@ -58,6 +59,7 @@ class Issues:
         self._names: Final = names
         self._cash_accounts: Final = cash_accounts
         self.reports: Final = reports
+        self.fixings: Final = Fixings(surroundings, names)
         self._notes: Final = notes
         self._deposits: Final[dict[str, list[tuple[int, int]]]] = defaultdict(list)
         """Commodity series -> the time and the weight of each issue so far."""
@@ -155,7 +157,9 @@ class Issues:
         key, date = (series.metal, day), self._days.date_of(day)
         price = verb.price
         if price is None and series.id in self._surroundings.prices:
-            price = self._prices.get(key, self._surroundings.prices[series.id])
+            # The latest price is fixed again, because the ledger accepts only a recent one.
+            usual = Decimal(self.fixings.usual_e4(series, at_us) or 0) / UNIT_E4
+            price = self._prices.get(key, usual)
         if price is None:
             return []
         price_e4 = _in_e4(price, "price", 0, MAX_COMMODITY_PRICE)
@@ -168,6 +172,7 @@ class Issues:
         if (fixed := self._prices.setdefault(key, price)) != price:
             problem = f"a day has one price, and another issue values {series.metal} at {fixed}"
             raise VerbError("price", f"{problem} on {date}; give that price, or none")
+        self.fixings.note(series.metal, at_us, price_e4)
         if verb.wait is not False:
             # Issues of one commodity wait for each other, so only the day's first fixes the price.
             if self._fixed_us.get(key, at_us + 1) <= at_us:

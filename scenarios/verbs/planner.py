@@ -73,6 +73,7 @@ class Planner:
         self._issues: Final = Issues(
             surroundings, self.names, self.cash_accounts, self.reports, self.notes
         )
+        self.fixings: Final = self._issues.fixings
         credentials = Credentials(surroundings.genesis, self.names, self.governance)
         self._planning: Final = Planning(
             surroundings, self.names, self.cash_accounts, self._issues, self.governance, credentials

@@ -7,6 +7,7 @@ price.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from decimal import Decimal
 from itertools import islice
 from typing import Annotated
@@ -20,6 +21,7 @@ from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import AccountId
 from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
+from scenarios.verbs.register import PlannedChange
 from scenarios.workload.base import Context, Submission, Workload, size_problems
 from scenarios.workload.verbs import planner_after
 
@@ -75,6 +77,16 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         series = context.series(self.series) if is_fully_converted(self.series) else None
         has_ended = isinstance(self.count, int) and day >= self.count
         return series is not None and series.metal == commodity and not has_ended
+
+    def price_fixings(self, context: Context) -> Iterator[PlannedChange]:
+        series = context.series(self.series) if is_fully_converted(self) else None
+        if series is None:
+            return
+        with suppress(UnitError):  # ``problems`` reports it.
+            price_e4 = ten_thousandths(self.price)
+            for at_us, day in islice(context.days(self.start), self.count):
+                fixing = tx.PriceFixing(date=day, metal=series.metal, price_e4=price_e4)
+                yield PlannedChange(at_us + _ATTEST_US, context.sender("sbp"), fixing)
 
     def _steps(self, context: Context) -> Iterator[Submission]:
         genesis, hours = context.genesis, context.hours

@@ -206,7 +206,12 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         return any(
             step.body.get("metal") == commodity and days.number_at(step.at) == day
             for step in self._accepted("PRICE_FIX")
+            # A step that was typed into a run can't take back the fixing of an earlier issue.
+            if not (step.wait is False and step.expect_code == ANY_CODE)
         )
+
+    def price_fixings(self, context: Context) -> Iterator[PlannedChange]:
+        return self._changes_of(context.keys, "PRICE_FIX")
 
     def registrations(self) -> Iterator[tuple[str, Step]]:
         """Yield each party that a step tries to register, with that step."""

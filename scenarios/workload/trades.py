@@ -56,11 +56,11 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     """Random trades in all series, at a steady rate: a short form of ``dvp``.
 
     Banks, licensed exchanges and their investors trade up to 5 % of a holding, within 0.5 % of the
-    series' `price`, plus accrued interest. Debt without a price trades near 100, and a commodity
-    without one doesn't trade. Traders spend only what the genesis, verbs and earlier trades give
-    them, and keep what verbs and scripts will take. Other workloads are not counted, and a trade
-    that fails can make a later one fail. A trade expires after 24 hours. `stop` defaults to the end
-    of the run. Several such workloads must follow each other in time.
+    series' `price` or latest fixing, plus accrued interest. Debt without a price trades near 100,
+    and a commodity without one doesn't trade. Traders spend only what the genesis, verbs and
+    earlier trades give them, and keep what verbs and scripts will take. Other workloads are not
+    counted, and a trade that fails can make a later one fail. A trade expires after 24 hours.
+    `stop` defaults to the end of the run. Several such workloads must follow each other in time.
 
     The trades ignore limits on holders, so the ledger refuses some. Those settlements are void, and
     fail no expectation.
@@ -152,7 +152,9 @@ class _Market:
         self._genesis: Final = context.genesis
         self._days: Final = context.planned_days or context.timetable(0)
         self._names: Final = Names(context.genesis)
-        self._planned: Final = planner_after(context, len(context.workloads)).names
+        planner = planner_after(context, len(context.workloads))
+        self._planned: Final = planner.names
+        self._fixings: Final = planner.fixings
         """Resolves names to accounts, taking moves into account. ``_names`` and the books below
         ignore moves: they keep each holding under its account in the genesis."""
         self._traders: Final = traders_of(context)
@@ -212,7 +214,7 @@ class _Market:
         held = [self._names.series[id_] for id_ in self._prices_e4 if self._holders[id_]]
         choices = [series for series in held if self._is_tradable(series, day)]
         for _ in range(DRAWS if choices else 0):
-            deal = self._try_draw_trade(self._stream.pick(choices), day)
+            deal = self._try_draw_trade(self._stream.pick(choices), day, at_us)
             parties = (self.owner(leg.source) for leg in deal or ())
             if deal and not any(self._is_moving(party, at_us, settles_us) for party in parties):
                 # The payer's side is debited at once, and the receiver credited only at settlement.
@@ -237,11 +239,13 @@ class _Market:
             return True
         return day < min(series.maturity_date, redemption_day(series, self._days.closed))
 
-    def _try_draw_trade(self, series: Series, day: datetime.date) -> tuple[tx.Leg, tx.Leg] | None:
+    def _try_draw_trade(
+        self, series: Series, day: datetime.date, at_us: int
+    ) -> tuple[tx.Leg, tx.Leg] | None:
         """Draws one random trade, as (delivery, payment); None if it is not possible."""
         stream, names = self._stream, self._names
         source, buyer = stream.pick(self._holders[series.id]), stream.pick(self._traders)
-        usual_e4 = self._prices_e4[series.id]
+        usual_e4 = self._fixings.usual_e4(series, at_us) or self._prices_e4[series.id]
         price_e4 = stream.between(usual_e4 - usual_e4 // SPREAD, usual_e4 + usual_e4 // SPREAD)
         percent = stream.between(1, MAX_PERCENT)
         seller = self.owner(source)

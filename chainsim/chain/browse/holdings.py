@@ -27,6 +27,7 @@ from chainsim.chain.browse.reserves import (
     overdrawn_quantity,
     recorded_backing,
     refused_backing,
+    stated_backing,
     stored_statements,
     uncovered_shares,
 )
@@ -171,6 +172,8 @@ class Holdings:
             statements = stored_statements(source.database)
             if excess := overdrawn_quantity(statements, name, attestation.redeemed or 0):
                 asset = replace(asset, overdrawn=quantity(excess))
+            if asset.refused_backing:
+                backing = stated_backing(source.database, state, name, quantity)
             if backing and backing.is_short:
                 price, currency = state.get(kinds.PRICE, series.metal), state.genesis.currency
                 shares = uncovered_shares(

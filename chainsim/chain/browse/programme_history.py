@@ -18,20 +18,18 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 
 from chainsim.chain import lookup
+from chainsim.chain.browse.reserves import stock_changes
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.chain.token_days import TokenDay
-from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES, statement_of
 from chainsim.results.tables.settlements.cap_use import CAP_NOTE, cap_share_ppm
 from chainsim.results.values.reserves import backing_of
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD
-from nodes.ledger.issuance.commodity import CommodityRedeem
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import opening_values
 from nodes.ledger.succession import first_state
-from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series
 from scenarios.values.units import PPM
 
@@ -202,27 +200,9 @@ class ProgrammeHistory:
         attestations = self._opening.entries(kinds.ATTESTATION).items()
         stock = {series: attestation.fine_units for (_, series), attestation in attestations}
         stocks = [dict(stock) if day == 0 else {} for day in self._days]
-        types = (*STATEMENT_TYPES, "COMMODITY_REDEEM")
-        receipts = [row for type_ in types for row in lookup.receipts(self._database, type=type_)]
-        for row in sorted(receipts, key=lambda row: row.order):
-            if change := _new_stock(row, stock):
-                series, quantity = change
-                stocks[self._day_of[row.height]][series] = stock[series] = quantity
+        for height, series, quantity in stock_changes(self._database, stock):
+            stocks[self._day_of[height]][series] = quantity
         return stocks
-
-
-def _new_stock(row: lookup.ReceiptRow, stock: dict[str, int]) -> tuple[str, int] | None:
-    """The token whose ``stock`` a vault's statement or a redemption changes, with its new stock."""
-    if isinstance(row.body, CommodityRedeem):
-        series = row.body.series
-        return (series, max(0, stock[series] - row.body.amount)) if row.code == OK else None
-    statement = statement_of(row.body, row.code, row.detail, row.data)
-    if statement and statement.refused_for is not None:
-        return statement.series, statement.stock
-    # The ledger's figure is the vault's count, less what has been redeemed since that count.
-    if row.code == OK and (statement or row.data["series"] not in stock):
-        return row.data["series"], int(row.data["fine_units"])
-    return None
 
 
 def history_in(source: Source) -> ProgrammeHistory | None:

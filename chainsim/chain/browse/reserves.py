@@ -7,7 +7,7 @@ minor units, which the ``amount`` parameters turn into an ``Amount``. "ppm" is p
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 
 from chainsim.chain import lookup
@@ -18,7 +18,9 @@ from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES, StockStat
 from chainsim.results.values.reserves import A, Backing, backing_of
 from chainsim.support.text.quantities import format_ppm_percent
 from nodes.ledger.instruments.pricing import UNIT_E4
+from nodes.ledger.issuance.commodity import CommodityRedeem
 from nodes.ledger.store import kinds
+from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import PriceFix, Supply
 
 
@@ -28,6 +30,40 @@ def stored_statements(database: Database) -> Iterator[StockStatement]:
     for row in sorted(rows, key=lambda row: row.order):
         if statement := statement_of(row.body, row.code, row.detail, row.data):
             yield statement
+
+
+def stock_changes(database: Database, opening: Mapping[str, int]) -> Iterator[tuple[int, str, int]]:
+    """Yields (height, series, stock) for each change of a vault's last stated stock, less later
+    redemptions. A statement counts even if the ledger refused it as too small."""
+    stock, types = dict(opening), (*STATEMENT_TYPES, "COMMODITY_REDEEM")
+    receipts = [row for type_ in types for row in lookup.receipts(database, type=type_)]
+    for row in sorted(receipts, key=lambda row: row.order):
+        if change := _new_stock(row, stock):
+            series, stock[series] = change
+            yield row.height, series, stock[series]
+
+
+def _new_stock(row: lookup.ReceiptRow, stock: dict[str, int]) -> tuple[str, int] | None:
+    """The token whose ``stock`` a vault's statement or a redemption changes, with its new stock."""
+    if isinstance(row.body, CommodityRedeem):
+        series = row.body.series
+        return (series, max(0, stock.get(series, 0) - row.body.amount)) if row.code == OK else None
+    statement = statement_of(row.body, row.code, row.detail, row.data)
+    if statement and statement.refused_for is not None:
+        return statement.series, statement.stock
+    # The ledger's figure is the vault's count, less what has been redeemed since that count.
+    if row.code == OK and (statement or row.data["series"] not in stock):
+        return row.data["series"], int(row.data["fine_units"])
+    return None
+
+
+def stated_backing(
+    database: Database, state: LedgerState, series: str, amount: Callable[[int], A]
+) -> Backing[A]:
+    """The present backing of a series whose vault has stated a stock in the stored blocks."""
+    stock = {id_: quantity for _, id_, quantity in stock_changes(database, {})}[series]
+    supply = state.get(kinds.SUPPLY, series) or Supply()
+    return backing_of(stock, supply.issued - supply.redeemed, amount)
 
 
 def recorded_backing(

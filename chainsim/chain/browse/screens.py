@@ -258,6 +258,9 @@ def _uncovered_text(asset: values.Asset, source: Source) -> str:
     if valued := [part.value for part in asset.uncovered if part.value]:
         total = source.amount(sum(value.minor for value in valued), valued[0].asset)
         worth = f"worth {money(source, total)} at the price of {asset.priced_on}"
+    if asset.refused_backing:  # The row "shortfall" has only what the ledger recorded.
+        missing = source.amount(sum(part.amount.minor for part in asset.uncovered), asset.id)
+        worth = f"{money(source, missing)}, {worth}"
     return f"{worth}; shared below in proportion to the holdings"
 
 

@@ -316,8 +316,8 @@ class Asset(Shown, frozen=True, kw_only=True):
     stops_redemptions: bool = False
     """Whether the halt also stops redemptions from the vault."""
     uncovered: tuple[Uncovered, ...] = ()
-    """During a shortfall, the share of each of the ``holders``. The amounts add up to
-    ``backing.missing``."""
+    """During a shortfall, the share of each of the ``holders``. The amounts add up to what the
+    vault's last stated stock leaves missing, even if the ledger refused that statement."""
     priced_on: datetime.date | None = None
     """The date of the price at which ``uncovered`` is valued."""
 

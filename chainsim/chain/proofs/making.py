@@ -10,7 +10,7 @@ payment, trade or bid that has not ended, are proven as of the last checkpoint.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -160,13 +160,17 @@ def make_proof(
     subject: Subject,
     extra_checkpoints: Mapping[Digest, CertifiedState],
     progress: Progress | None = None,
+    on_block: Callable[[Block], None] = lambda _block: None,
 ) -> MadeProof:
     """Proves ``subject`` from a chain. ``extra_checkpoints`` has checkpoints that the source lacks,
-    by the hash of their block. Raises ``Refused`` and ``Damage``."""
+    by the hash of their block. ``on_block`` gets each block that is read, and so the whole chain
+    if the proof gives a token's backing. Raises ``Refused`` and ``Damage``."""
     _require_signed_results(source)
     genesis = source.origin.genesis
     walk, collector = Walk(source), _Collector(subject, genesis)
-    for block, stored in walk.blocks(progress):
+    blocks = walk.blocks(progress)
+    for block, stored in blocks:
+        on_block(block)
         collector.add_block(block)
         checkpoint = stored or extra_checkpoints.get(block.header.hash)
         if checkpoint is not None and walk.ledger is not None:
@@ -199,9 +203,12 @@ def make_proof(
         raise Refused(
             f"this folder gives no valid proof: {reason}. Use another validator's folder."
         ) from None
-    if walk.ledger is None:
-        return MadeProof(proof, signed_fact, None)
-    is_outdated = collector.fact_in(walk.ledger.trees[0]) != signed_fact.fact
+    is_outdated = None
+    if walk.ledger is not None:
+        is_outdated = collector.fact_in(walk.ledger.trees[0]) != signed_fact.fact
+    if any(token and token.backing for token in signed_fact.fact.tokens.values()):
+        for block, _ in blocks:
+            on_block(block)
     return MadeProof(proof, signed_fact, is_outdated)
 
 

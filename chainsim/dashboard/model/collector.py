@@ -104,7 +104,7 @@ class Collector:
             blocks = map(measurement.forks.tree.chain.at, range(1, model.height + 1))
             chain = list(filter(None, blocks))
             rows, units = measurement.requests(run.now_us).rows, model.subjects.units.series
-            self._shortfalls = shortfalls_of(chain, rows, units, run.scenario.expect.receipts) or ()
+            self._shortfalls = shortfalls_of(chain, rows, units) or ()
             self._shortfalls_key = run.executions, model.doubted
         return self._shortfalls if model.doubted else ()
 

@@ -39,6 +39,7 @@ PLANNED_AROUND: Final = (
     "DAY_OPEN",
     "FX_FIX",
     "HOLIDAYS_ADD",
+    "PRICE_FIX",
     "SERIES_DEFINE",
     "VAULT_ATTEST",
     "VAULT_REPORT",

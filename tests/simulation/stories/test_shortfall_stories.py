@@ -10,6 +10,7 @@ import pytest
 
 import chainsim
 from chainsim.api.loading import load
+from chainsim.api.proofs import prove
 from chainsim.dashboard.app import App
 from chainsim.report.pages.ledger import read_ledger_measures
 from chainsim.report.wording.summary.overview import overview_of
@@ -113,20 +114,19 @@ def test_a_later_attestation_ends_the_shortfall_but_not_the_concern(tmp_path):
 
 
 @pytest.mark.parametrize("is_expected_by_step", [True, False])
-def test_an_expected_refusal_is_no_concern_but_the_pages_still_show_it(
-    tmp_path, is_expected_by_step
-):
+def test_an_expected_refusal_is_a_shortfall_too(tmp_path, is_expected_by_step):
     if is_expected_by_step:
         document = market(script=(attestation("10s", 400, expect_code="E_BACKING"),))
     else:
         document = market(script=(attestation("10s", 400),))
         document["expect"] = {"receipts": [{"tx": "VAULT_ATTEST", "code": "E_BACKING", "count": 1}]}
     run = chainsim.run(document, out=tmp_path)
-    assert (run.summary.outcome.tone, run.summary.measured[FIGURE].value) == ("good", 1_000_000)
+    assert (run.summary.outcome.tone, run.summary.measured[FIGURE].value) == ("warning", 400_000)
+    assert run.summary.exit_code == 0
     assert all("40.00 %" in page for page in pages(document, run))
 
 
-def test_a_workloads_refused_attestation_is_no_shortfall():
+def test_a_workloads_refused_attestation_is_a_shortfall_too():
     document = market()
     document["calendar"]["day"] = "20s"
     # The workload attests its 1,000 tonnes each day, but a script has found and minted more.
@@ -140,7 +140,24 @@ def test_a_workloads_refused_attestation_is_no_shortfall():
     summary = chainsim.run(document).summary
     refusals = [tally.type for tally in summary.highlights.receipts if tally.code == "E_BACKING"]
     assert "VAULT_ATTEST" in refusals
-    assert not summary.shortfalls
+    assert summary.measured[FIGURE].value == 666_666
+
+
+def test_the_uncovered_amounts_follow_a_refused_attestation_and_later_redemptions(tmp_path):
+    document = market(sale("5s", 600), redemption("25s", 200), script=(attestation("10s", 400),))
+    token = chainsim.run(document, out=tmp_path).chain.holders("TEA")
+    assert [part.amount.minor for part in token.uncovered] == [300 * TONNE, 300 * TONNE]
+
+
+@pytest.mark.parametrize("is_restocked", [False, True])
+def test_the_maker_of_a_proof_is_told_of_a_refused_attestation(tmp_path, is_restocked):
+    script = attestation("10s", 400), attestation("20s", 1000)
+    sales = (sale(f"{second}s", 1) for second in range(21, 41))  # to reach a checkpoint
+    document = market(*sales, script=script[: 1 + is_restocked])
+    document["consensus"]["signatures"] = "ed25519"
+    run = chainsim.run(document, out=tmp_path)
+    _, notes = prove(run.folder, run.chain.holders("TEA"))
+    assert any("only 40.00 % of TEA" in note for note in notes) != is_restocked
 
 
 @pytest.mark.parametrize(("bound", "is_met"), [("40%", True), ("40.01%", False)])

@@ -28,10 +28,9 @@ from nodes.ledger.conventions.currencies import COMMODITY_UNITS
 from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.outcomes.settled_deals import settled_deals
 from nodes.ledger.values import details
-from nodes.ledger.values.codes import E_BACKING, E_LATE, OK
+from nodes.ledger.values.codes import E_LATE, OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.plan.order import body_of
-from scenarios.tables.expect_spec import ExpectReceipts
 from scenarios.verbs.spec import ANY_CODE
 
 STATEMENT_TYPES: Final = ("VAULT_ATTEST", "VAULT_REPORT")
@@ -94,7 +93,6 @@ def shortfalls_of(
     chain: Sequence[Block],
     rows: Sequence[RequestRow],
     units: Mapping[str, str],
-    expected: Sequence[ExpectReceipts],
 ) -> tuple[Shortfall, ...] | None:
     """A run's shortfalls, the worst backed first; None if no vault has stated a stock."""
     # Skip runs without a commodity, because reading a long chain from its file is slow.
@@ -108,7 +106,7 @@ def shortfalls_of(
             at_us = row.executed_us if row else None
             vaults.take_counts(block.header.time_us if at_us is None else at_us)
             statement = _statement_at(block, receipt) if receipt.type == "VAULT_ATTEST" else None
-            if statement and (receipt.code == OK or _shows_shortfall(row, expected)):
+            if statement:
                 made_us = row.start_us if row else block.header.time_us
                 count = _Count(statement, made_us, is_recorded=receipt.code == OK)
                 vaults.on_attestation(count, at_us)
@@ -155,23 +153,6 @@ def _reported_counts(
 def _counted_us(report: tx.VaultReport, due_us: int) -> int:
     """A vault counts when its report is due, unless the report states an earlier time."""
     return due_us if report.counted_us is None else min(report.counted_us, due_us)
-
-
-def _shows_shortfall(row: RequestRow | None, expected: Sequence[ExpectReceipts]) -> bool:
-    """Whether a refused attestation is evidence of a shortfall.
-
-    It must have been written by hand in a script, and the scenario must not expect its refusal. A
-    generated attestation covers only what its generator planned to mint. If others have minted too,
-    it is refused although nothing is missing.
-    """
-    if not (row and row.plan and row.plan.is_scripted) or row.plan.expect_code == E_BACKING:
-        return False
-    for bound in expected:
-        is_about_row = (bound.tx, bound.code) == (row.type, E_BACKING)
-        allows_some = bound.count or bound.min or bound.max
-        if is_about_row and allows_some and bound.sender in (None, row.plan.party):
-            return False
-    return True
 
 
 class _Vaults:
