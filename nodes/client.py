@@ -52,7 +52,8 @@ from nodes.entry import AddressedRequest
 from nodes.ledger.values.replies import PASSED
 
 MAX_UNANSWERED: Final = 4
-"""Unanswered transmissions after which a client suspects that its committee was replaced."""
+"""Unanswered transmissions after which a client suspects that its committee was replaced. If the
+committee tolerates no failure, one is enough: the chain can then have gone on only with another."""
 QUEUE_FULL: Final = "queue-full"
 WINDOW_PASSED: Final = "window-passed"
 """The ``SubmissionRefused`` reason for a request number that fell below the client's window."""
@@ -393,7 +394,7 @@ class Client:
     def _on_state_proof(self, proof: StateProof, now_us: int) -> list[Effect]:
         """Adopt each later committee that a quorum of its predecessor has signed (rule 29)."""
         effects: list[Effect] = []
-        verifications = 0
+        before, verifications = self.committee, 0
         for certified in proof.states:
             if certified.state.epoch != self.committee.epoch + 1:
                 continue
@@ -407,6 +408,13 @@ class Client:
             effects += self._recount_replies(now_us)
         if verifications:
             effects.append(Compute(verifications=verifications))
+        # A committee that tolerates no failure may have had nobody left to pass the requests on.
+        if not before.f and (
+            added := tuple(id_ for id_ in self.committee.ids if id_ not in before)
+        ):
+            for number, open_ in self._outstanding.items():
+                if not (open_.answers or open_.later or self._entry_node_of(number)):
+                    effects.append(Broadcast(added, open_.request))
         return effects
 
     def _enter_epoch(self, certified: CertifiedState) -> bool:
@@ -439,9 +447,8 @@ class Client:
                 continue
             effects.append(Broadcast(self.committee.ids, open_.request))
             is_behind = is_behind or bool(open_.later)
-            unanswered = unanswered or not (
-                open_.answers or open_.later or open_.sent < MAX_UNANSWERED
-            )
+            is_patient = self.committee.f > 0 and open_.sent < MAX_UNANSWERED
+            unanswered = unanswered or not (open_.answers or open_.later or is_patient)
         # If no known validator answers, all of them may have been replaced, so ask other nodes too.
         others = tuple(id_ for id_ in self._directory if unanswered and id_ not in self.committee)
         if is_behind or others:  # a query or its response was lost or incomplete

@@ -15,7 +15,7 @@ Other modules follow these conventions for newcomers:
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from operator import attrgetter
 from typing import Final, NamedTuple, cast
 
@@ -108,6 +108,19 @@ def _node_role(party_role: str | None) -> Role:
 def all_ledger_nodes(scenario: Scenario) -> list[Validator]:
     """The nodes that keep a ledger from the start, and then those that ``admit`` starts."""
     return [*ledger_nodes(scenario), *newcomers(scenario).nodes.values()]
+
+
+def nodes_of(scenario: Scenario, ids: Iterable[str]) -> list[Validator]:
+    """The nodes with these ids. One that the scenario never admits, as on a network of real nodes,
+    has its party's role and city."""
+    nodes = {node.id: node for node in all_ledger_nodes(scenario)}
+    roles = {party.id: party.role for party in merged_genesis(scenario).parties}
+    cities = party_cities(scenario)
+    return [
+        nodes.get(id_)
+        or Validator(id=id_, role=_node_role(roles.get(id_)), city=cities.get(id_) or "")
+        for id_ in ids
+    ]
 
 
 def without_business(scenario: Scenario) -> Scenario:

@@ -14,7 +14,8 @@ from msgspec.structs import replace
 
 from consensus.parameters import Parameters
 from consensus.settings import Settings
-from scenarios.market.committee import listed_leaders
+from scenarios.market.committee import leaders_picked
+from scenarios.plan.newcomers import nodes_of
 from scenarios.schema import Consensus, Scenario
 from scenarios.syntax.conversion import is_fully_converted
 
@@ -49,14 +50,19 @@ def with_changes(scenario: Scenario, *changes: Settings) -> Scenario:
     return replace(scenario, consensus=consensus)
 
 
-def settings_to_send(scenario: Scenario, earlier: Sequence[Settings], change: Settings) -> Settings:
+def settings_to_send(
+    scenario: Scenario, earlier: Sequence[Settings], change: Settings, members: Sequence[str]
+) -> Settings:
     """Complete a ``change`` with the time-outs that follow its block interval, and replace its
-    selectors by ids. ``earlier`` has what the chain's previous changes have stated."""
+    selectors by the ``members`` that they pick. One that picks none stays, for validation to
+    report. ``earlier`` has what the chain's previous changes have stated."""
     first = scenario.consensus
     if not is_fully_converted(first):
         return change  # The scenario is refused.
     if change.leaders:
-        change = replace(change, leaders=listed_leaders(with_changes(scenario, change)))
+        nodes = nodes_of(scenario, members)
+        ids = (id_ for entry in change.leaders for id_ in leaders_picked(nodes, entry) or [entry])
+        change = replace(change, leaders=tuple(dict.fromkeys(ids)))
     if change.block_interval_us is None:
         return change
     changes = (*earlier, change)

@@ -320,6 +320,8 @@ def _scalar_problem(type_: inspect.Type, value: Any) -> str:
         hint = _UNQUOTE
     elif isinstance(type_, inspect.LiteralType):
         hint = remedies.for_choice(type_.values, value)
+    elif isinstance(type_, inspect.IntType):
+        hint = remedies.for_size(value)
     return f"expected {wanted(type_)}, got {quoted(value)}{hint}"
 
 

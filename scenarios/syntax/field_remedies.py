@@ -121,3 +121,13 @@ def number_or_bool_in(value: Any) -> bool | int | Decimal | None:
 def header(path: str) -> str:
     """The name in the TOML header of the table at ``path``, which has no indexes."""
     return re.sub(r"\[[0-9]+\]", "", path)
+
+
+def for_size(value: object) -> str:
+    """Advice for a size with a unit, such as "1MiB", where a number of bytes is expected."""
+    size = re.fullmatch(r"(\d{1,9}(?:\.\d{1,9})?) ?([km]?)(i?)b", str(value).lower())
+    if not size:
+        return ""
+    base = 1024 if size[3] else 1000
+    factor = {"": 1, "k": base, "m": base * base}[size[2]]
+    return f"; write {int(Decimal(size[1]) * factor)}, the number of bytes"

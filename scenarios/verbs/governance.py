@@ -221,8 +221,8 @@ class Governance:
             if isinstance(change.body, tx.SettingsUpdate) and change.at_us <= at_us
         ]
         complete = self._surroundings.topology.settings_to_send
-        settings = complete(earlier, stated) if complete else stated
         register = self._predict(at_us)
+        settings = complete(earlier, stated, register.members) if complete else stated
         # A validator that is to lose the lead may be down or hostile, so a new leader proposes.
         leaders = [id_ for id_ in settings.leaders or () if id_ in register.members]
         proposer = proposer or (leaders[0] if leaders else register.proposer(""))

@@ -26,6 +26,7 @@ from chainsim.results.figures.validators.coalitions import (
     to_halt,
     to_hold_lead,
 )
+from chainsim.support.text.quantities import plural
 from consensus.types import Bound, max_faulty, quorum_size, safe_quorum_size
 from scenarios.derived_facts import configured_fault_bound
 from scenarios.market.committee import listed_leaders
@@ -51,7 +52,7 @@ def committee_view(
     quorum, f = quorum_size(n, bound), max_faulty(n, bound)
     safe = safe_quorum_size(n, bound)
     tolerance = f"{f} {may}" if quorum >= safe else f"but safety needs {safe}"
-    facts = f"{n} validators, quorum {quorum}, {tolerance}"
+    facts = f"{plural(n, 'validator')}, quorum {quorum}, {tolerance}"
     table = Table(box=None, show_header=False, pad_edge=False)
     table.add_column(no_wrap=True)
     table.add_column(no_wrap=True, style="dim")
@@ -140,8 +141,8 @@ def placement_warning(members: Sequence[Validator], fault_model: Bound) -> str:
         else "The quorum needs all of them, so add validators."
     )
     return (
-        f"No placement of {n} validators in these {cities} cities survives the loss of each city. "
-        + reason
+        f"No placement of {plural(n, 'validator')} in these {cities} cities survives the loss of "
+        "each city. " + reason
     )
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from chainsim.results.figures.validators.coalitions import ANALYSED, Prospect, sittings
+from chainsim.results.figures.validators.coalitions import ANALYSED, Prospect
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.attack.plans import can_drop_prerequisite
 from chainsim.studies.attack.values import (
@@ -36,9 +36,6 @@ def attack_findings(
     dependants = tuple(filter(members.serve, outsiders))
     used = {node for party in dependants for node in members.route(party)}
     has_freeze = any(row.goal is Aim.VETO_FREEZE and row.demonstration for row in goals)
-    # Scripted transactions can change the validator set, and so can faults and governance actions.
-    # ``sittings`` yields the first set, and one more for each change of the latter kind.
-    has_scripted_change = any(map(market.changes_validators, market.plan))
     return AttackFindings(
         scenario=scenario.name,
         protocol=protocol,
@@ -55,7 +52,7 @@ def attack_findings(
         added_parties=tuple(market.added),
         has_own_freeze=has_freeze and market.own_freeze is not None,
         reaction_us=market.reaction_us,
-        changes_validators=has_scripted_change or len(list(sittings(scenario))) > 1,
+        changes_validators=market.has_later_validators,
         unapplied_checks=scenario.expect.checks or (),
         evidence=tuple(market.powers.shown.values()),
         rules_version=market.genesis.rules_version,

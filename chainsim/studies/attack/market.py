@@ -22,6 +22,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from chainsim.results.figures.validators.coalitions import sittings
 from chainsim.studies.attack.excerpt import Excerpt, ExcerptRun
 from chainsim.studies.attack.members import Members
 from chainsim.studies.attack.powers import Powers
@@ -45,6 +46,7 @@ from nodes.ledger.values.records import Account
 from scenarios.derived_facts import conduct, ledger_nodes, seats
 from scenarios.market.genesis import make_genesis, rules_version, under_rules
 from scenarios.market.genesis_merge import merged_genesis
+from scenarios.places.sites import without_lost_entry_nodes
 from scenarios.plan.later_settings import retuned_scenarios
 from scenarios.plan.order import phase_of
 from scenarios.plan.submissions import workload_submissions
@@ -132,14 +134,19 @@ class TargetLicence(NamedTuple):
 class AttackedMarket:
     """The user's scenario, prepared for attacks: its faults are removed, and parties that an attack
     needs are added. ``who`` selects the coalition's members. If the scenario plans to change its
-    consensus settings, the attacks meet the last ones."""
+    consensus settings, the attacks meet the last ones, unless its validators change too: the first
+    validators may never have had those settings."""
 
     def __init__(self, scenario: Scenario, who: Sequence[str]) -> None:
         self._keys: Final = Keys(scenario.seed, scenario.consensus.signatures)
         self.genesis: Final = make_genesis(scenario, self._keys)
-        steps = self._planned(scenario)
+        # Excerpts leave out admissions, so no step can go through a node that joins later.
+        steps = self._planned(without_lost_entry_nodes(scenario))
         self.plan: Final = sorted(steps, key=lambda step: (step.at_us, phase_of(step)))
-        retunings = retuned_scenarios(scenario)
+        # ``sittings`` covers the changes by faults and verbs, but not those by scripts.
+        is_scripted = any(map(self.changes_validators, self.plan))
+        self.has_later_validators: Final = is_scripted or len(list(sittings(scenario))) > 1
+        retunings = [] if self.has_later_validators else retuned_scenarios(scenario)
         self.is_retuned: Final = bool(retunings)
         scenario = retunings[-1].scenario if retunings else scenario
         self.scenario: Final = scenario
@@ -222,7 +229,7 @@ class AttackedMarket:
         """Whether a planned step may change the validator set."""
         body = decode_body(step.operation)
         if isinstance(body, LicenceSet):
-            return body.state == "REVOKED" and body.party in self.members.validators
+            return body.state == "REVOKED" and body.party in self.genesis.committee
         return step.type == "VALIDATOR_UPDATE"
 
     def _excerpt(self, at_us: int, before_us: int, without: Submission | None = None) -> Excerpt:
@@ -234,7 +241,7 @@ class AttackedMarket:
         # The results describe the initial validator set, so steps that change it are left out. If
         # such a step belongs to a verb, ``_complete_verbs`` drops that entire verb.
         steps = [step for step in steps if not self.changes_validators(step)]
-        # The base has the last settings already, which an earlier change would undo.
+        # The results describe the settings of the base, which a change would undo.
         steps = [step for step in steps if step.type != "SETTINGS_UPDATE"]
         script = tuple(step_of(step, self._keys) for step in steps if step.verb is None)
         return Excerpt(script, at_us, tuple(_complete_verbs(steps)))

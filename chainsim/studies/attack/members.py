@@ -46,7 +46,10 @@ def _resolve_node_ids(scenario: Scenario, who: Sequence[str]) -> set[str]:
             if initial_nodes := set(known).intersection(ids):
                 nodes.update(initial_nodes)
             elif ids:
-                errors.append(f'"{word}" joins during the run; attacks use the first validators')
+                errors.append(
+                    f'"{word}" joins during the run, but attacks use the first validators; '
+                    "in a copy, list the later set in `validators`, and remove its `admit` steps"
+                )
             else:
                 errors.append(f'"{word}" selects no validator{did_you_mean(word, known)}')
     if errors:

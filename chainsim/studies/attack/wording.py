@@ -244,7 +244,10 @@ class AttackWording:
                     f"chainsim; please report it with {row.goal}.toml."
                 )
         if self.findings.changes_validators:
-            yield "The scenario changes its validators. These answers hold only for the first set."
+            yield (
+                "The scenario changes its validators. These answers hold only for the first set, "
+                "with the first settings."
+            )
         if self.findings.assumes_last_settings:
             yield "The scenario changes its settings. These answers assume the last ones."
 
@@ -320,7 +323,8 @@ class AttackWording:
             yield "They hold all leaders, so add others to consensus.leaders."
         if remedy.add_validators:
             added = plural(remedy.add_validators, "independent validator")
-            yield f"Reassign all but {remedy.max_seats} of their seats, or add {added}."
+            kept = f" but {remedy.max_seats}" if remedy.max_seats else ""
+            yield f"Reassign all{kept} of their seats, or add {added}."
         else:
             yield f"Keep them at no more than {share}."
         # Newer rules of the ledger (``joint_admission``) limit whom they can register.

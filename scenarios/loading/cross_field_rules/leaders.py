@@ -28,10 +28,13 @@ PATH: Final = "consensus.leaders"
 SELECTORS: Final = ("role:", "city:", "owner:", ALL_VALIDATORS)
 
 
-def leader_problems(scenario: Scenario, known: Collection[str] = ()) -> Iterator[ScenarioError]:
+def leader_problems(
+    scenario: Scenario, known: Collection[str] = (), sent: Collection[str] | None = None
+) -> Iterator[ScenarioError]:
     """Yield the errors in the list of leaders, or else in a variant's leader function. ``known``
-    are validators that the scenario doesn't name."""
-    problems = list(_list_problems(scenario, known))
+    are validators that the scenario doesn't name. For a change of the list, ``sent`` is the list
+    in its transaction, which keeps the selectors that picked nobody."""
+    problems = list(_list_problems(scenario, known, sent))
     yield from problems
     if (
         problems
@@ -43,7 +46,9 @@ def leader_problems(scenario: Scenario, known: Collection[str] = ()) -> Iterator
         yield ScenarioError("consensus.protocol", f"its DECLARATION.leader {reason}")
 
 
-def _list_problems(scenario: Scenario, known: Collection[str]) -> Iterator[ScenarioError]:
+def _list_problems(
+    scenario: Scenario, known: Collection[str], sent: Collection[str] | None
+) -> Iterator[ScenarioError]:
     entries = scenario.consensus.leaders
     if entries is None or not is_fully_converted(
         (entries, scenario.validators, scenario.observers)
@@ -60,8 +65,11 @@ def _list_problems(scenario: Scenario, known: Collection[str]) -> Iterator[Scena
     for index, entry in enumerate(entries):
         path = f"{PATH}[{index}]"
         if entry.startswith(SELECTORS):
-            if not leaders_picked(scenario, entry):
-                yield ScenarioError(path, _no_match_message(scenario, entry))
+            if sent is None and not leaders_picked(seats(scenario), entry):
+                yield ScenarioError(path, _no_match_message(scenario, entry, "first validators"))
+            elif sent and entry in sent:
+                among = "validators at that time"
+                yield ScenarioError(path, _no_match_message(scenario, entry, among))
         elif entry == "primary" or ":" in entry:
             yield ScenarioError(
                 path, f"expected an id, role:ROLE, city:CITY or owner:NAME, got {quoted(entry)}"
@@ -70,13 +78,15 @@ def _list_problems(scenario: Scenario, known: Collection[str]) -> Iterator[Scena
             yield from unknown(path, "validator", entry, candidates)
 
 
-def _no_match_message(scenario: Scenario, entry: str) -> str:
+def _no_match_message(scenario: Scenario, entry: str, among: str) -> str:
     kind = entry.partition(":")[0]
     selectors = (selector for node in seats(scenario) for selector in group_selectors(node))
-    valid = dict.fromkeys(selector for selector in selectors if selector.startswith(kind))
+    valid = dict.fromkeys(
+        selector for selector in selectors if selector.startswith(kind) and selector != entry
+    )
     return (
-        f"{quoted(entry)} picks none of the first validators; use one of {', '.join(valid)}, "
-        "or name a later validator by its id"
+        f"{quoted(entry)} picks none of the {among}; name a later validator by its id, "
+        f"or use a selector such as {', '.join(valid)}"
     )
 
 

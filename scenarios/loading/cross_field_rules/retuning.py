@@ -28,7 +28,7 @@ def retuning_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     """Yield the errors in the planned changes of an otherwise valid scenario."""
     before = scenario
     for retuning in planned_retunings(scenario):
-        errors = list(change_problems(before, retuning.written))
+        errors = list(change_problems(before, retuning.written, retuning.sent))
         for error in errors:
             yield replace(error, path=f"{retuning.path}.{error.path}".rstrip("."))
         if not errors:
@@ -36,12 +36,12 @@ def retuning_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 
 def change_problems(
-    before: Scenario, change: Settings, known: Collection[str] = ()
+    before: Scenario, change: Settings, sent: Settings, known: Collection[str] = ()
 ) -> Iterator[ScenarioError]:
     """Yield the errors in one change, each with the setting at fault as its path, if there is one.
 
-    ``before`` has the settings in force in its ``[consensus]``. ``known`` are validators that the
-    scenario doesn't name.
+    ``before`` has the settings in force in its ``[consensus]``. ``sent`` is the change with its
+    selectors resolved. ``known`` are validators that the scenario doesn't name.
     """
     protocol = before.consensus.protocol
     if not (protocol_declaration(before).follows_settings or is_variant(protocol)):
@@ -61,8 +61,9 @@ def change_problems(
     for field, value in change.stated.items():
         if field.endswith("_us") and value > LONGEST_US:
             errors.append(ScenarioError(field.removesuffix("_us"), "expected at most 30 years"))
-    if change.leaders:
-        errors += leader_problems(after, known)
+    # With a value out of range, the transaction is unreadable, and ``sent`` is not resolved.
+    if change.leaders and not errors:
+        errors += leader_problems(after, known, sent.leaders)
     yield from map(_restated, errors) if errors else _lock_problems(after)
 
 

@@ -12,7 +12,7 @@ from scenarios.derived_facts import ledger_nodes, light_observers
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.places.cities import client_cities
 from scenarios.places.sites import NEAREST, addressed_steps, stated_routes, stated_standbys
-from scenarios.plan.newcomers import governance_verbs
+from scenarios.plan.newcomers import all_ledger_nodes, newcomers
 from scenarios.schema import Observer, Scenario, Validator
 from scenarios.syntax.conversion import entries
 from scenarios.syntax.shorthands import city_key
@@ -32,6 +32,9 @@ def entry_problems(scenario: Scenario) -> Iterator[ScenarioError]:
                 yield ScenarioError(place, f"{problem}; {remedy}")
             elif name in seen:
                 yield ScenarioError(place, f"{quoted(name)} is listed twice; remove one")
+            elif name not in nodes and name in newcomers(scenario).nodes:
+                problem = f"{quoted(name)} joins during the run, so only a step can name it"
+                yield ScenarioError(place, f"{problem}; name a node that runs from the start")
             else:
                 yield from entry_node_problems(scenario, place, name)
             seen.add(name)
@@ -41,15 +44,12 @@ def entry_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 
 def entry_node_problems(scenario: Scenario, path: str, name: str) -> Iterator[ScenarioError]:
     """Report a name that can't be an entry node."""
-    nodes = [node.id for node in ledger_nodes(scenario)]
+    nodes = [node.id for node in all_ledger_nodes(scenario)]
     if name in nodes:
         return
     if name in [node.id for node in light_observers(scenario)]:
         problem = f"{quoted(name)} is a light observer, which keeps no ledger"
         yield ScenarioError(path, f"{problem}; name a validator or a full observer")
-    elif any(verb.admit == name for verb in governance_verbs(scenario)):
-        problem = f"{quoted(name)} joins during the run"
-        yield ScenarioError(path, f"{problem}; name a node that runs from the start")
     else:
         yield from unknown(path, "validator or full observer", name, nodes)
 

@@ -38,10 +38,11 @@ def prepare_change(
     ``scenario`` is the one with which the chain began, and ``committee`` that of its latest epoch.
     ``change.leaders`` may contain selectors. Raises ``ScenarioErrors``, whose paths are settings.
     """
-    sent = settings_to_send(scenario, [_stated_part(scenario, committee.settings)], change)
+    earlier = [_stated_part(scenario, committee.settings)]
+    sent = settings_to_send(scenario, earlier, change, committee.ids)
     before = with_changes(scenario, committee.settings)
     written = replace(sent, leaders=change.leaders)
-    if errors := list(change_problems(before, written, committee.ids)):
+    if errors := list(change_problems(before, written, sent, committee.ids)):
         raise ScenarioErrors("configure", errors)
     texts = list_warnings(scenario, sent.leaders, [committee.ids]) if sent.leaders else ()
     return sent, [f"leaders: {text}" for text in texts]

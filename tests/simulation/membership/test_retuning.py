@@ -180,3 +180,23 @@ def test_a_cluster_of_one_grows_but_cannot_shrink_below_four(protocol):
         assert c.party("r0").expel(node).code == "E_QUORUM"
     c.crash("r0")
     assert c.party("dealer-a").pay("5.00 PKR", to="dealer-b").ok
+
+
+GROWN = """
+validators = [{ id = "a" }]
+faults = ["crash node=a at=25s"]
+steps = [
+  { at = "1s", admit = "b" }, { admit = "c" }, { admit = "d" },
+  { at = "60s", configure = { block_max_txs = 7 }, by = "d" VIA },
+]
+"""
+
+
+@both_protocols
+@pytest.mark.parametrize("via", ["", ', via = "c"'])
+def test_a_client_that_knows_only_the_dead_founder_loses_one_timeout_at_most(protocol, via):
+    settings = f"consensus.protocol={protocol}", "consensus.request_timeout=5s"
+    result, endings, _ = simulate(GROWN.replace("VIA", via), *settings)
+    assert result.ok
+    assert endings[-1].seat == "configured"
+    assert endings[-1].at_us < 90 * SECOND_US

@@ -56,3 +56,13 @@ def test_the_costs_of_trades_follow_the_last_block_interval():
 
 def test_screening_leaves_a_change_of_settings_to_full_runs():
     assert "changes the consensus settings" in screening_obstacle(planning({"block_max_txs": 5}))
+
+
+def test_attacks_on_the_first_validators_meet_the_first_settings():
+    change = {"configure": {"leaders": ["v1", "east"]}, "via": "east"}
+    market = AttackedMarket(planning(steps=[{"admit": "east"}, change]), ["v1"])
+    findings = attack_findings(market, [])
+    assert findings.changes_validators
+    assert not findings.assumes_last_settings
+    assert market.base.consensus.leaders is None
+    assert not any(step.via for step in market.plan)

@@ -176,3 +176,16 @@ def test_client_without_replies_asks_the_whole_directory_for_the_committee() -> 
         asked = [e for e in only(effects, Broadcast) if isinstance(e.message, FetchProof)]
         questions.append([e.to for e in asked])
     assert questions == [[]] * (MAX_UNANSWERED - 2) + [[("v0", "v1", "v2", "v3", "v4")]] * 2
+
+
+def test_client_of_a_lone_validator_asks_at_once_and_resends_to_the_new_members() -> None:
+    bench = Bench(n=1, keepers=("v0", "v1"))
+    bench.submit()
+    effects = bench.client.handle(TimerFired(10_000_000, RETRANSMIT))
+    asked = [e.to for e in only(effects, Broadcast) if isinstance(e.message, FetchProof)]
+    assert asked == [("v0", "v1")]
+    bench.signers |= Bench().signers | bench.signers
+    proof = next_committee(bench, by=("v0",))
+    (resent,) = only(bench.receive(proof, now_us=10_000_001), Broadcast)
+    assert (resent.to, resent.message.number) == (("v1", "v2", "v3", "v4"), 1)
+    assert not only(bench.receive(proof, now_us=10_000_002), Broadcast)

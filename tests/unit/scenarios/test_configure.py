@@ -88,6 +88,14 @@ def test_only_a_timeout_that_was_never_stated_follows_the_interval(head, changes
         ("", 'block_interval = "0s"', ".block_interval", "above zero"),
         ("", 'request_timeout = "300000h"', ".request_timeout", "at most"),
         ("", "block_max_txs = 0", ".block_max_txs", "1"),
+        ("", 'block_max_bytes = "1MiB"', ".block_max_bytes", "write 1048576,"),
+        ("", 'block_max_bytes = "1.5 kB"', ".block_max_bytes", "write 1500,"),
+        (
+            "",
+            'leaders = ["role:exchange"], request_timeout = "300000h"',
+            ".request_timeout",
+            "at most",
+        ),
         ("", "window = 40", ".window", "unknown field"),
         ("", "leaders = []", ".leaders", "at least one"),
         ("", 'leaders = ["ministri"]', ".leaders[0]", 'did you mean "ministry"'),
@@ -213,3 +221,21 @@ def test_a_change_for_real_nodes_is_completed_and_checked_against_their_epoch():
     assert warning.startswith("leaders: only east may lead")
     with pytest.raises(ScenarioErrors, match="unknown validator"):
         prepare_change(scenario, committee, Settings(leaders=("west",)))
+
+
+def test_a_selector_picks_among_the_validators_at_the_time_of_the_change():
+    head = f'{NETWORK}genesis.parties = [{{ id = "east", role = "bank" }}]\n'
+    admit, expel = '{ admit = "east" }', '{ expel = "exchange-a" }'
+    change = '{ configure = { leaders = ["role:exchange", "role:bank"] } }'
+    scenario = load_text(f"{head}steps = [{admit}, {expel}, {change}]")
+    assert sent(scenario) == [Settings(leaders=("exchange-b", "east"))]
+    with pytest.raises(ScenarioErrors) as refusal:
+        load_text(f"{head}steps = [{change}, {admit}]")
+    assert [error.path for error in refusal.value.errors] == ["steps[0].configure.leaders[1]"]
+
+    deployed = load_text(head)
+    committee = keyless_committee(deployed).keyless_successor(
+        1, ["ministry", "east"], EpochSettings()
+    )
+    completed, _ = prepare_change(deployed, committee, Settings(leaders=("role:bank",)))
+    assert completed.leaders == ("east",)
