@@ -195,16 +195,21 @@ class DurableRounds(DurableState):
         self._held: Final[set[tuple[NodeId, str, _Round]]] = set()
         """Votes that a user's subclass of the replica signed in the right round but held back.
         Sending one later is no return to an earlier round."""
+        self._muted: Final[set[NodeId]] = set()
+        """The validators that have stopped voting, and signed no vote since. They accept proposals
+        only to follow the chain, and a state transfer may take them back to an earlier round."""
 
     def listen(self, recorder: Recorder) -> None:
         super().listen(recorder)
         recorder.subscribe(Sent, self._on_status, (Status.TYPE,))
         recorder.subscribe(Reached, self._on_accepted, ("pre-prepare-accepted",))
+        recorder.subscribe(Reached, lambda record: self._muted.add(record.node), ("halted",))
         subscribe_to_held_votes(recorder, self._on_held, self._check.names)
 
     def signed(self, record: Signed) -> None:
         super().signed(record)
         if record.node in self._context.honest and record.type != Checkpoint.TYPE:
+            self._muted.discard(record.node)
             self._check_round_order(record)
 
     def forget_votes(self, node: NodeId) -> None:
@@ -236,7 +241,8 @@ class DurableRounds(DurableState):
         return node in self._latest and node in self._context.honest
 
     def _on_accepted(self, record: Reached) -> None:
-        if not self._is_bound(record.node) or record.sequence <= self._decided[record.node]:
+        is_voting = self._is_bound(record.node) and record.node not in self._muted
+        if not is_voting or record.sequence <= self._decided[record.node]:
             return
         _, height, view = self._latest[record.node][0]
         now = (record.sequence, record.view, record.digest)
