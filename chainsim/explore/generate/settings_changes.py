@@ -20,7 +20,7 @@ from chainsim.explore.generate.faults.draw import Draw
 from chainsim.explore.generate.faults.rare_faults import rare_kinds
 from chainsim.explore.generate.faults.reconfiguration import JOINER, with_joiner
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
-from chainsim.explore.generate.limits import may_shrink_windows
+from chainsim.explore.generate.limits import may_shrink_windows, with_short_window
 from nodes.ledger.versions import RULES_V12
 from scenarios.derived_facts import conduct
 from scenarios.faults import Fault, When
@@ -54,7 +54,11 @@ def with_settings_changes(draw: Draw, scenario: Scenario) -> Scenario:
     verb = Verb(wait=False, expect_code=ANY_CODE, origin="drawn by explore")
     steps = tuple(replace(verb, at=at, configure=_draw_change(draw, scenario)) for at in times_us)
     changed = replace(scenario, workload=(*scenario.workload, Verbs(steps=steps)))
-    return with_faults(changed, _faults_around(draw, scenario, first_us), with_joiner)
+    faults = _faults_around(draw, scenario, first_us)
+    # A validator fetches a state only if it lags by more than the window.
+    if any(isinstance(fault, Isolate) for fault in faults) and may_shrink_windows(scenario):
+        changed = with_short_window(changed, draw.model)
+    return with_faults(changed, faults, with_joiner)
 
 
 def _chance(draw: Draw, scenario: Scenario) -> int:
@@ -114,7 +118,6 @@ def _faults_around(draw: Draw, scenario: Scenario, at_us: int) -> list[Fault]:
     entered = When(event="epoch-entered", node=restarting)
     faults: list[Fault] = [
         ChangeView(nodes=cast.ids, at=at_us + stream.below(2 * cast.timeout_us)),
-        # The change fills more than a window with blocks, so this validator must fetch a state.
         Isolate(node=absent, at=at_us, for_=cast.timeout_us * stream.between(4, 10)),
         Restart(node=restarting, when=entered, downtime=draw.length_us()),
         # The new time-outs and leaders matter only when a leader fails.
@@ -124,4 +127,4 @@ def _faults_around(draw: Draw, scenario: Scenario, at_us: int) -> list[Fault]:
         near_us = at_us - cast.timeout_us + stream.below(3 * cast.timeout_us)
         faults.append(AddValidator(node=JOINER, at=max(1, near_us)))
     kinds = (*drawn_kinds(draw.model), *rare_kinds(draw.model))
-    return [fault for fault in faults if stream.chance(PPM // 3) and fault.kind in kinds]
+    return [fault for fault in faults if stream.chance(PPM // 2) and fault.kind in kinds]

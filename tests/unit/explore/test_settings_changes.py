@@ -52,7 +52,7 @@ def test_changes_add_to_the_other_draws_of_a_seed_and_bring_faults_that_meet_the
     added = set()
     for changed, plain in zip(scenarios(ALWAYS), scenarios("explore.configure=0"), strict=True):
         assert not changes(plain)
-        assert changed.consensus == plain.consensus
+        assert (changed.validators, changed.disk) == (plain.validators, plain.disk)
         assert set(plain.faults) <= set(changed.faults)
         added.update(fault.kind for fault in set(changed.faults) - set(plain.faults))
     assert added == {"change-view", "isolate", "restart", "crash", "add-validator"}
