@@ -630,6 +630,7 @@ def surveyed_market(seed: int) -> Table:
         has_view_change=seed % 5 in (1, 4),
         has_addressed_steps=seed % 7 in (2, 3),
         has_leaders=seed % 11 in (0, 5, 7),
+        has_configure=seed % 20 in (7, 10, 19),
         has_shortfalls=seed % 12 in (3, 6),  # These markets leave their rules version open.
         has_onboarding=seed % 10 == 2,  # These markets have no other licensor.
         has_clock_settings=seed % 3 == 2,

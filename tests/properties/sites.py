@@ -31,6 +31,7 @@ def site_market(
     has_view_change: bool = False,
     has_addressed_steps: bool = False,
     has_leaders: bool = False,
+    has_configure: bool = False,
     has_shortfalls: bool = False,
     has_onboarding: bool = False,
     has_clock_settings: bool = False,
@@ -95,6 +96,8 @@ def site_market(
         _address_steps(Stream(seed, "sites/addressed"), market)
     if has_leaders and protocol != "raft":
         _list_leaders(Stream(seed, "sites/leaders"), market)
+    if has_configure and protocol != "raft" and "rules_version" not in market["genesis"]:
+        _add_configure(Stream(seed, "sites/configure"), market)
     if has_onboarding:
         _add_onboarding(Stream(seed, "sites/onboarding"), market)
     if has_clock_settings:
@@ -129,6 +132,14 @@ def _list_leaders(draw: Stream, market: Table) -> None:
     ids = [validator["id"] for validator in market["validators"]]
     some = draw.sample(ids, draw.between(1, len(ids) - 1))
     market["consensus"]["leaders"] = draw.pick((some, some, ["owner:group"]))
+
+
+def _add_configure(draw: Stream, market: Table) -> None:
+    """Change the leaders or the size of blocks during business hours."""
+    ids = [validator["id"] for validator in market["validators"]]
+    change = draw.pick(({"leaders": draw.sample(ids, 3)}, {"block_max_txs": 5}))
+    step = {"configure": change, "at": f"{draw.between(OPENS, CLOSES - 10)}m", "expect_code": "any"}
+    market["workload"].append({"kind": "verbs", "steps": [step]})
 
 
 def _address_steps(draw: Stream, market: Table) -> None:

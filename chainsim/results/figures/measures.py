@@ -15,6 +15,7 @@ import msgspec
 from chainsim.results.figures.formulas import measure, measure_all, percentile
 from chainsim.results.figures.highlights.fault_lines import fault_periods
 from chainsim.results.tables.run_tables import Tables
+from chainsim.results.values.service.periods import LONG_OUTAGE_US
 from chainsim.results.values.summary import (
     MAX_CLIENTS,
     ClientLine,
@@ -70,11 +71,13 @@ class Measures:
     def transactions(self) -> Transactions:
         reasons = Counter(row.reason for row in self.tables.requests.rows if row.reason)
         executed = sum(bool(row.reason and row.code) for row in self.tables.requests.rows)
+        waits_us = (self.tables.requests.end_us - row.start_us for row in self.tables.requests.open)
         return Transactions(
             **self.fields("transactions"),
             by_code=dict(sorted(self.codes.items())),
             without_result=dict(sorted(reasons.items())),
             executed_without_result=executed or msgspec.UNSET,
+            long_open=sum(wait_us >= LONG_OUTAGE_US for wait_us in waits_us) or msgspec.UNSET,
         )
 
     @property

@@ -23,6 +23,16 @@ SAFETY_KINDS: Final = ("safety", "money")
 CHECK_GROUPS: Final = {"safety": SAFETY_KINDS, "money": ("money",)}
 """The group names that a user may give in place of a check's name, with the kinds of check in each.
 "liveness" needs no entry, because a single check has that name."""
+_LONG_WAITS: Final = (
+    "open",
+    "censored",
+    "outage",
+    "unserved",
+    "held",
+    "behind",
+    "liveness-not-judged",
+)
+"""The concerns that already tell of requests that waited long."""
 _CACHE_KEY: Final = "_outcome"
 
 
@@ -89,6 +99,10 @@ def _derive_outcome(run: RunResult | RunSummary) -> Outcome:
         "untested-faults": bool(untested_faults(run)),
         "stuck": not violated and _is_stuck(run),
     }
+    # The checks wait for open requests beyond the end of the run, and so may pass. The figures
+    # don't cover that extra time, so a long wait at the end must not go unmentioned.
+    is_explained = violated or run.ended == "interrupted" or any(map(applies.get, _LONG_WAITS))
+    applies["unanswered"] = bool(run.transactions.long_open) and not is_explained
     concerns = tuple(concern for concern in get_args(Concern) if applies[concern])
     judged = any(check.judged for check in checks)
     tone: Tone = "warning" if concerns or failed or not judged else "good"

@@ -21,6 +21,7 @@ Concern = Literal[
     "overnight",
     "changed",
     "open",
+    "unanswered",
     "missed-bids",
     "extended",
     "censored",
@@ -48,6 +49,7 @@ Concern = Literal[
 - ``overnight``: Intraday credit was not repaid on its day.
 - ``changed``: The faults changed a balance.
 - ``open``: Money that was planned to move by the end still waits.
+- ``unanswered``: At the end, requests had waited for ten seconds or more without a result.
 - ``missed-bids``: A bidder that was planned to win missed its auction or offer.
 - ``extended``: The operator kept a day open after its close.
 - ``censored``: Byzantine validators kept a request out for ten seconds or more, or faked its
@@ -77,9 +79,9 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """``good``, ``warning`` or ``bad``, for the summary's three closing marks."""
     concerns: tuple[Concern, ...] = ()
     """The run's concerns: ``diverged``, ``escaped``, ``shortfall``, ``unpaid``, ``failed``,
-    ``late``, ``overnight``, ``changed``, ``open``, ``missed-bids``, ``extended``, ``censored``,
-    ``resisted``, ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``, ``behind``,
-    ``unmet``, ``doubt``, ``untested-order``, ``liveness-not-judged``, ``idle-faults``,
+    ``late``, ``overnight``, ``changed``, ``open``, ``unanswered``, ``missed-bids``, ``extended``,
+    ``censored``, ``resisted``, ``dropped``, ``outage``, ``short-outages``, ``unserved``, ``held``,
+    ``behind``, ``unmet``, ``doubt``, ``untested-order``, ``liveness-not-judged``, ``idle-faults``,
     ``untested-faults``, ``stuck``."""
     violated: tuple[Failure, ...] = ()
     """The kinds of property that failed, expected or not. Safety includes money."""

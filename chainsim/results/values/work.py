@@ -47,6 +47,8 @@ class Transactions(msgspec.Struct, frozen=True, kw_only=True):
     """The number of requests in ``without_result`` that were nevertheless executed."""
     held: int = 0
     """Open requests that still wait for an earlier step of the plan."""
+    long_open: int | msgspec.UnsetType = msgspec.UNSET
+    """Open requests that had waited for ten seconds or more when the run ended."""
 
     @property
     def total(self) -> str:

@@ -33,7 +33,6 @@ from chainsim.results.storage import run_folder
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import Load, Messages, MisbehaviourLine, RunSummary, to_json
-from chainsim.results.wording.short_timeouts import short_timeout_notes
 from chainsim.runs.assembly.memory_limit import require_memory
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.folder_writing import new_folder
@@ -376,10 +375,7 @@ def summarise(
         rejected=result.rejected,
         unsafe_quorum=unsafe_quorum(committee for _, committee in result.epochs),
         leaders=listed_leaders(scenario) or msgspec.UNSET,
-        notes=(
-            *short_timeout_notes(scenario, measures.history),
-            *(note for check in result.checks for note in check.notes),
-        ),
+        notes=(*(note for check in result.checks for note in check.notes),),
         service=result.service,
         view_changes_attempted=measures.history.views_attempted,
         rules_version=rules_version(scenario),

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from consensus.settings import Settings
 from consensus.types import Committee
+from scenarios.derived_facts import conduct
 from scenarios.errors import ScenarioErrors
 from scenarios.loading.cross_field_rules.retuning import change_problems
 from scenarios.loading.stage4_warn.even_load import even_load_warnings
@@ -18,16 +19,47 @@ from scenarios.loading.stage4_warn.few_leaders import few_leaders_warnings, list
 from scenarios.plan.retuning import TIMEOUTS, default_timeout_us, settings_to_send, with_changes
 from scenarios.plan.seats import planned_retunings
 from scenarios.schema import Scenario
+from scenarios.values.units import show_duration
 
 
 def settings_warnings(scenario: Scenario) -> Iterator[tuple[str, str]]:
-    """Yield the path and the text of each warning about a list of leaders, or about a changed block
-    interval."""
+    """Yield the path and the text of each warning about a list of leaders, a short time-out or a
+    changed block interval."""
     yield from few_leaders_warnings(scenario)
+    yield from (("consensus", text) for text in _short_timeout_warnings(scenario))
+    current = scenario
     for retuning in planned_retunings(scenario):
+        changed = with_changes(current, retuning.sent)
+        if retuning.may_succeed:
+            texts = _new_timeout_warnings(current, changed)
+            yield from ((retuning.path, text) for text in texts)
+            current = changed
         if retuning.sent.block_interval_us not in (None, scenario.consensus.block_interval):
             texts = even_load_warnings(with_changes(scenario, retuning.sent))
             yield from ((f"{retuning.path}.block_interval", text) for text in texts)
+
+
+def _short_timeout_warnings(scenario: Scenario) -> Iterator[str]:
+    """Warn of time-outs that can expire while a healthy leader waits out the block interval."""
+    consensus = scenario.consensus
+    short = [
+        f"{name} ({show_duration(getattr(consensus, name))})"
+        for name in TIMEOUTS
+        if getattr(consensus, name) <= consensus.block_interval
+    ]
+    # Raft's leader sends heartbeats during the interval. QBFT's timer normally excludes it.
+    rules = conduct(scenario)
+    is_fixed = consensus.protocol == "qbft" and not (rules.adapts_timeout or rules.follows_besu)
+    if short and (consensus.protocol == "pbft" or is_fixed):
+        yield (
+            f"validators may replace a healthy leader; raise {' and '.join(short)} to twice "
+            f"block_interval ({show_duration(consensus.block_interval)})"
+        )
+
+
+def _new_timeout_warnings(before: Scenario, after: Scenario) -> Iterator[str]:
+    known = set(_short_timeout_warnings(before))
+    return (text for text in _short_timeout_warnings(after) if text not in known)
 
 
 def prepare_change(
@@ -45,7 +77,8 @@ def prepare_change(
     if errors := list(change_problems(before, written, sent, committee.ids)):
         raise ScenarioErrors("configure", errors)
     texts = list_warnings(scenario, sent.leaders, [committee.ids]) if sent.leaders else ()
-    return sent, [f"leaders: {text}" for text in texts]
+    timeouts = _new_timeout_warnings(before, with_changes(before, sent))
+    return sent, [*(f"leaders: {text}" for text in texts), *timeouts]
 
 
 def _stated_part(scenario: Scenario, settings: Settings) -> Settings:

@@ -25,6 +25,7 @@ def scenario(faults=(), **consensus):
         ({"protocol": "besu"}, (1, 1)),
     ],
 )
+@pytest.mark.filterwarnings("ignore::chainsim.ScenarioWarning")
 def test_time_out_that_is_left_out_is_at_least_twice_the_interval(consensus, seconds):
     loaded = scenario(**consensus)
     timeouts_us = loaded.consensus.request_timeout, loaded.consensus.view_change_timeout
@@ -38,16 +39,12 @@ def test_long_interval_keeps_the_healthy_leader(protocol):
     assert (summary.view_changes, summary.notes) == (0, ())
 
 
-def test_summary_names_both_settings_if_a_stated_time_out_replaces_a_healthy_leader():
-    summary = chainsim.run(scenario(request_timeout="2s")).summary
-    assert summary.view_changes > 0
-    assert summary.notes[0] == (
-        "a leader was replaced without any fault; raise consensus.request_timeout (2s) to twice "
-        "consensus.block_interval (5s)"
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu", "raft"])
+def test_loader_warns_exactly_if_a_short_time_out_replaces_a_healthy_leader(protocol, recwarn):
+    summary = chainsim.run(scenario(protocol=protocol, request_timeout="2s")).summary
+    warning = (
+        "consensus: validators may replace a healthy leader; raise request_timeout (2s) to twice "
+        "block_interval (5s)"
     )
-
-
-def test_time_out_is_not_blamed_for_the_replacement_of_a_crashed_leader():
-    summary = chainsim.run(scenario(["crash node=v0 at=0s"], request_timeout="9s")).summary
-    assert summary.view_changes > 0
-    assert not any("request_timeout" in note for note in summary.notes)
+    is_warned = warning in [str(each.message) for each in recwarn]
+    assert is_warned == (summary.view_changes > 0) == (protocol == "pbft")

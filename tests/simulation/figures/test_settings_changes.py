@@ -12,6 +12,7 @@ import chainsim
 from chainsim.report.pages.backdrop import mark_settings_changes
 from chainsim.report.replay.observed import observe
 from chainsim.report.wording.names import names_of
+from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.report.wording.summary.events import event_rows
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.settings_changes import ChangedSetting
@@ -113,6 +114,7 @@ def test_empty_blocks_that_slowly_fill_an_idle_epoch_are_no_outage():
     summary = summary_of(change, "crash node=v0 at=5s", load=load, consensus=listed)
     (change,) = summary.settings_changes
     assert change.at_us - change.accepted_us > 10 * SECOND
+    assert overview_of(summary).timeline.settings[0].when.startswith("accepted at 00:00:11, in")
     assert all(outage.from_us < change.accepted_us for outage in summary.service.outages())
 
 
@@ -141,10 +143,43 @@ def test_a_failover_under_a_longer_time_out_is_not_blamed_on_doubling(protocol):
     assert not any(outage.doubled for outage in summary.service.outages())
 
 
-def test_a_time_out_that_a_change_made_too_short_is_named():
-    hasty = {"block_interval": "1s", "request_timeout": "600ms"}
-    summary = summary_of({3: hasty})
-    assert any("consensus.request_timeout (600ms)" in note for note in summary.notes)
+@pytest.mark.parametrize("kind", ["transfers", "requests"])
+@pytest.mark.parametrize("is_changed", [True, False])
+def test_requests_that_still_wait_for_a_rare_block_are_the_first_concern(kind, is_changed):
+    rare = {"block_interval": "1h", "request_timeout": "3h", "view_change_timeout": "3h"}
+    changes, first = ({5: rare}, {}) if is_changed else ({}, rare)
+    summary = summary_of(changes, load=PAYMENTS | {"kind": kind}, consensus=first)
+    assert summary.transactions.long_open == summary.transactions.open > 0
+    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("unanswered",))
+    assert f"{summary.transactions.open} requests still had no result" in verdict(summary)
+
+
+def test_requests_that_are_merely_under_way_at_the_end_are_no_concern():
+    summary = summary_of({}, load=PAYMENTS | {"rate": "100/s", "stop": "2s"}, duration="2s")
+    assert summary.transactions.open > 0
+    assert summary.outcome.concerns == ()
+
+
+@pytest.mark.parametrize(
+    ("stop", "reason"),
+    [
+        ("3s", "it was sent at 00:00:20, but no block with it was executed"),
+        ("30s", "it was never sent"),
+    ],
+)
+def test_an_unfinished_change_says_how_far_it_got(stop, reason):
+    changes = {3: {"leaders": ["v3"]}, 20: {"leaders": "all"}}
+    summary = summary_of(changes, "crash node=v3 at=10s", load=PAYMENTS | {"stop": stop})
+    (step,) = (line.step for line in summary.expectations if line.step)
+    assert step.reason == reason
+
+
+def test_a_growing_network_states_both_sizes_and_the_time_of_its_stop():
+    steps = [{"at": "1s", "admit": "second"}, {"admit": "third"}]
+    summary = summary_of({}, steps=steps, validators=1)
+    assert "1 to 3 validators under" in repr(overview_of(summary))
+    ((_, text),) = rows_of(summary, "no quorum")
+    assert " ms from " in text
 
 
 def handovers(summary):

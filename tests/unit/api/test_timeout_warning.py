@@ -13,6 +13,7 @@ duration = "1s"
 validators = 3
 cities = ["karachi", "london", "singapore"]
 consensus.protocol = "raft"
+consensus.block_interval = "10ms"
 """
 NEAR = 'cities=["karachi", "karachi", "dubai"]'
 

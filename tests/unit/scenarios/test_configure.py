@@ -239,3 +239,12 @@ def test_a_selector_picks_among_the_validators_at_the_time_of_the_change():
     )
     completed, _ = prepare_change(deployed, committee, Settings(leaders=("role:bank",)))
     assert completed.leaders == ("east",)
+
+
+def test_only_the_change_that_makes_a_timeout_too_short_is_warned_of():
+    changes = 'request_timeout = "8s"', 'block_interval = "8s"', "block_max_txs = 9"
+    warnings = []
+    loaded(*changes, report=warnings.append)
+    (warning,) = warnings
+    assert warning.startswith("steps[1].configure: ")
+    assert "request_timeout (8s)" in warning

@@ -100,6 +100,9 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
         elif concern == "dropped":
             lost, why = plural(work.dropped, "transaction"), ", ".join(work.without_result)
             yield Phrase(concern, f"{lost} got no result ({why})")
+        elif concern == "unanswered":
+            requests = plural(work.open, "request")
+            yield Phrase(concern, f"{requests} still had no result when the run ended")
         elif concern == "held":
             steps = plural(work.held, "later transaction")
             yield Phrase(concern, f"{steps} still waited for an earlier one")

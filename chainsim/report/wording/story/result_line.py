@@ -33,6 +33,7 @@ REASONS: Final[dict[Concern, str]] = {
     "overnight": "credit stayed unpaid overnight",
     "changed": "the faults changed final balances",
     "open": "{open} remained open",
+    "unanswered": "requests still had no result at the end",
     "missed-bids": "a bid or order missed its sale",
     "extended": "the business day had to be extended",
     "censored": "validators censored or faked a request",

@@ -221,7 +221,10 @@ def _settings_lanes(summary: RunSummary) -> list[Lane]:
     lanes = []
     for at_us, change in changes.items():
         what = "; ".join(first_few(setting_clauses(change)))
-        lanes.append(Lane("settings", what, f"at {clock_time(summary, at_us)}", (), [at_us]))
+        when = f"at {clock_time(summary, at_us)}"
+        if at_us - change.accepted_us >= LONG_OUTAGE_US:
+            when = f"accepted at {clock_time(summary, change.accepted_us)}, in force {when}"
+        lanes.append(Lane("settings", what, when, (), [at_us]))
     return lanes
 
 

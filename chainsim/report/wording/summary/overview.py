@@ -86,6 +86,9 @@ def _describe_run_setup(summary: RunSummary) -> str:
     # The size is that of the first validator set. The table of business events has later changes.
     founders = [node for node in summary.nodes if not node.terms or node.terms[0].from_height <= 1]
     size = plural(len(founders), "validator")
+    last = sum(node.terms[-1].until_height is None for node in summary.nodes if node.terms)
+    if last >= 2 * len(founders) > 0:  # The first size alone would mislead.
+        size = f"{len(founders)} to {last} validators"
     protocol = summary.protocol.upper() if summary.protocol in PROTOCOLS else summary.protocol
     time = long_duration(summary.service.length_us or summary.virtual_time_us)
     if summary.world == "processes":

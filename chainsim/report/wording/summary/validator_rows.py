@@ -45,7 +45,11 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
         first = next(period for period in outage.periods if period.state == "no-quorum")
         if first.cause != origin.cause:  # Other validators were missing at first.
             which += f"from {format_moment(summary, origin.from_us)}, "
-        yield Row("no quorum", which + _quorum_shortage_text(summary, origin, scenario))
+        text = which + _quorum_shortage_text(summary, origin, scenario)
+        if not summary.faults:  # No fault's lane says when this was.
+            when = format_moment(summary, origin.from_us)
+            text += f", for {long_duration(origin.length_us)} from {when}"
+        yield Row("no quorum", text)
     elif origin.state == "no-leader":
         yield Row("no leader", which + origin.reason.worded("; ", is_over=outage.is_over))
     elif origin.state == "stalled":

@@ -26,7 +26,7 @@ from chainsim.results.values.summary import IGNORED, ExpectationLine
 from chainsim.results.wording.branches import scope
 from chainsim.results.wording.changes import lack_of_funds_clause, move_name
 from chainsim.support.text.amounts import scenario_units
-from chainsim.support.text.moments import clock_of
+from chainsim.support.text.moments import Clock, clock_of
 from chainsim.support.text.receipts import Refusals
 from chainsim.support.text.refusals import limit_in, refusal
 from chainsim.support.text.remarks import Remark
@@ -54,7 +54,7 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         return
     receipts = {(receipt.client, receipt.number): receipt for receipt in facts.results()}
     details = Refusals(scenario, (step for step, _ in facts.submissions if step.verb))
-    units = scenario_units(scenario)
+    units, clock = scenario_units(scenario), clock_of(scenario)
     has_queued = any(verb.spec.queue for verb in verbs.steps)
     queued = QueuedVerbs(facts.results() if has_queued else ())
     late_credits = defaultdict[PlannedVerb | None, list[LateCredit]](list)
@@ -67,11 +67,11 @@ def outcomes(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         outcome = replace(outcome, leftovers=tuple(_remaining_leftovers(outcome.leftovers, facts)))
         wanted = _expected_code(verb, outcome)
         row = verbs.steps[judged][outcome.position]
-        code, why = _code_and_reason(outcome, judged, row, details, units)
+        code, why = _code_and_reason(outcome, judged, row, details, units, clock)
         # The root cause of a failure may be an earlier move, or a party's absence.
         root = facts.roots.of(row)
         if root.move and not outcome.ok:
-            why = lack_of_funds_clause(root.move, clock_of(scenario).at(root.move.at_us))
+            why = lack_of_funds_clause(root.move, clock.at(root.move.at_us))
         notes = [*verb_remarks(outcome, judged, units), *_warnings(late_credits[verb], units)]
         covered = "; ".join(note.text for note in notes)
         if not outcome.ok:
@@ -201,7 +201,12 @@ def _outcome_phrase(outcome: VerbOutcome, wanted: str) -> str:
 
 
 def _code_and_reason(
-    outcome: VerbOutcome, verb: PlannedVerb, row: RequestRow, details: Refusals, units: Units
+    outcome: VerbOutcome,
+    verb: PlannedVerb,
+    row: RequestRow,
+    details: Refusals,
+    units: Units,
+    clock: Clock,
 ) -> tuple[str, str]:
     """Returns the outcome's code as it is shown, and the reason if the verb failed."""
     code, reason, step = outcome.code, "", row.plan
@@ -213,8 +218,7 @@ def _code_and_reason(
     elif outcome.receipt is None and code:
         reason = stop_reason(outcome, verb, step)
     elif outcome.receipt is None and step.type in EPOCH_CHANGES:
-        code = "no result"
-        reason = f"it still waited for an earlier step, its proposer {step.party}, or a quorum"
+        code, reason = "no result", _last_progress(row, clock)
     elif outcome.receipt is None:
         code, reason = "no result", f"a request of {step.party} was not executed"
     elif not code and verb.is_governance:
@@ -232,3 +236,14 @@ def _code_and_reason(
     else:
         reason = refusal(code, details.readable(outcome.detail, step), limit_in(outcome.detail))
     return code, reason
+
+
+def _last_progress(row: RequestRow, clock: Clock) -> str:
+    """Says how far a request without a result got. It doesn't guess why it got no further."""
+    if row.batch and row.batch.executed_us is not None:
+        return f"it was executed at {clock.time(row.batch.executed_us)}, but not confirmed"
+    if row.sent_us is not None:
+        return f"it was sent at {clock.time(row.sent_us)}, but no block with it was executed"
+    if row.offered_us is not None:
+        return f"{row.client} had it from {clock.time(row.offered_us)}, but never sent it"
+    return "it was never sent"
