@@ -20,11 +20,11 @@ from chainsim.checks.liveness.cluster import ClusterState
 from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.checks.liveness.progress_bound import ProgressBound
 from chainsim.checks.liveness.rules import LivenessRules
-from chainsim.checks.money.versions import rules_of
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached, Recovered
 from consensus.types import NodeId
 from nodes.ledger.values.receipts import EPOCH_END
+from nodes.ledger.versions import RULES_V12
 
 
 class FollowsSettings(LivenessRules):
@@ -55,9 +55,7 @@ class FollowsSettings(LivenessRules):
         epoch, view = cluster.epochs.at(record.sequence).epoch, block.certificate.view
         # A new view may carry over the batch of an earlier one, or fill the slot with a null batch.
         primaries = [cluster.leader(epoch, earlier) for earlier in range(view + 1)]
-        must_name = (
-            not view and genesis is not None and rules_of(genesis.rules_version).leader_stays
-        )
+        must_name = not view and genesis is not None and genesis.rules_version >= RULES_V12
         named = block.batch.proposer
         is_right = named in primaries if named else not must_name
         if not is_right and self._context.honest.issuperset(primaries):

@@ -220,7 +220,10 @@ def test_every_shrink_pass_yields_valid_scenarios(name: str) -> None:
         base = load("explore-protocol") if name == "default settings" else quick_base()
         if name in ("default rules", "plain requests"):
             base = load("explore-base", ["consensus.protocol=besu", 'clients.via=["v0"]'])
-        drawn = spelt_out(STRATEGIES[strategy].draw(base, FaultModel(sizes=(5,)), seed))
+        model = FaultModel(sizes=(5,))
+        if name == "fewer changed settings":
+            base, model = load("explore-base"), FaultModel(sizes=(5,), configure=1_000_000)
+        drawn = spelt_out(STRATEGIES[strategy].draw(base, model, seed))
         for candidate in PASSES[name](drawn):
             offered += candidate != drawn
             if name != "less time":  # which may cut off work: those aren't taken
