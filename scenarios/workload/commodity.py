@@ -6,10 +6,13 @@ price.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
+from datetime import date
 from decimal import Decimal
 from itertools import islice
+from operator import itemgetter
 from typing import Annotated
 
 import msgspec
@@ -23,6 +26,7 @@ from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
 from scenarios.verbs.register import PlannedChange
 from scenarios.workload.base import Context, Submission, Workload, size_problems
+from scenarios.workload.script import Script
 from scenarios.workload.verbs import planner_after
 
 ROLES = ("sbp", "mof", "vault")
@@ -39,7 +43,8 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     bars. Metal is minted a quarter of the way through the day, and redeemed halfway through. With
     ``calendar.hours``, these fractions refer to the opening hours. Once the scenario reports the
     vault's real stock with the verb ``attest``, the vault stops listing its bars, and each day only
-    confirms what remains of that stock.
+    confirms what remains of that stock. A script's PRICE_FIX replaces this workload's price from
+    that day on.
     """
 
     NEEDS_DAYS = True
@@ -83,10 +88,27 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         if series is None:
             return
         with suppress(UnitError):  # ``problems`` reports it.
-            price_e4 = ten_thousandths(self.price)
-            for at_us, day in islice(context.days(self.start), self.count):
-                fixing = tx.PriceFixing(date=day, metal=series.metal, price_e4=price_e4)
+            for at_us, fixing in self._fixings(context, series.metal).items():
                 yield PlannedChange(at_us + _ATTEST_US, context.sender("sbp"), fixing)
+
+    def _fixings(self, context: Context, metal: str) -> dict[int, tx.PriceFixing]:
+        """This workload's fixings, by the time at which their day begins. The ledger takes one
+        price a day, so a day on which a script fixes it is left out. Later days repeat that price.
+        """
+        banks = {party.id for party in context.genesis.parties if party.role == "sbp"}
+        scripts = (load for load in context.workloads if isinstance(load, Script))
+        changes = (change for script in scripts for change in script.price_fixings(context))
+        scripted = defaultdict[date, list[tuple[int, int]]](list)
+        for at_us, sender, body, *_ in changes:
+            if isinstance(body, tx.PriceFixing) and body.metal == metal and sender in banks:
+                scripted[body.date].append((at_us, body.price_e4))
+        fixings, price_e4 = {}, ten_thousandths(self.price)
+        for at_us, day in islice(context.days(self.start), self.count):
+            if timely := [each for each in scripted[day] if 0 <= each[0] - at_us < context.day_us]:
+                _, price_e4 = min(timely, key=itemgetter(0))
+            else:
+                fixings[at_us] = tx.PriceFixing(date=day, metal=metal, price_e4=price_e4)
+        return fixings
 
     def _steps(self, context: Context) -> Iterator[Submission]:
         genesis, hours = context.genesis, context.hours
@@ -98,9 +120,10 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         # The reports of the vault's stock that any workload of the scenario plans.
         reports = planner_after(context, len(context.workloads)).reports
         left = self.bars * self.bar
-        for number, (at_us, day) in enumerate(islice(context.days(self.start), self.count)):
-            price = tx.PriceFixing(date=day, metal=metal, price_e4=ten_thousandths(self.price))
-            yield Submission.of(at_us + _ATTEST_US, sbp, price)
+        fixings = self._fixings(context, metal)
+        for number, (at_us, _) in enumerate(islice(context.days(self.start), self.count)):
+            if at_us in fixings:
+                yield Submission.of(at_us + _ATTEST_US, sbp, fixings[at_us])
             if number not in self.silent:
                 # Once the scenario has reported the real stock, a new attestation would hide a
                 # shortfall, so the vault only confirms that report.

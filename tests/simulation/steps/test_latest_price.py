@@ -70,6 +70,23 @@ def test_an_issue_and_a_sale_use_the_latest_fixing(workload, price):
     assert last_prices(market(FIRST, LATER, SALE, workload=workload)) == (price, price)
 
 
+@pytest.mark.parametrize(
+    ("changes", "prices"),
+    [
+        ({}, [3000, 4000, 4000, 4000, 4000]),
+        ({"expect_code": "E_DUP"}, [3000, 3000, 4000, 3000, 3000, 3000]),
+        ({"at": "45s", "expect_code": "any"}, [3000, 3000, 3000, 4000, 3000, 3000]),
+    ],
+)
+def test_a_scripts_price_replaces_that_of_the_workload_from_its_day_on(changes, prices):
+    daily = {"kind": "commodity", "series": "GOLD", "price": 3000}
+    document = market(LATER, SALE) | {"workload": [daily, script(SCRIPTED | changes)]}
+    bodies = map(body_of, plan_of(load(document)))
+    assert [body.price_e4 // 10**4 for body in bodies if type(body) is tx.PriceFixing] == prices
+    assert last_prices(document) == (prices[-1], prices[-1])
+    assert chainsim.run(document).ok
+
+
 def test_an_earlier_issue_sets_the_price_and_a_later_one_does_not():
     assert last_prices(market(FIRST, PRICED, LATER, SALE)) == (4000, 4000)
     assert last_prices(market(FIRST, SALE | {"at": "10s"}, PRICED)) == (4000, 2500)
