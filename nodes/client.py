@@ -3,8 +3,8 @@
 Up to f validators may answer falsely, so a result is *final* only once f+1 agree on it. A request
 first goes to the protocol's contacts (in PBFT the primary). After a request time-out it is
 retransmitted to every validator, so that they can replace a primary that ignores it (rule 21,
-``client_retries``). A client learns of a new epoch, and so of changed time-outs, from the first
-reply in that epoch.
+``client_retries``). Validators announce an epoch with changed settings, such as time-outs and
+leaders. A client learns of any other epoch, or one that it missed, from its next reply.
 
 Requests are numbered from 1, and the ledger executes each number once, which makes retransmission
 safe. Outstanding numbers stay less than ``window`` apart, because validators forget those below a
@@ -97,6 +97,8 @@ class Client:
         self._padding: Final = padding(spec.clients.payload_bytes)
         self._elapsed: Final = Elapsed()
         self._view: View = 0
+        self._counts_since = first.epoch
+        """The oldest epoch whose replies count: only settings have changed since then."""
         self._first_parameters: Final = spec.parameters
         self._limits: Final = spec.parameters.limits
         self._log: Final = ClientLog(self._limits.client_rewrite_after)
@@ -309,14 +311,14 @@ class Client:
         if reply.epoch > committee.epoch:
             return self._ask_for_committees(open_, reply)
         # Each validator counts once, or a Byzantine one could make a result final by repeating it.
-        if reply.epoch != committee.epoch or sender not in committee or sender in open_.answers:
+        if reply.epoch < self._counts_since or sender not in committee or sender in open_.answers:
             return []
         effects: list[Effect] = [Compute(verifications=1)]
         key = committee.public_key(sender)
         if not self._verifier.verify(key, reply.signing_bytes, reply.signature):
             return effects
         open_.answers[sender] = reply.result
-        open_.views[sender] = reply.view
+        open_.views[sender] = reply.view if reply.epoch == committee.epoch else 0
         agreeing = [who for who, result in open_.answers.items() if result == reply.result]
         if len(agreeing) < self._replies_needed(committee):
             return effects
@@ -419,17 +421,25 @@ class Client:
 
     def _enter_epoch(self, certified: CertifiedState) -> bool:
         """Adopt the committee and time-outs that a verified checkpoint names, if they are new."""
+        old = self.committee
         is_new = self._configurations.learn(certified)
-        self._retries.configure(self.committee.settings.over(self._first_parameters))
+        new = self.committee
+        is_retuned = new.settings.configured != old.settings.configured
+        if is_new and not (is_retuned and new.members == old.members):
+            self._counts_since = new.epoch
+        self._retries.configure(new.settings.over(self._first_parameters))
         return is_new
 
     def _recount_replies(self, now_us: int) -> list[Effect]:
-        """After a committee change, discard the old replies and count the buffered new ones."""
+        """In a new epoch, discard the replies of other members and count the buffered new ones."""
         effects: list[Effect] = []
         self._view = 0
         for open_ in list(self._outstanding.values()):
+            # An announcement may overtake replies, which must not cost the client a time-out.
+            if self._counts_since == self.committee.epoch:
+                open_.answers = {}
             later = open_.later
-            open_.answers, open_.views, open_.later = {}, {}, {}
+            open_.views, open_.later = dict.fromkeys(open_.answers, 0), {}
             for reply in later.values():
                 if reply.epoch > self.committee.epoch:
                     open_.later[reply.sender] = reply

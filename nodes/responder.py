@@ -9,17 +9,19 @@ the simulated CPU for signatures. "Rule N" refers to consensus/pbft/README.md.
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from collections.abc import Sequence as Items
+from itertools import islice
 from typing import Any, Final, TypeVar
 
 from consensus.common.answers import Answers
 from consensus.crypto import Signer
-from consensus.effects import Compute, Effect, Send
+from consensus.effects import Broadcast, Compute, Effect, Send
 from consensus.limits import request_is_bounded
 from consensus.messages import FetchProof, Message, Reply, Request, StateProof, rewritten, signed
 from consensus.protocol import Environment, FullProtocol
-from consensus.types import Digest, Sequence
+from consensus.settings import UNCHANGED
+from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
 from nodes.chain_spec import padding
 from nodes.entry import Customers
@@ -69,6 +71,9 @@ class Responder:
         """Rate limiter for signed FETCH-PROOFs."""
         self._replies: Final[OrderedDict[Digest, Reply]] = OrderedDict()
         """Recent replies by the digest of their request, oldest first."""
+        self._announced = UNCHANGED
+        self._told = 0
+        """The number of clients to which the settings ``_announced`` have been sent."""
         self.table: Final[dict[type[Message], Callable[[Any, int], list[Effect] | None]]] = {
             Request: self._answer_again,
             FetchProof: self._prove_committees,
@@ -135,6 +140,26 @@ class Responder:
         proof = StateProof(self._chain, self._replica.committee.epoch, self._id, states)
         cost = Compute(signatures=1, verifications=verifications)
         return [Send(to, self.signed(proof)), cost]
+
+    def announce_settings(self, clients: Collection[NodeId]) -> list[Effect]:
+        """Prove changed settings to those ``clients`` that have not been told, because an idle
+        client gets no reply to learn from. New clients must come last in ``clients``."""
+        committee = self._replica.committee
+        settings = committee.settings.configured
+        if settings != self._announced:
+            self._announced, self._told = settings, 0
+        if settings == UNCHANGED or self._told == len(clients):
+            return []
+        # The proof needs no trust, so f+1 senders are enough: one of them is correct.
+        if self._id not in committee.ids[-committee.weak_quorum :]:
+            return []
+        # A client may have slept through earlier epochs, and must verify each in turn.
+        states = self._replica.states_since(max(0, committee.epoch - self._limits.epochs_per_proof))
+        if not states:
+            return []
+        untold, self._told = tuple(islice(clients, self._told, None)), len(clients)
+        proof = StateProof(self._chain, committee.epoch, self._id, states)
+        return [Broadcast(untold, self.signed(proof)), Compute(signatures=1)]
 
     def _answer_with_proof(self, question: Message, now_us: int) -> list[Effect]:
         """Answer a light observer's query with a signed proof (rule 29)."""

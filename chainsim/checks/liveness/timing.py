@@ -5,7 +5,7 @@ change gets the longer time-out, and one that begins after the change gets only 
 
 - An epoch's settings can act until the next epoch has decided a block. Before that, validators may
   still be entering the new epoch, or waiting for a timer of the old one.
-- A client learns of a change only with a result, and until then retransmits at its old interval.
+- A client may miss the announcement of a change, so its old interval counts until its next result.
 """
 
 from __future__ import annotations

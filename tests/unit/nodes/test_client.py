@@ -21,6 +21,7 @@ from consensus.messages import (
     signed,
 )
 from consensus.protocol import Parameters
+from consensus.settings import EpochSettings
 from consensus.types import Member
 from nodes.client import LATER_REPLIES, Client
 from nodes.client_log import Opened
@@ -205,6 +206,24 @@ def test_rule_29_client_ignores_replies_of_the_previous_epoch() -> None:
     assert not only(bench.receive(bench.reply("v1"), bench.reply("v2")), RequestFinal)
     done = bench.receive(bench.reply("v1", epoch=1), bench.reply("v2", epoch=1))
     assert len(only(done, RequestFinal)) == 1
+
+
+def test_rule_29_an_announcement_of_settings_that_overtakes_replies_loses_none() -> None:
+    bench = Bench()
+    bench.submit()
+    members, settings = bench.client.committee.members, EpochSettings(request_timeout_us=7)
+    state = CheckpointState(6, b"h" * 32, b"r" * 32, 1, members, settings=settings)
+    votes = tuple(
+        signed(Checkpoint(bench.chain, 0, name, 6, state.digest), bench.signers[name])
+        for name in ("v0", "v1", "v2")
+    )
+    proof = StateProof(bench.chain, 1, "v1", (CertifiedState(state, votes),))
+    effects = bench.receive(bench.reply("v1", view=2), proof, bench.reply("v2", view=2))
+    assert len(only(effects, RequestFinal)) == 1
+    # The views of the old epoch say nothing about the new one's leader.
+    effects = bench.submit(20)
+    assert [send.to for send in only(effects, Send)] == ["v0"]
+    assert only(effects, SetTimer) == [SetTimer(RETRANSMIT, 7)]
 
 
 def test_rule_32_replies_from_an_unknown_epoch_trigger_one_proof_request_per_sender() -> None:
