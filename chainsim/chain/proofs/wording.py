@@ -88,8 +88,8 @@ def _escape_line_breaks(text: str) -> str:
 def _token_sentences(fact: Fact) -> Iterator[str]:
     """Yields a sentence on each token that is halted or has a vault, then one on all others. Unlike
     the list of holdings, these are never cut short."""
-    if any(status and status.is_paused for status in fact.tokens.values()):
-        yield "The whole ledger was paused."
+    if is_paused := any(status and status.is_paused for status in fact.tokens.values()):
+        yield "The whole ledger was paused, and with it every token."
     others, silent = [], []
     for id_, status in fact.tokens.items():
         if status is None:
@@ -99,7 +99,7 @@ def _token_sentences(fact: Fact) -> Iterator[str]:
         else:
             others.append(named(id_))
     if others:
-        yield f"There was no halt of {', '.join(others)}."
+        yield f"There was no {'separate ' if is_paused else ''}halt of {', '.join(others)}."
     # A transaction may concern a token that its proof can't name, as a refused settlement does.
     if silent or fact.transaction:
         yield f"The proof is silent on any halt or shortfall of {', '.join(silent) or 'a token'}."
@@ -107,6 +107,8 @@ def _token_sentences(fact: Fact) -> Iterator[str]:
 
 def _status_text(id_: str, status: TokenStatus, units: Units) -> str:
     text = f"{named(id_)} was {'halted' if status.is_halted else 'not halted'}"
+    if status.is_paused:
+        text += " separately"
     if status.stops_redemptions:
         text += ", and its redemptions were stopped"
     if (backing := status.backing) is None:

@@ -265,6 +265,13 @@ class History:
         """The view change that a record of requesting or entering a view belongs to, if any."""
         return self.view_changes.get(self._place_of(record))
 
+    def replaces_leader(self, record: Reached) -> bool:
+        """Whether the view of a record takes the place of one whose leader was waited for. Round 0
+        follows a block instead, and QBFT passes over the turn of a proposer known to be absent."""
+        if change := self.change_of(record):
+            return parse_cause(change.cause) is not Cause.ABSENT_PROPOSER
+        return not self.protocol.rounds
+
     def view_spans(self, node: NodeId, end_us: int) -> Iterator[tuple[int, int, View, bool]]:
         """Yields (start, end, view, whether it was entered) for each view of a validator."""
         views = [(0, 0, True), *self.views.get(node, ())]
@@ -287,7 +294,8 @@ class History:
         """The number of view changes that kept the leader, as when it restarts and is
         re-elected."""
         return sum(
-            change.primary == self.leader_before(change.entered_us)
+            change.primary
+            == (change.before if self.protocol.rounds else self.leader_before(change.entered_us))
             for change in self.view_changes.values()
             if change.entered_us is not None
         )
@@ -363,7 +371,10 @@ class History:
         (change.entered if is_entered else change.callers).add(node)
         if is_entered and change.entered_us is None:
             change.entered_us = record.at_us
-        if is_entered and self.is_honest(node):
+        # A round is entered only with its proposal, which a censor withholds. But its leader may
+        # propose as soon as a quorum has called for it.
+        is_called = self.protocol.rounds and len(change.callers) >= change.committee.quorum
+        if is_called or (is_entered and self.is_honest(node)):
             self._lead(record.at_us, change.committee, record.sequence, record.view)
 
     def _on_round(self, record: Reached) -> None:

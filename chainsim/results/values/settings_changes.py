@@ -20,7 +20,7 @@ class ChangedSetting(msgspec.Struct, frozen=True):
 
 
 class Waits(Wait, frozen=True, kw_only=True):
-    """The times to finality of some requests of the workload."""
+    """The times to finality of some requests."""
 
     open: int = 0
     """The requests that had no result at the end. With any, the times are lower bounds."""

@@ -14,7 +14,9 @@ from chainsim.report.replay.observed import observe
 from chainsim.report.wording.names import names_of
 from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.report.wording.summary.events import event_rows
+from chainsim.report.wording.summary.figure_texts import GAP
 from chainsim.report.wording.summary.overview import overview_of
+from chainsim.report.wording.summary.validator_rows import faulty_validators
 from chainsim.results.values.settings_changes import ChangedSetting
 from chainsim.results.values.summary import from_json, to_json
 
@@ -51,7 +53,7 @@ def test_every_request_counts_before_across_or_after_the_change():
     )
     assert 10 * SECOND < change.accepted_us < change.at_us == change.before.until_us
     before, across, after = change.before.waits, change.spanning, change.after.waits
-    assert before.requests + across.requests + after.requests == 245
+    assert before.requests + across.requests + after.requests == 246
     assert before.p50 > SECOND > 3 * after.max
     assert summary.highlights.reconfigurations == ()
     stored = to_json(summary)
@@ -116,6 +118,57 @@ def test_empty_blocks_that_slowly_fill_an_idle_epoch_are_no_outage():
     assert change.at_us - change.accepted_us > 10 * SECOND
     assert overview_of(summary).timeline.settings[0].when.startswith("accepted at 00:00:11, in")
     assert all(outage.from_us < change.accepted_us for outage in summary.service.outages())
+
+
+def test_a_change_that_waits_through_a_stop_counts_among_the_waits():
+    change, load = {10: {"block_max_txs": 9}}, PAYMENTS | {"stop": "3s"}
+    summary = summary_of(change, "crash node=v0 at=5s", load=load)
+    (change,) = summary.settings_changes
+    waits = filter(None, (change.before.waits, change.spanning))
+    assert max(each.max for each in waits) >= change.before.stopped_us > SECOND
+
+
+def test_the_summary_names_who_was_admitted_as_well_as_who_was_removed():
+    steps = [{"at": "1s", "admit": "new"}, {"expel": "v0"}]
+    summary = summary_of({}, load=PAYMENTS | {"stop": "3s"}, steps=steps)
+    ((_, text),) = rows_of(summary, "validators")
+    assert sorted(text.split(GAP)) == ["new admitted", "v0 removed"]
+
+
+def test_a_cheat_is_compared_with_the_set_in_which_it_cheated():
+    steps = [{"at": "10s", "by": "v2", "expel": "v6"}]
+    faults = (
+        "crash node=v6 at=1s",
+        {"kind": "byzantine", "node": "v0", "behaviour": "censor", "at": "2s"},
+    )
+    summary = summary_of({}, *faults, load=PAYMENTS | {"stop": "8s"}, steps=steps, validators=7)
+    assert len(summary.service.voters.sets[-1].members) == 6
+    assert faulty_validators(summary, None).row.text == (
+        "1 of 7 validators (v0); the network tolerates 2; at that time, v6 could not vote"
+    )
+
+
+def test_a_censor_that_leads_a_round_without_proposing_is_charged_with_the_wait():
+    # The crashed v0 loses round 0, and v1 has nothing to propose in round 1 but its victim's step.
+    censor = {"kind": "byzantine", "node": "v1", "behaviour": "censor"}
+    steps = [{"at": "5s", "pay": "1 USD", "from": "alice", "to": "bob"}]
+    parties = [{"id": id_, "role": "bank", "balance": ["9 USD"]} for id_ in ("alice", "bob")]
+    genesis = {"include": "none", "currencies": ["USD"], "parties": parties}
+    fields = {"workload": [], "steps": steps, "validators": 7, "genesis": genesis}
+    summary = summary_of({}, "crash node=v0", censor, consensus={"protocol": "qbft"}, **fields)
+    (entry,) = (entry for fault in summary.faults for entry in fault.censored or ())
+    assert entry.count == 1
+    assert entry.wait_us > 5 * SECOND
+
+
+def test_passing_over_a_crashed_proposer_while_an_epoch_is_filled_is_no_stop():
+    load = PAYMENTS | {"rate": "10/s", "stop": "12s"}
+    slow = {"latency": {"kind": "constant", "value": "30ms"}}
+    fields = {"load": load, "network": slow, "consensus": {"protocol": "qbft"}}
+    summary = summary_of({6: {"block_max_txs": 99}}, "crash node=v0 at=1s", **fields)
+    (change,) = summary.settings_changes
+    assert change.before.stops > 0
+    assert all(outage.length_us > SECOND for outage in summary.service.outages())
 
 
 def test_the_report_draws_the_change_on_its_charts(tmp_path):

@@ -157,7 +157,10 @@ def test_a_pause_of_the_whole_ledger_is_proven_with_the_token(tmp_path):
     proof = chain.proofs[-1]
     signed = checked(proof, chain)
     assert signed.fact.tokens["BILL"] == TokenStatus(is_halted=False, is_paused=True)
-    assert "The whole ledger was paused." in sentence(signed)
+    text = sentence(signed)
+    assert "The whole ledger was paused, and with it every token." in text
+    assert "SILVER was not halted separately." in text
+    assert "There was no separate halt of BILL" in text
     assert outsiders_facts(proof, chain.genesis)["tokens"]["BILL"]["paused"]
     assert outsiders_facts(without(proof, ("paused",)), chain.genesis) is None
     with pytest.raises(Unproven):

@@ -31,7 +31,8 @@ This module, ``validator_rows`` and ``settings_rows`` make rows with these label
 - ``settings``: Which accepted change never took effect.
 - ``time-out``: By how much a doubled time-out prolonged an outage.
 - ``no service``, ``waited``: Which parties lost time while the network served others.
-- ``validators``, ``observers``: Which nodes did not end in good order.
+- ``validators``, ``observers``: Which nodes were admitted or removed, or did not end in good
+  order.
 - ``faulty``: How many validators cheated or lost their votes, and how many are tolerated.
 - ``evidence``: Against whom there is signed proof.
 - ``censored``: Whether the ledger accepted the censored requests in the end.
@@ -402,11 +403,14 @@ def _warnings(summary: RunSummary, reported: Container[str]) -> Iterator[str]:
 
 
 def _abnormal_state_phrases(summary: RunSummary, nodes: Sequence[NodeLine]) -> Iterator[str]:
-    """Yields phrases such as "v1 down" for the nodes that ended the run in an abnormal state."""
+    """Yields phrases such as "v1 down" for the nodes that were admitted during the run, or ended it
+    in an abnormal state."""
     states: dict[str, list[str]] = {}
     voters = voters_of(summary)
     absent = voters.out_at(NEVER_US) | dict.fromkeys(voters.alone, Inability.ALONE)
     for node in nodes:
+        if any(term.from_height > 1 for term in node.terms):
+            states.setdefault("admitted", []).append(node.id)
         # After a fork, a lower height is no lag, and the fork's drawing shows each node's branch.
         is_behind = node.lag(summary.nodes) > 0 and not side(summary, node)
         # Of the states that apply, the last one assigned wins.

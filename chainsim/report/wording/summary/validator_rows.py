@@ -142,6 +142,8 @@ class Faulty(NamedTuple):
     nodes: list[str]
     members: int
     tolerated: int
+    out: list[str]
+    """The other validators that could not vote at that time."""
 
     @property
     def exceeds_tolerance(self) -> bool:
@@ -151,6 +153,8 @@ class Faulty(NamedTuple):
     def row(self) -> Row:
         text = f"{len(self.nodes)} of {plural(self.members, 'validator')} ({names(self.nodes)})"
         text += f"; the network tolerates {self.tolerated or 'none'}"
+        if self.out and not self.exceeds_tolerance:  # The margin was smaller than it looks.
+            text += f"; at that time, {names(self.out)} could not vote"
         return Row("faulty", text if self.nodes else "")
 
 
@@ -168,10 +172,13 @@ def faulty_validators(summary: RunSummary, scenario: Scenario | None) -> Faulty:
     violation = summary.first_violation if "safety" in violated else None
     until_us = violation.at_us if violation else NEVER_US
     # If no check failed, count only simultaneous attacks: successive ones may each be tolerable.
-    nodes, validators = worst_coalition(
-        voters_of(summary), faults, lasting=bool(violated), until_us=until_us
+    voters = voters_of(summary)
+    nodes, at_us = worst_coalition(voters, faults, lasting=bool(violated), until_us=until_us)
+    validators, out = (
+        voters.set_at(at_us),
+        [id_ for id_ in voters.out_at(at_us) if id_ not in nodes],
     )
-    return Faulty(nodes, len(validators.members), validators.tolerated)
+    return Faulty(nodes, len(validators.members), validators.tolerated, out)
 
 
 def censorship_rows(summary: RunSummary) -> Iterator[Row]:

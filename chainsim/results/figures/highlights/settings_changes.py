@@ -51,8 +51,6 @@ def _measure(
     inside: list[list[RequestRow]] = [[] for _ in range(len(times_us) + 1)]
     spanning: list[list[RequestRow]] = [[] for _ in times_us]
     for row in requests.rows:
-        if row.type == "SETTINGS_UPDATE":  # The validators' own vote is no user's business.
-            continue
         first = bisect_right(times_us, row.start_us)
         last = bisect_right(times_us, requests.ended_us(row))
         if first >= last:

@@ -186,6 +186,8 @@ class Gaps:
         That proves that some request has waited for a whole time-out, even if its client has gone
         since. After an earlier stall, the time-out may have been longer than the configured one.
         """
+        if not self._history.replaces_leader(record):
+            return
         at_us = record.at_us
         censors = self._absences.censors
         asked_us = self._cluster.requests.unordered_since(censors.may_have_singled_out)
@@ -199,7 +201,8 @@ class Gaps:
             self._note_blocked(at_us)
 
     def on_view_entered(self, record: Reached) -> None:
-        if self._blame_leader(self._history.leader_before(record.at_us)):
+        before = self._history.leader_before(record.at_us)
+        if self._history.replaces_leader(record) and self._blame_leader(before):
             self._note_blocked(record.at_us)
 
     def on_change(self, at_us: int) -> None:
