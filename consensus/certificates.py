@@ -9,6 +9,7 @@ too. The rule numbers refer to consensus/pbft/README.md.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
+from typing import Any
 
 from consensus.messages import (
     Certificate,
@@ -25,6 +26,8 @@ Authentic = Callable[[Message], bool]
 """Whether a message carries its sender's valid signature under the committee's keys."""
 Accepts = Callable[[str, tuple[Message, ...], bool], bool]
 """A replica's hook ``accepts_certificate``: (kind, votes, default verdict) -> final verdict."""
+VerifyOnce = Callable[[Any, Committee, Callable[[], bool]], bool]
+"""A replica's ``verify_once``: (proof, its committee, the check) -> the check's verdict."""
 
 
 def signed_by_member(

@@ -7,7 +7,7 @@ Rule numbers are those of ``consensus/pbft/README.md``.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection
 from typing import Any, Final, Generic, TypeVar
 
 from consensus.common.core import Core
@@ -117,10 +117,12 @@ class Ballot(Generic[V]):
         return (frozenset((vote.sender, vote.digest) for vote in self.votes.values()),)
 
 
-def compare(core: Core, held: Iterable[Vote], shown: Iterable[Vote]) -> None:
+def compare(core: Core, held: Collection[Vote], shown: Collection[Vote]) -> None:
     """Report each member that signed different digests for one slot in the two sets of votes."""
+    if len({vote.digest for vote in (*held, *shown)}) == 1:
+        return  # the usual case, for which pairing the votes would take twice as long
     known = {vote.sender: vote for vote in held}
     for vote in shown:
         other = known.get(vote.sender)
-        if other is not None and other.slot() == vote.slot() and other.digest != vote.digest:
+        if other is not None and other.digest != vote.digest and other.slot() == vote.slot():
             core.report(f"conflicting-{vote.TYPE}", other, vote)

@@ -11,6 +11,7 @@ from typing import Any, ClassVar
 
 import msgspec
 
+from consensus.encoding import encode
 from consensus.messages.common import Certificate, Checkpoint, Message, Proposal, Vote, uncovered_in
 from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
@@ -87,6 +88,11 @@ class ViewChange(Message, frozen=True, dict=True, tag="view-change"):
     @property
     def uncovered(self) -> str:
         return uncovered_in(certificate.pre_prepare for certificate in self.prepared)
+
+    @lazy
+    def claims(self) -> bytes:
+        """The sequence, view and digest of each certificate, encoded so as to compare quickly."""
+        return encode([(p.sequence, p.view, p.digest) for p in self.prepared])
 
     def body(self) -> tuple[Any, ...]:
         return (

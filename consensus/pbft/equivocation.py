@@ -21,6 +21,8 @@ def compare_prepared(core: Core, message: ViewChange, others: Iterable[ViewChang
     for sequence, certificate in shown.items():
         _report_slot_conflicts(core, sequence, certificate)
     for other in others:
+        if other.claims == message.claims:
+            continue  # the usual case, which would cost a comparison for each certificate
         for held in other.prepared:
             same_slot = shown.get(held.sequence)
             if same_slot is not None:

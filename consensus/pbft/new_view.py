@@ -8,11 +8,12 @@ names O, min-s and max-s are those of Castro and Liskov's paper.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any
 
 import msgspec
 
-from consensus.certificates import Accepts, Authentic, prepared_certificate_is_valid
+from consensus.certificates import Accepts, Authentic, VerifyOnce, prepared_certificate_is_valid
 from consensus.limits import MAX_VIEW
 from consensus.messages import NULL_DIGEST, Checkpoint, NewView, PrePrepare, ViewChange
 from consensus.types import Committee, Digest, NodeId, Sequence, View
@@ -68,6 +69,7 @@ def view_change_is_valid(
     authentic: Authentic,
     proves: Callable[[tuple[Checkpoint, ...], Sequence], bool],
     accepts: Accepts = lambda _kind, _votes, is_valid: is_valid,
+    verify_once: VerifyOnce = lambda _proof, _committee, check: check(),
 ) -> bool:
     """Check a VIEW-CHANGE's signatures, certificates, and view and sequence ranges (rule 13).
 
@@ -80,10 +82,15 @@ def view_change_is_valid(
     is_stable = proves(message.checkpoints, message.stable)
     if message.checkpoints:
         is_stable = accepts("checkpoint", message.checkpoints, is_stable)
-    return is_stable and all(
-        accepts("prepared", p.prepares, prepared_certificate_is_valid(p, committee, authentic))
-        for p in message.prepared
-    )
+    if not is_stable:
+        return False
+    for certificate in message.prepared:
+        check = partial(prepared_certificate_is_valid, certificate, committee, authentic)
+        if not accepts(
+            "prepared", certificate.prepares, verify_once(certificate, committee, check)
+        ):
+            return False
+    return True
 
 
 def _is_plausible(message: ViewChange, committee: Committee, window: int, accepts: Accepts) -> bool:

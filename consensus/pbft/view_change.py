@@ -7,15 +7,16 @@ decided. ``view_entrance`` checks the resulting NEW-VIEW and enters the view.
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
 from consensus.causes import Cause
-from consensus.messages import NewView, PrePrepare, ViewChange
+from consensus.messages import Checkpoint, NewView, PrePrepare, ViewChange
 from consensus.pbft.core import Core
 from consensus.pbft.equivocation import compare_prepared
 from consensus.pbft.new_view import select, view_change_is_valid
 from consensus.records import NewViewRecord, ViewChangeRecord
-from consensus.types import NodeId, View
+from consensus.types import NodeId, Sequence, View
 
 
 class ViewChanger:
@@ -81,13 +82,19 @@ class ViewChanger:
 
     def is_valid(self, message: ViewChange) -> bool:
         core = self.core
+
+        def proves(proof: tuple[Checkpoint, ...], sequence: Sequence) -> bool:
+            check = partial(core.valid_stable_proof, proof, sequence)
+            return core.verify_once(message, core.configurations.at(sequence), check)
+
         return view_change_is_valid(
             message,
             core.committee,
             core.parameters.window,
             core.authentic,
-            core.valid_stable_proof,
+            proves,
             core.accepts_certificate,
+            core.verify_once,
         )
 
     def _join(self) -> None:

@@ -8,7 +8,8 @@ round. A quorum of COMMITs, also called *seals*, decides the block. Rule numbers
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection
+from functools import partial
 from typing import Final, TypeVar
 
 from consensus.common.ballot import Ballot, compare
@@ -87,7 +88,8 @@ class Agreement:
             self._compare_with_first(message)
         # After round 0, a block may already have been decided in an earlier round. The proposal's
         # ROUND-CHANGEs must prove that it doesn't replace such a block.
-        is_valid = is_justified(message, core.committee, core.authentic)
+        check = partial(is_justified, message, core.committee, core.authentic)
+        is_valid = core.verify_once(message, core.committee, check) if message.changes else check()
         if message.view > 0:
             is_valid = core.accepts_certificate("new-view", message.changes, is_valid)
         if not is_valid:
@@ -170,7 +172,7 @@ class Agreement:
         """Report members that voted twice: their PREPARE in a peer's certificate (``shown``)
         differs from the one that this replica holds."""
         current = self.current
-        held: Iterable[Prepare] = current.prepares.votes.values()
+        held: Collection[Prepare] = current.prepares.votes.values()
         if current.prepared is not None and shown[0].view == current.prepared.view:
             held = current.prepared.prepares
         compare(self.core, held, shown)

@@ -9,8 +9,9 @@ block that was prepared in the highest round among them.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from functools import partial
 
-from consensus.certificates import Accepts, Authentic, mask_of
+from consensus.certificates import Accepts, Authentic, VerifyOnce, mask_of
 from consensus.messages import Message
 from consensus.qbft.messages import Prepare, Proposal, RoundChange
 from consensus.types import Committee, Digest, Sequence, View
@@ -37,7 +38,11 @@ def prepares_are_valid(
 
 
 def round_change_is_valid(
-    message: RoundChange, committee: Committee, authentic: Authentic, accepts: Accepts
+    message: RoundChange,
+    committee: Committee,
+    authentic: Authentic,
+    accepts: Accepts,
+    verify_once: VerifyOnce,
 ) -> bool:
     """Whether a ROUND-CHANGE is authentic and proves any block that it claims as prepared."""
     if message.prepared_view is None:
@@ -51,8 +56,8 @@ def round_change_is_valid(
     place = (message.prepared_view, message.sequence, message.prepared_digest)
     if not authentic(message):
         return False
-    is_valid = prepares_are_valid(message.prepares, place, committee, authentic)
-    return accepts("prepared", message.prepares, is_valid)
+    check = partial(prepares_are_valid, message.prepares, place, committee, authentic)
+    return accepts("prepared", message.prepares, verify_once(message, committee, check))
 
 
 def highest_prepared(changes: Iterable[RoundChange]) -> RoundChange | None:
