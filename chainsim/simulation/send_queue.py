@@ -31,12 +31,14 @@ COALESCED: Final = "coalesced"
 class SendQueue:
     """The messages of one host that wait for its network card or for a slow link."""
 
-    __slots__ = ("_prune_at", "_starts_ns", "deferred", "is_scheduled")
+    __slots__ = ("_latest", "_prune_at", "_starts_ns", "deferred", "is_scheduled")
 
     def __init__(self) -> None:
         self._starts_ns: dict[tuple[int, bytes], int] = {}
         """(receiver, message) -> when its transmission starts."""
         self._prune_at = MIN_PRUNE
+        self._latest: tuple[Message | None, bytes] = None, b""
+        """The latest message and its encoding, which all copies of a broadcast share."""
         self.deferred: Final[dict[tuple[NodeId, bytes], tuple[int, Message]]] = {}
         """Forwarded requests in order: (receiver, message) -> (time queued, message)."""
         self.is_scheduled = False
@@ -44,7 +46,9 @@ class SendQueue:
 
     def admit(self, now_ns: int, start_ns: int, receiver: int, message: Message) -> bool:
         """Queue a message to be sent at ``start_ns``; False if an identical one is still queued."""
-        key = receiver, encode(message)
+        if message is not self._latest[0]:
+            self._latest = message, encode(message)
+        key = receiver, self._latest[1]
         if self._starts_ns.get(key, 0) > now_ns:
             return False
         if len(self._starts_ns) >= self._prune_at:

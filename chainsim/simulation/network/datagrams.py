@@ -32,7 +32,7 @@ from chainsim.simulation.latency import INDEX_MASK, SCALE_BITS, Table, fixed_lat
 from chainsim.simulation.links import Plan, Target
 from chainsim.simulation.meter import Meter
 from chainsim.simulation.network.gates import Gates
-from chainsim.simulation.network.transmission import Transmission
+from chainsim.simulation.network.transmission import JITTER_SHIFT, Transmission
 from chainsim.simulation.scheduler import (
     LINK,
     MESSAGE,
@@ -85,7 +85,8 @@ class Network:
         self._gated: Final[dict[int, Message]] = {}
         """The messages that a ``stage`` fault is holding back, by event id."""
         model = settings.latency
-        self._table: Table = fixed_latency(0, 0).table if not model.spreads else model.delays_us
+        self._jitter_table: Final = fixed_latency(0, 0).table
+        self._table: Table = model.delays_us if model.spreads else self._jitter_table
         self.has_downlinks = False
         """Whether any host has a downlink limit, so that each send must look at its backlog."""
         self.sent: dict[type[Message], int] = defaultdict(int)
@@ -155,10 +156,14 @@ class Network:
         heap = self._heap
         table = self._table
         ahead = plan.ahead
+        jitter_ppm = self.transmission.added_jitter
         for word, sink, packed, base_us, spread_us in plan.fast:
             free_ns += per_message_ns
-            # As ``latency.delay_us``, without the cost of a call.
+            # As ``Transmission.latency_us``, without the cost of its calls.
             took_us = base_us + (spread_us * table[words[word] & INDEX_MASK] >> SCALE_BITS)
+            if jitter_ppm:
+                quantile = self._jitter_table[words[word] >> JITTER_SHIFT & INDEX_MASK]
+                took_us += took_us * jitter_ppm // PPM * quantile >> SCALE_BITS
             # Round up, so that a message never sets off before its last bit has left the card.
             at_us = (free_ns + 999) // 1000 + took_us
             if ahead:
@@ -246,7 +251,7 @@ class Network:
             self._send_one(now_us, sender, target, message, word, event_id, key, era, occurrence)
             return
         leaves_ns = self._leaves_ns(now_us, sender, message.wire_size)
-        at_us = (leaves_ns + 999) // 1000 + target.delay_us(word)
+        at_us = (leaves_ns + 999) // 1000 + self.transmission.latency_us(target, word)
         self.transmission.arrives(at_us, event_id | target.packed, target, message)
 
     def _send_each(
@@ -298,7 +303,7 @@ class Network:
                 now_us, sender, target, message, word, event_id, identity, leaves_ns
             )
             return
-        at_us = (leaves_ns + 999) // 1000 + target.delay_us(word)
+        at_us = (leaves_ns + 999) // 1000 + self.transmission.latency_us(target, word)
         self.transmission.arrives(at_us, event_id | target.packed, target, message)
 
     def least_us(self, host: SimHost) -> int:

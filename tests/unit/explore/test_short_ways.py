@@ -70,6 +70,14 @@ def test_fast_and_plain_paths_agree_with_long_cpu_queues(n: int, verify: str) ->
     assert short == came_to(scenario, plain=True)[0]
 
 
+def test_latencies_from_a_distribution_get_the_same_jitter_on_both_network_paths() -> None:
+    """Tracing each message makes the network take its slow path."""
+    network = '[network]\njitter = 0.3\nlatency = { kind = "uniform", low = "3ms", high = "8ms" }'
+    scenario = load_text(BUSY.format(seed=1, n=4, verify="1us") + network, "busy")
+    traced = build(scenario, Recorder("messages")).run()
+    assert build(scenario).run().digest == traced.digest
+
+
 SET_BACK = """
 [[faults]]
 kind = "jump"
