@@ -359,15 +359,12 @@ class CatchUp(ABC, Generic[C]):
 
     def _is_plausible(self, message: Status) -> bool:
         """Whether all numbers and masks are within the limits of the window and the committee."""
-        masks = [message.checkpoints, message.view_changes]
-        for slot in message.slots:
-            masks += slot.prepares, slot.commits
         return (
             0 <= message.view <= MAX_VIEW
             and message.stable >= 0
             and message.executed >= 0
             and len(message.slots) <= self.core.parameters.window
-            and max(map(len, masks)) <= MAX_MASK_BYTES
+            and message.longest_mask <= MAX_MASK_BYTES
         )
 
     def is_my_turn(self, now: Status) -> bool:

@@ -13,6 +13,7 @@ import msgspec
 
 from consensus.encoding import digest_of
 from consensus.messages.common import Batch, C, CertifiedState, Message
+from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
 
@@ -60,6 +61,14 @@ class Status(Message, frozen=True, dict=True, tag="status"):
 
     def slot(self) -> tuple[View, Sequence]:
         return self.view, self.executed
+
+    @lazy
+    def longest_mask(self) -> int:
+        """The length in bytes of the longest bit mask."""
+        masks = [self.checkpoints, self.view_changes]
+        for slot in self.slots:
+            masks += slot.prepares, slot.commits
+        return max(map(len, masks))
 
 
 class FetchBatch(Message, frozen=True, dict=True, tag="fetch-batch"):

@@ -44,7 +44,13 @@ class Tally:
             if slot is None or vote.view != core.view or not core.active:
                 return MORE
             committee = core.committee
-            if vote.sender == committee.primary(vote.view):
+            proposal = slot.pre_prepare
+            # The view's proposal names its primary, which spares a call for each vote.
+            if proposal is not None and proposal.view == vote.view:
+                primary = proposal.sender
+            else:
+                primary = committee.primary(vote.view)
+            if vote.sender == primary:
                 return MORE
             ballot = slot.prepares
             needed = committee.quorum - 1 if slot.phase is PRE_PREPARED else 0
