@@ -293,12 +293,16 @@ def _expire_dvps(block: BlockScope, due: list[str]) -> tuple[Receipt, ...]:
 
 def _settle_queues(block: BlockScope, first: int) -> tuple[Receipt, ...]:
     """Settle or expire what waits in the queues; the receipts are numbered from ``first``."""
-    actions = enumerate(queue_cycle.run(block), first)
-    return tuple(_system_receipt(ctx, number, type_name) for number, (type_name, ctx) in actions)
+    receipts = []
+    for number, (type_name, ctx) in enumerate(queue_cycle.run(block), first):
+        receipts.append(_system_receipt(ctx, number, type_name))
+    return tuple(receipts)
 
 
 def _change_committee(block: BlockScope, number: int) -> tuple[Receipt, ...]:
     """At the end of a block, activate a scheduled committee or schedule a validator's removal."""
+    if not validators.has_pending_change(block):
+        return ()
     ctx = TxContext(block, None)  # an action that returns False writes nothing
     for action, type_name in (
         (validators.end_epoch, EPOCH_END),

@@ -73,8 +73,10 @@ class StateRoots(Check):
                 # It may have stored up to a window of votes that it never sent, and sends later.
                 if record.node not in self._stopped_at_us:
                     self._voted[record.node] += self.context.parameters.window
-        elif isinstance(record, Signed | Reached) and record.node in self.context.honest:
-            self._on_step(record, record.type if isinstance(record, Signed) else record.event)
+        elif type(record) is Signed and record.node in self.context.honest:
+            self._on_step(record, record.type)
+        elif type(record) is Reached and record.node in self.context.honest:
+            self._on_step(record, record.event)
 
     def _on_step(self, record: Signed | Reached, step: str) -> None:
         """Checks that a diverged validator stops voting, and compares the others' checkpoints."""

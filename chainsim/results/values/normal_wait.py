@@ -31,6 +31,8 @@ class NormalWait:
 
     def during(self, from_us: int, until_us: int) -> int:
         """The limit for a wait in this interval: the highest one, if it spans a change."""
+        if not self._changes_us:
+            return self._limits_us[0]
         first = bisect_right(self._changes_us, from_us)
         last = bisect_right(self._changes_us, until_us)
         return max(self._limits_us[first : max(first, last) + 1])
