@@ -14,7 +14,7 @@ that failed half-way can therefore simply be repeated.
 
 from __future__ import annotations
 
-from bisect import insort
+from bisect import bisect_right
 from collections.abc import Iterable
 from operator import attrgetter
 from typing import Final, Literal
@@ -46,6 +46,9 @@ class Governance:
         self.at_start: Final = Register.of(surroundings.genesis)
         self.changes: Final[list[PlannedChange]] = []
         """The changes of the register that all workloads and faults plan, in order of time."""
+        self._predicted = Register.of(surroundings.genesis)
+        self._entered = 0
+        """The number of ``changes`` that ``_predicted`` has taken."""
         for change in sorted(surroundings.changes, key=attrgetter("at_us")):
             # Transactions that are sent at the same time may execute in any order. So a new party
             # counts as registered only a microsecond later.
@@ -68,7 +71,10 @@ class Governance:
         elif isinstance(body, tx.AccountOpen):
             self._names.add_account(body.id, body.owner, sender)
         else:
-            insort(self.changes, change, key=attrgetter("at_us"))
+            index = self._count_until(at_us)
+            self.changes.insert(index, change)
+            if index < self._entered:
+                self._restart_prediction()
 
     def on_planned(self, verb: Verb, parts: Iterable[Part], at_us: int) -> None:
         """Take account of a verb that begins at ``at_us``."""
@@ -96,12 +102,22 @@ class Governance:
                 self.note(PlannedChange(at_us, part.sender, part.body, f"`{verb}`", stated=stated))
 
     def _predict(self, at_us: int) -> Register:
-        """The register at ``at_us``, if all changes that are planned until then succeed."""
-        register = Register.of(self._surroundings.genesis)
-        for change in self.changes:
-            if change.at_us <= at_us:
-                register.enter(change.body)
-        return register
+        """The register at ``at_us``, if all changes that are planned until then succeed. The next
+        prediction goes on from this one if it can, so don't keep or change the result."""
+        count = self._count_until(at_us)
+        if count < self._entered:
+            self._restart_prediction()
+        for change in self.changes[self._entered : count]:
+            self._predicted.enter(change.body)
+        self._entered = count
+        return self._predicted
+
+    def _restart_prediction(self) -> None:
+        self._predicted = Register.of(self._surroundings.genesis)
+        self._entered = 0
+
+    def _count_until(self, at_us: int) -> int:
+        return bisect_right(self.changes, at_us, key=attrgetter("at_us"))
 
     def check_names(self, verb: Verb) -> None:
         """Raise ``VerbError`` for a wrong ``city`` or ``by``."""
@@ -200,7 +216,9 @@ class Governance:
         if self._surroundings.topology.has_fixed_validators:
             problem = "this protocol has a fixed set of validators"
             raise VerbError(verb.kind, f"{problem}; choose pbft or qbft, or remove the verb")
-        return self._predict(at_us)
+        register = self._predict(at_us)
+        self._restart_prediction()  # The verb may change this register.
+        return register
 
     def vote(self, verb: Verb, action: Literal["add", "remove"], register: Register) -> Part:
         """The transaction that adds or removes the verb's subject as a validator. Its co-signers

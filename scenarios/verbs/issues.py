@@ -12,6 +12,7 @@ end in ``_e4`` are in ten-thousandths.
 from __future__ import annotations
 
 import datetime
+from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
@@ -41,6 +42,26 @@ from scenarios.verbs.spec import Need, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 
 
+class _Deposits:
+    """The weights that issues add to the vault of one commodity, in order of time."""
+
+    def __init__(self) -> None:
+        self._times_us: Final[list[int]] = []
+        self._weights: Final[list[int]] = []
+        self._total = 0
+
+    def add(self, at_us: int, weight: int) -> None:
+        index = bisect_right(self._times_us, at_us)
+        self._times_us.insert(index, at_us)
+        self._weights.insert(index, weight)
+        self._total += weight
+
+    def weight_at(self, at_us: int) -> int:
+        """The sum of the deposits up to and including ``at_us``."""
+        # A list of verbs is planned in order of time, so only other lists have later deposits.
+        return self._total - sum(self._weights[bisect_right(self._times_us, at_us) :])
+
+
 class Issues:
     """Turns the ``issue`` verbs of one scenario into transactions, in the order of planning."""
 
@@ -61,8 +82,8 @@ class Issues:
         self.reports: Final = reports
         self.fixings: Final = Fixings(surroundings, names)
         self._notes: Final = notes
-        self._deposits: Final[dict[str, list[tuple[int, int]]]] = defaultdict(list)
-        """Commodity series -> the time and the weight of each issue so far."""
+        self._deposits: Final[dict[str, _Deposits]] = defaultdict(_Deposits)
+        """Commodity series -> its issues so far."""
         self._prices: Final[dict[tuple[str, int], Decimal]] = {}
         """The price that verbs give to each commodity on each business day."""
         self._fixed_us: Final[dict[tuple[str, int], int]] = {}
@@ -80,7 +101,7 @@ class Issues:
                 references.add((verb.by, verb.reference))
             with suppress(VerbError):  # reported when the verb is planned
                 money = self._names.money(verb.issue, "issue")
-                self._deposits[money.asset].append((verb.at, money.amount))
+                self._deposits[money.asset].add(verb.at, money.amount)
 
     def issuer(self, verb: Verb) -> str:
         """The party in whose name a verb issues."""
@@ -144,9 +165,9 @@ class Issues:
             return [*self._fixing_parts(verb, series, at_us), mint]
         vault = self._names.with_role("vault")
         fixing = self._fixing_parts(verb, series, at_us)
-        self._deposits[series.id].append((at_us, goods.amount))
+        self._deposits[series.id].add(at_us, goods.amount)
         # Attest all deposits so far. Redemptions are not deducted, because they might fail.
-        weight = sum(units for since_us, units in self._deposits[series.id] if since_us <= at_us)
+        weight = self._deposits[series.id].weight_at(at_us)
         attestation = tx.VaultAttest(series=series.id, bars=(tx.Bar(series.id, weight),))
         return [Part(vault, attestation), *fixing, mint]
 

@@ -159,8 +159,9 @@ class Planner:
         if VERBS[verb.kind].subject in ("PARTY", "EXCHANGE"):
             fields.append(verb.kind)
         for field in fields:
-            if name := getattr(verb, field):
-                verb = replace(verb, **{field: self.names.id_of(name, field.rstrip("_"))})
+            name = getattr(verb, field)
+            if name and (id_ := self.names.id_of(name, field.rstrip("_"))) != name:
+                verb = replace(verb, **{field: id_})
         return verb
 
     def _expanded(self, planned: PlannedVerb, at_us: int) -> Expansion:

@@ -14,9 +14,8 @@ from msgspec.structs import replace
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.codes import E_LICENCE
 from scenarios.loading.cross_field_rules.planned_issues import outline
-from scenarios.plan.context import cheap_context
+from scenarios.loading.stage3_check.stage import Valid
 from scenarios.plan.submissions import workload_name
-from scenarios.schema import Scenario
 from scenarios.values.derived_ids import account_id
 from scenarios.workload.auction import Auction, bidder_role_message
 from scenarios.workload.base import Context
@@ -29,10 +28,10 @@ BUSINESS: Final = ("DVP_PROPOSE", "PAYMENT_QUEUE", *sorted(tx.TRANSFERS))
 """The types of the trades and payments that are examined."""
 
 
-def permission_warnings(scenario: Scenario) -> Iterator[str]:
+def permission_warnings(valid: Valid) -> Iterator[str]:
     """Yield the warnings of a valid scenario, at most one of each kind for a party."""
-    if any(isinstance(load, Auction | Dvp | Log | Script) for load in scenario.workload):
-        context = cheap_context(scenario)
+    if any(isinstance(load, Auction | Dvp | Log | Script) for load in valid.scenario.workload):
+        context = valid.context
         yield from _bidder_role_warnings(context)
         yield from _licence_warnings(context)
 

@@ -7,6 +7,8 @@ import pytest
 import chainsim
 from scenarios.loader import load, load_text, shipped
 from scenarios.loading.stage4_warn.issue_rates import rate_warnings
+from scenarios.plan.context import cheap_context
+from scenarios.schema import Scenario
 
 MARKET = """
 schema = 2
@@ -104,13 +106,17 @@ def scenario(currency: str, workloads: list[str], *overrides: str):
     return load_text(MARKET.replace("CURRENCY", currency), overrides=[workload, *overrides])
 
 
+def warnings_of(loaded: Scenario) -> list[str]:
+    return list(rate_warnings(loaded, cheap_context(loaded)))
+
+
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:workload")
 @pytest.mark.parametrize("case", CASES)
 def test_issuance_gets_a_warning_exactly_if_the_ledger_lacks_an_exchange_rate(case: str) -> None:
     currency, workloads, lacking = CASES[case]
     loaded = scenario(currency, workloads)
-    warnings = list(rate_warnings(loaded))
+    warnings = warnings_of(loaded)
     assert [f"no {lacking}" in it for it in warnings] == ([True] if lacking else [])
     codes = chainsim.run(loaded).summary.transactions.by_code
     assert set(codes) == ({"OK", "E_FX_STALE"} if lacking else {"OK"})
@@ -146,14 +152,14 @@ def test_the_warning_names_the_issue_the_reason_and_the_remedy() -> None:
 def test_exchange_rate_warning_considers_opening_rates_their_age_and_expected_refusals(
     overrides: list[str], warns: bool
 ) -> None:
-    assert len(list(rate_warnings(scenario("KES", [DAYS, AUCTION], *overrides)))) == warns
+    assert len(warnings_of(scenario("KES", [DAYS, AUCTION], *overrides))) == warns
 
 
 def test_a_step_that_expects_the_refusal_gets_no_warning() -> None:
     mint = script(ATTEST, f'{MINT}, expect_code="E_FX_STALE"')
-    assert not list(rate_warnings(scenario("KES", [DAYS, mint])))
+    assert not warnings_of(scenario("KES", [DAYS, mint]))
 
 
 @pytest.mark.slow
 def test_no_shipped_scenario_lacks_an_exchange_rate() -> None:
-    assert [name for name in shipped() if list(rate_warnings(load(name)))] == []
+    assert [name for name in shipped() if warnings_of(load(name))] == []
