@@ -10,7 +10,7 @@ from pathlib import Path
 
 from chainsim.api.chains import block_source, fork_note, stored_summary
 from chainsim.chain.browse import values
-from chainsim.chain.browse.reserves import refused_backing
+from chainsim.chain.browse.reserves import last_statements, refused_backing
 from chainsim.chain.proofs import wording
 from chainsim.chain.proofs.making import MadeProof, Subject, checkpoint_remedy, make_proof
 from chainsim.chain.walk import Progress
@@ -44,11 +44,12 @@ def prove(
 
         made = make_proof(source, subject, extra_checkpoints, progress, keep_statements)
     # The ledger's state has no trace of a refused statement, and so no proof has.
+    stated = last_statements(statements)
     notes = [
         f"The proof can't show that the vault later stated a stock that covers only "
         f"{format_ppm_percent(refused.backed_ppm)} of {series}, because the ledger refused that."
         for series in made.signed.fact.tokens
-        if (refused := refused_backing(statements, series, int))
+        if (refused := refused_backing(stated, series, int))
     ]
     if made.is_outdated:
         notes.append(

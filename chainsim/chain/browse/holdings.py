@@ -160,16 +160,14 @@ class Holdings:
         # ``metal`` names the commodity of a token, and is empty for a bond. A vault reports
         # (attests) its stock of the commodity. The ledger refuses a report that is below the
         # tokens' supply.
-        if series.metal:
-            refused = refused_backing(stored_statements(source.database), name, quantity)
-            asset = replace(asset, refused_backing=refused)
+        statements = stored_statements(source.database) if series.metal else {}
+        asset = replace(asset, refused_backing=refused_backing(statements, name, quantity))
         if state and not series.metal:
             asset = replace(asset, redeemed=state.get(kinds.REDEEMED, name) is not None)
         elif state and (attestation := state.get(kinds.ATTESTATION, name)):
             reserves = quantity(attestation.fine_units)
             backing = recorded_backing(state, name, quantity)
             asset = replace(asset, reserves=reserves, attested=attestation.date, backing=backing)
-            statements = stored_statements(source.database)
             if excess := overdrawn_quantity(statements, name, attestation.redeemed or 0):
                 asset = replace(asset, overdrawn=quantity(excess))
             if asset.refused_backing:

@@ -9,7 +9,6 @@ stored chain.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from functools import partial
 
@@ -17,13 +16,17 @@ import msgspec
 
 from chainsim.chain.browse.holder_limits import holder_limits_in, stored_history
 from chainsim.chain.browse.programme_history import CapPeak, ProgrammeHistory
-from chainsim.chain.browse.reserves import recorded_backing, refused_backing, stored_statements
+from chainsim.chain.browse.reserves import (
+    LastStatements,
+    recorded_backing,
+    refused_backing,
+    stored_statements,
+)
 from chainsim.chain.browse.restrictions import pause_notes
 from chainsim.chain.browse.token_order import series_in_order
 from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
-from chainsim.results.figures.money.shortfalls import StockStatement
 from chainsim.results.values.reserves import Backing
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD, decimal_places_of
@@ -135,13 +138,13 @@ def programme_of(
     state: LedgerState,
     notes: tuple[str, ...] = (),
     history: History | None = None,
-    statements: Iterable[StockStatement] = (),
+    statements: LastStatements | None = None,
     by_day: ProgrammeHistory | None = None,
 ) -> Programme:
     """Scans all balances, parties and trades. The ``history`` explains any exceeded limits, and the
     vaults' ``statements`` show the attestations that the ledger refused. ``by_day`` gives the
     peak of the cap."""
-    sums, stated = _sums_by_series(state), list(statements)
+    sums, stated = _sums_by_series(state), statements or {}
     cap = used = unused = None
     if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
         counted = state.get(*kinds.PROGRAMME)
@@ -205,7 +208,7 @@ def _token(
     series: Series,
     sums: _Sums,
     history: History | None,
-    statements: Sequence[StockStatement],
+    statements: LastStatements,
 ) -> Token:
     supply = state.get(kinds.SUPPLY, series.id) or Supply()
     outstanding = supply.issued - supply.redeemed

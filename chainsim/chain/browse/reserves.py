@@ -23,13 +23,21 @@ from nodes.ledger.store import kinds
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import PriceFix, Supply
 
+LastStatements = Mapping[str, StockStatement]
+"""Series -> the last statement of its vault, whether the ledger accepted it or not."""
 
-def stored_statements(database: Database) -> Iterator[StockStatement]:
-    """The statements of all vaults in a stored chain, in their order."""
+
+def last_statements(statements: Iterable[StockStatement]) -> LastStatements:
+    """Keeps the last of these ``statements``, which are in their order, for each series."""
+    return {statement.series: statement for statement in statements}
+
+
+def stored_statements(database: Database) -> LastStatements:
+    """Reads the statements of all vaults in a stored chain, so call it once for all series."""
     rows = [row for type_ in STATEMENT_TYPES for row in lookup.receipts(database, type=type_)]
-    for row in sorted(rows, key=lambda row: row.order):
-        if statement := statement_of(row.body, row.code, row.detail, row.data):
-            yield statement
+    rows.sort(key=lambda row: row.order)
+    statements = (statement_of(row.body, row.code, row.detail, row.data) for row in rows)
+    return last_statements(filter(None, statements))
 
 
 def stock_changes(database: Database, opening: Mapping[str, int]) -> Iterator[tuple[int, str, int]]:
@@ -78,25 +86,25 @@ def recorded_backing(
 
 
 def refused_backing(
-    statements: Iterable[StockStatement], series: str, amount: Callable[[int], A]
+    statements: LastStatements, series: str, amount: Callable[[int], A]
 ) -> Backing[A] | None:
     """The backing according to the vault's last statement, if the ledger refused that statement
     because the stock was too small. The ledger's state has no trace of such a statement."""
-    of_series = [statement for statement in statements if statement.series == series]
+    last = statements.get(series)
     # ``refused_for`` is the quantity outstanding that the stock failed to cover.
-    if not of_series or of_series[-1].refused_for is None:
+    if last is None or last.refused_for is None:
         return None
-    return backing_of(of_series[-1].stock, of_series[-1].refused_for, amount)
+    return backing_of(last.stock, last.refused_for, amount)
 
 
-def overdrawn_quantity(statements: Iterable[StockStatement], series: str, redeemed: int) -> int:
+def overdrawn_quantity(statements: LastStatements, series: str, redeemed: int) -> int:
     """The quantity that holders redeemed beyond the vault's stock at its last count. ``redeemed``
     is the total so far. In that case, the ledger's state shows only an empty vault."""
-    of_series = [statement for statement in statements if statement.series == series]
-    if not of_series or of_series[-1].redeemed is None:
+    last = statements.get(series)
+    if last is None or last.redeemed is None:
         return 0
     # A statement's ``redeemed`` is the total that had been redeemed at the time of its count.
-    return max(0, redeemed - of_series[-1].redeemed - of_series[-1].stock)
+    return max(0, redeemed - last.redeemed - last.stock)
 
 
 def uncovered_shares(

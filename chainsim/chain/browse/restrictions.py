@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 from chainsim.chain import lookup
 from chainsim.chain.browse.entries import Entries
 from chainsim.chain.browse.reserves import (
+    LastStatements,
     recorded_backing,
     refusal_text,
     refused_backing,
@@ -72,11 +73,15 @@ class Restrictions:
             troubles = ["halted"] if state.get(kinds.HALTED, id_) else []
             if (series := state.get(kinds.SERIES, id_)) and series.metal:
                 quantity, unit = partial(source.amount, asset=id_), unit_of(series)
-                refused = refused_backing(stored_statements(source.database), id_, quantity)
+                refused = refused_backing(self._vault_statements, id_, quantity)
                 troubles.append(shortfall_text(recorded_backing(state, id_, quantity), unit))
                 troubles.append(refusal_text(refused, unit))
             if any(troubles):
                 yield f"The token {id_} as a whole: {'; '.join(filter(None, troubles))}."
+
+    @cached_property
+    def _vault_statements(self) -> LastStatements:
+        return stored_statements(self._source.database)
 
     def _describe_order(self, order: _Order) -> str:
         if receipt := self._receipts_by_order.get(order):

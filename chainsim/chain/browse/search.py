@@ -247,7 +247,7 @@ class Search:
         source, ids = self._source, list(ids)
         # The order needs the state, but is not worth executing a chain that stored none.
         if (source.as_of or source.database.columns("state")) and source.state:
-            ordered = series_in_order(source.state, list(stored_statements(source.database)))
+            ordered = series_in_order(source.state, stored_statements(source.database))
             places = {series.id: place for place, series in enumerate(ordered)}
             ids.sort(key=lambda id_: places.get(id_, -1))  # Currencies come first.
         matches = []

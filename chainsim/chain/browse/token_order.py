@@ -7,12 +7,10 @@ that the ledger can't value follows those that it can.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from fractions import Fraction
 
-from chainsim.chain.browse.reserves import recorded_backing, refused_backing
+from chainsim.chain.browse.reserves import LastStatements, recorded_backing, refused_backing
 from chainsim.chain.state import LedgerState
-from chainsim.results.figures.money.shortfalls import StockStatement
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD, decimal_places_of
 from nodes.ledger.instruments.pricing import UNIT_E4
@@ -21,7 +19,7 @@ from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.records import Series, Supply
 
 
-def series_in_order(state: LedgerState, statements: Sequence[StockStatement]) -> list[Series]:
+def series_in_order(state: LedgerState, statements: LastStatements) -> list[Series]:
     """All series in the order of tables. The vaults' ``statements`` show the shortfalls that the
     ledger refused to record."""
 
@@ -38,7 +36,7 @@ def series_in_order(state: LedgerState, statements: Sequence[StockStatement]) ->
     return sorted(state.entries(kinds.SERIES).values(), key=rank)
 
 
-def _is_troubled(state: LedgerState, series: str, statements: Sequence[StockStatement]) -> bool:
+def _is_troubled(state: LedgerState, series: str, statements: LastStatements) -> bool:
     """Whether a series is halted, or its vault has stated too small a stock."""
     backing = refused_backing(statements, series, int) or recorded_backing(state, series, int)
     return bool(state.get(kinds.HALTED, series) or (backing and backing.is_short))

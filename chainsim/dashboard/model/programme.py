@@ -8,10 +8,10 @@ The values are the same as in ``chainsim show``.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
 from typing import Final
 
 from chainsim.chain.browse.programme import Token, asset_class_of, programme_of
+from chainsim.chain.browse.reserves import LastStatements, last_statements
 from chainsim.chain.state import LedgerState
 from chainsim.dashboard.model.live_run import LiveRun
 from chainsim.results.figures.money.shortfalls import StockStatement, stock_statements_in
@@ -26,7 +26,7 @@ MAX_SERIES: Final = 5
 class Register:
     """The programme after one block, and the holdings of each party."""
 
-    def __init__(self, ledger: Ledger, statements: Iterable[StockStatement]) -> None:
+    def __init__(self, ledger: Ledger, statements: LastStatements) -> None:
         state = LedgerState.of(ledger)
         self.programme: Final = programme_of(state, statements=statements)
         self.series: Final = {series.id: series for series in state.entries(kinds.SERIES).values()}
@@ -67,8 +67,8 @@ class RegisterReader:
         self._register: Register | None = None
         self._source: object = None
         """Identifies the chain behind the register: (count of the run's restarts, its branch)."""
-        self._statements: list[StockStatement] = []
-        """The vaults' statements up to the register's block."""
+        self._statements: dict[str, StockStatement] = {}
+        """The last statement about each series, up to the register's block."""
 
     def for_frame(self, run: LiveRun, fork: Fork | None) -> Register:
         """The register after the newest block."""
@@ -88,6 +88,6 @@ class RegisterReader:
             self._statements.clear()
         chain = run.simulation.measurement.forks.tree.chain
         new_blocks = filter(None, map(chain.at, range(first, ledger.height + 1)))
-        self._statements += stock_statements_in(new_blocks)
+        self._statements |= last_statements(stock_statements_in(new_blocks))
         self._register, self._source = Register(ledger, self._statements), source
         return self._register
