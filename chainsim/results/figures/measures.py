@@ -63,7 +63,7 @@ class Measures:
         )
         return {name: value for (parent, _, name), value in by_path if parent == table}
 
-    @property
+    @lazy
     def faults(self) -> tuple[FaultLine, ...]:
         return fault_periods(self.tables.requests)
 

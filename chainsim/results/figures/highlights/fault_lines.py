@@ -10,14 +10,16 @@ A line's ``nothing`` says why the fault had no effect, and is empty if it had on
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator
+from operator import attrgetter
 from typing import Final
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.figures.highlights.censored import censored_in
-from chainsim.results.history.run_history import History
+from chainsim.results.history.run_history import History, Stop
 from chainsim.results.tables.requests.censorship import Censorship
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.service.periods import Period
@@ -83,9 +85,8 @@ def cut_at_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
             unexplained_us = (stop.from_us for stop in stops if stop.from_us not in begun)
             down_us = next((at_us for at_us in unexplained_us if at_us >= line.from_us), NEVER_US)
         back_us = down_us
-        for stop in stops:
-            if stop.from_us <= back_us < stop.until_us:
-                back_us = stop.until_us
+        while stop := _stop_at(history, node, back_us):
+            back_us = stop.until_us
         # Only a restart ends the fault. A node that moves to its standby site also runs again, but
         # its first site stays down.
         is_revived = back_us < (line.until_us or NEVER_US) and any(
@@ -100,6 +101,13 @@ def cut_at_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
     for until_us, nodes in by_end.items():
         part = replace(line, nodes=tuple(nodes), targets=tuple(nodes), until_us=until_us)
         yield part if line.leader in nodes else replace(part, leader=UNSET)
+
+
+def _stop_at(history: History, node: str, at_us: int) -> Stop | None:
+    """The period in which a node is down or paused at a time; None if it runs then."""
+    stops = history.stops.get(node, [])
+    begun = bisect_right(stops, at_us, key=attrgetter("from_us"))
+    return stops[begun - 1] if begun and at_us < stops[begun - 1].until_us else None
 
 
 def revived_crashes(history: History) -> set[int]:
@@ -155,8 +163,8 @@ def _is_tested(line: FaultLine, requests: Requests) -> bool:
     parts = cut_at_restarts(line, history)
     until_us = max(NEVER_US if part.until_us is None else part.until_us for part in parts)
     # A node may need longer to return than its fault lasts.
-    stops = (stop for node in line.nodes for stop in history.stops.get(node, ()))
-    still_down = [stop.until_us for stop in stops if stop.from_us <= until_us < stop.until_us]
+    stops = (_stop_at(history, node, until_us) for node in line.nodes)
+    still_down = [stop.until_us for stop in stops if stop]
     until_us = max([until_us, line.from_us + 1, *still_down])
     # A fault of a client also affects requests that are due but unsent; others affect only sent
     # ones.
@@ -218,9 +226,8 @@ def _running_again_us(node: str, until_us: int, crash: Crash, history: History) 
     failed_us = history.failed_boots.get(node, ())
     # A boot that fails takes no time, so the stops before and after it are one absence.
     back_us = until_us
-    for stop in history.stops.get(node, ()):
-        if stop.state == "down" and stop.from_us <= back_us < stop.until_us:
-            back_us = stop.until_us
+    while (stop := _stop_at(history, node, back_us)) and stop.state == "down":
+        back_us = stop.until_us
     # After a lost disk (amnesia), a later failed boot counts too: another fault may have delayed
     # it.
     last_us = back_us if crash.mode == "amnesia" else until_us

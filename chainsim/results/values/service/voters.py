@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from chainsim.trace.inability import Inability
+from consensus.support.lazy import lazy
 from consensus.types import NodeId
 
 if TYPE_CHECKING:
@@ -49,7 +50,7 @@ class Exclusion(msgspec.Struct, frozen=True):
         return self.from_us <= at_us and (self.until_us is None or at_us < self.until_us)
 
 
-class Voters(msgspec.Struct, frozen=True):
+class Voters(msgspec.Struct, frozen=True, dict=True):
     """A run's validator sets, and the periods in which their members could not vote."""
 
     sets: tuple[ValidatorSet, ...]
@@ -67,6 +68,10 @@ class Voters(msgspec.Struct, frozen=True):
         """All periods in which a member took no part in deciding blocks."""
         return *self.lone_waits, *self.exclusions
 
+    @lazy
+    def _lasting_absences(self) -> list[Exclusion]:
+        return [absence for absence in self.absences if absence.why in AFTER_EFFECTS]
+
     def absent_at(self, at_us: int) -> dict[NodeId, Exclusion]:
         """The state of each member that takes no part at a time, in proposer order."""
         absent = {absence.node: absence for absence in self.absences if absence.covers(at_us)}
@@ -75,11 +80,7 @@ class Voters(msgspec.Struct, frozen=True):
     def after_effects(self, nodes: Collection[NodeId], from_us: int) -> list[Exclusion]:
         """The lasting effects on ``nodes`` of a fault that began at ``from_us``: their later
         periods in one of the ``AFTER_EFFECTS``, except those shorter than ``MIN_EFFECT_US``."""
-        effects = [
-            absence
-            for absence in self.absences
-            if absence.node in nodes and absence.why in AFTER_EFFECTS
-        ]
+        effects = [absence for absence in self._lasting_absences if absence.node in nodes]
         # Skip nodes that were in such a state before the fault, which then didn't cause it.
         already = {effect.node for effect in effects if effect.covers(from_us - 1)}
         later = (
