@@ -19,7 +19,7 @@ import msgspec
 
 from chainsim.benchmark.measure import BenchmarkFailed
 from chainsim.cli import main
-from tools.growth.parts import SCENARIO
+from tools.growth.parts import PAGE, SCENARIO
 from tools.growth.rows import ROWS
 
 FACTOR: Final = 10
@@ -68,13 +68,22 @@ def write(name: str, n: int, folder: Path) -> Path:
 
 
 def run(file: Path) -> int:
-    """Does ``chainsim run``, with its output and run folder beside ``file``; returns its code."""
+    """Does ``chainsim run``, with its output and run folder beside ``file``, and opens the row's
+    page if it has one. Returns the exit code."""
+    runs, page = file.parent / "runs", file.parent / PAGE
     log = file.with_suffix(".txt").open("w", encoding="utf-8")
     with log, redirect_stdout(log), redirect_stderr(log):
-        try:
-            main(["run", str(file), "--out", str(file.parent / "runs")])
-        except SystemExit as end:
-            return int(end.code or 0)
+        code = _command("run", str(file), "--out", str(runs))
+        if code or not page.exists():
+            return code
+        return _command("show", str(max(runs.glob("growth-*"))), page.read_text(encoding="utf-8"))
+
+
+def _command(*arguments: str) -> int:
+    try:
+        main(list(arguments))
+    except SystemExit as end:
+        return int(end.code or 0)
 
 
 def _start(name: str, n: int, folder: Path) -> int:

@@ -10,6 +10,8 @@ Files = dict[str, str]
 """The text of a scenario and of its data files, by file name."""
 
 SCENARIO: Final = "scenario.toml"
+PAGE: Final = "page.txt"
+"""If a row has this file, the page that it names is opened with ``chainsim show`` after the run."""
 START: Final = datetime.date(2021, 3, 3)
 BOND: Final = "PIB-5Y-05MAR2024"
 BANKS: Final = '["bank-a/cash", "bank-b/cash"]'
@@ -89,6 +91,18 @@ def crowd(count: int, *balance: str, investors: bool = False) -> str:
     owner = {"investors": True} if investors else {"owner": "client-3"}
     fields = {"id": "crowd", "custodian": "bank-a", "count": count, "balance": list(balance)}
     return table("genesis.crowds", **fields, **owner)
+
+
+def metal(id_: str) -> str:
+    """A token of a commodity of its own, which only an ``issue`` creates."""
+    terms = {"instrument": "commodity", "metal": id_.lower(), "unit": "tonne", "price": "9 PKR"}
+    return table("genesis.series", id=id_, issuer_account="mof/cash", **terms)
+
+
+def verb_scenario(seconds: float, steps: Iterable[str], *tables: str) -> Files:
+    """A scenario with these ``workload.steps`` as verbs, under the schema that brought them."""
+    files = scenario(seconds, *tables, workload("verbs"), *steps)
+    return {SCENARIO: "schema = 6" + files[SCENARIO]}
 
 
 def bond(id_: str, issued: str = "2019-03-05", matures: str = "2029-03-05") -> str:

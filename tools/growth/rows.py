@@ -14,19 +14,21 @@ from typing import Final
 from tools.growth.parts import (
     BANKS,
     BOND,
+    PAGE,
     RATE,
-    SCENARIO,
     START,
     Files,
     bond,
     crowd,
     dealers,
+    metal,
     ms,
     scenario,
     script,
     steady,
     step,
     table,
+    verb_scenario,
     workload,
 )
 
@@ -80,8 +82,26 @@ def verbs(n: int) -> Files:
 def moves(n: int) -> Files:
     """a customer that a `move` takes to another custodian, with cash and a bond"""
     customers = crowd(n, "1000.00 PKR", "100.00 PKR B", investors=True)
-    move = workload("verbs") + table("workload.steps", at="2s", move="bank-a", to="bank-b")
-    return {SCENARIO: "schema = 6" + scenario(n / RATE, bond("B"), customers, move)[SCENARIO]}
+    move = table("workload.steps", at="2s", move="bank-a", to="bank-b")
+    return verb_scenario(n / RATE, [move], bond("B"), customers)
+
+
+def mints(n: int) -> Files:
+    """an `issue` of one commodity, with its attestation"""
+    mint = table("workload.steps", issue="1 tonne M", to="bank-a/cash")
+    return verb_scenario(n, [mint] * n, metal("M"), _OPEN)
+
+
+def tokens(n: int) -> Files:
+    """a commodity that is issued to one party, and shown on that party's page"""
+    issues = (table("workload.steps", issue=f"1 tonne M{i}", to="bank-a/cash") for i in range(n))
+    return verb_scenario(n, issues, *(metal(f"M{i}") for i in range(n)), _OPEN) | {PAGE: "bank-a"}
+
+
+def epochs(n: int) -> Files:
+    """a `configure`, with the empty blocks that end its epoch"""
+    changes = (f"[[workload.steps]]\nconfigure.block_max_txs = {100 + i}\n" for i in range(n))
+    return verb_scenario(2 * n, changes)
 
 
 def backlog(n: int) -> Files:
@@ -424,6 +444,9 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     steps: 150,
     verbs: 200,
     moves: 100,
+    mints: 40,
+    tokens: 25,
+    epochs: 5,
     backlog: 40,
     log: 120,
     days: 50,

@@ -4,12 +4,17 @@ from __future__ import annotations
 
 import io
 import weakref
+from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from rich.console import Console
 
+import chainsim
 from chainsim.api.loading import load_recorded
+from chainsim.chain.browse import reserves
 from chainsim.report.terminal.auction import AuctionView
+from chainsim.results.figures import measures
 from chainsim.results.values.money.market import Auction, AuctionRow, Figure
 from chainsim.runs.build import build
 from chainsim.simulation.scheduler import INSTANCES, gc_disabled
@@ -17,8 +22,12 @@ from chainsim.testing.control import Cluster
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load_text
 from scenarios.plan.clients import FEW_PARTIES, MAX_NODES
+from scenarios.plan.order import body_of
+from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
-from tools.growth import parts, rows
+from scenarios.verbs.planner import Planner
+from scenarios.verbs.register import Register
+from tools.growth import measure, parts, rows
 
 
 def _loaded(files: parts.Files) -> Scenario:
@@ -115,3 +124,51 @@ def test_run_folder_opens_although_its_scenario_has_a_transaction_that_is_too_la
     text = parts.scenario(1, parts.script([step]))[parts.SCENARIO]
     (tmp_path / "scenario.toml").write_text(text, encoding="utf-8")
     assert load_recorded(tmp_path).workload[-1].steps[0].tx == "EVIDENCE"
+
+
+def test_all_warnings_share_one_plan_of_the_verbs() -> None:
+    def plans(**options: object) -> int:
+        with patch.object(Planner, "plan", autospec=True, side_effect=Planner.plan) as plan:
+            load_text(rows.mints(5)[parts.SCENARIO], **options)
+        return plan.call_count
+
+    assert plans(report=lambda _: None) - plans() == 5
+
+
+def test_issue_attests_the_earlier_deposits_of_all_lists_of_verbs() -> None:
+    def issue(at: str, tonnes: int) -> str:
+        return parts.table("workload.steps", at=at, issue=f"{tonnes} tonnes M", to="bank-a/cash")
+
+    steps = issue("2s", 1), issue("6s", 2), parts.workload("verbs"), issue("4s", 4), issue("8s", 8)
+    plan = plan_of(
+        _loaded(parts.verb_scenario(10, steps, parts.metal("M"), parts.workload("days")))
+    )
+    stated = [body_of(step).bars[0].fine_units for step in plan if step.type == "VAULT_ATTEST"]
+    assert stated == [1_000, 5_000, 7_000, 15_000]
+
+
+@pytest.mark.slow
+def test_page_of_a_party_with_many_tokens_reads_the_statements_together(tmp_path: Path) -> None:
+    chain = chainsim.run(measure.write("tokens", 6, tmp_path), out=tmp_path / "runs").chain
+    with patch.object(reserves, "statement_of", wraps=reserves.statement_of) as read:
+        chain.find("bank-a")
+    assert read.call_count in range(6, 13)  # Reading them for each token would take 36.
+
+
+def test_planning_enters_each_change_of_settings_a_fixed_number_of_times() -> None:
+    def entries(count: int) -> int:
+        with patch.object(Register, "enter", autospec=True, side_effect=Register.enter) as enter:
+            _loaded(rows.epochs(count))
+        return enter.call_count
+
+    assert 0 < entries(20) <= 5 * entries(5)
+
+
+@pytest.mark.slow
+def test_check_of_a_cluster_goes_through_its_faults_once() -> None:
+    cluster = Cluster(_listed(2))
+    with cluster.crash("v3"):
+        cluster.run_for("2s")
+    with patch.object(measures, "fault_periods", wraps=measures.fault_periods) as listed:
+        cluster.check()
+    assert listed.call_count == 1
