@@ -40,12 +40,15 @@ class Legacy(msgspec.Struct, frozen=True, kw_only=True):
     The stored chain then contains none of the commit certificates that it collected."""
     continues_refused_trades: bool = False
     """Whether a random workload sent the later steps of a trade whose proposal was refused."""
+    simulates_long_stalls: bool = False
+    """Whether estimates of idle time waited for the first hour, whatever a stall had cost."""
 
 
 CURRENT: Final = Legacy()
 _LAPSING_QBFT: Final = {"qbft": "consensus.qbft.replica:LapsingReplica"}
 """A QBFT replica that doesn't forward waiting requests again in a new round."""
-_UP_TO_0_13: Final = Legacy(continues_refused_trades=True)
+_UP_TO_0_18: Final = Legacy(simulates_long_stalls=True)
+_UP_TO_0_13: Final = replace(_UP_TO_0_18, continues_refused_trades=True)
 _UP_TO_0_10: Final = replace(
     _UP_TO_0_13,
     honest_until_turned=False,
@@ -64,4 +67,5 @@ RELEASES: Final = {
     **dict.fromkeys(("0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"), _UP_TO_0_10),
     **dict.fromkeys(("0.11.0", "0.12.0"), replace(_UP_TO_0_13, honest_until_turned=False)),
     "0.13.0": _UP_TO_0_13,
+    **dict.fromkeys(("0.14.0", "0.15.0", "0.16.0", "0.17.0", "0.18.0"), _UP_TO_0_18),
 }

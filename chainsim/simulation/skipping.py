@@ -13,8 +13,10 @@ periods) is simulated. The traffic and work of the sampled period count once for
 
 If the network loses messages, the result is an estimate. Only a period without losses serves as a
 sample, since a loss may be the reason why nothing changed. To get such a period, ``loss_pause``
-suspends random loss while no client waits. Inexact skips are made only once a run has lasted long
-(``may_estimate``), so that short runs stay exact and keep the digest (hash) of their trace.
+suspends random loss while no client waits. Inexact skips, which include those under a Byzantine
+fault, are made only once a run is long (``may_estimate``), so that short runs stay exact and keep
+the digest (hash) of their trace. A run is long after an hour, or after ``long_stall`` messages that
+changed nothing during faults. The latter comes first in large networks.
 
 Skipping never depends on future events, on where ``World.run`` pauses, or on observers. So a run
 whose faults and submissions are added while it runs equals one that had them from the start.
@@ -121,6 +123,10 @@ class Skipper:
         self._looks = 0
         self._activity: tuple[int, ...] = ()
         """Counters of faults, disk writes and losses at the last look; idle time changes none."""
+        self._simulated = 0
+        """The number of messages that had been simulated at the last look."""
+        self._stall_messages = 0
+        """The number of those that were sent between looks at a stalled network."""
         self._first: IdleSnapshot | None = None
         """The sample at the start of the period that is being watched, if any."""
         self._suspension: Suspension | None = None
@@ -176,6 +182,7 @@ class Skipper:
             world.network.lost - world.network.overflows,
             faults.irregularities(),
         )
+        self._measure_stall(now_us, is_unchanged=self._activity == before)
         declared = self._idle_declarations(now_us) if self._activity == before else None
         self._repetition.end_sample()
         if declared is None:
@@ -190,6 +197,21 @@ class Skipper:
                 self._first = last
                 self._repetition.begin_sample()
                 self._schedule_idle_check(now_us + last.period_us)
+
+    def _measure_stall(self, now_us: int, *, is_unchanged: bool) -> None:
+        """Count the messages that changed nothing during a fault, and allow estimates from now on
+        if there have been too many."""
+        world, settings = self._world, self._world.settings
+        before = self._simulated
+        self._simulated = sum(world.network.sent.values()) - world.network.skipped
+        if settings.long_stall is None or settings.may_estimate(now_us):
+            return
+        if not (is_unchanged and self._faults.active):
+            return
+        if any(self._idle_declaration(now_us, host) for host in world.validators):
+            self._stall_messages += self._simulated - before
+            if self._stall_messages > settings.long_stall:
+                world.settings = replace(settings, estimates_from_us=now_us)
 
     def _idle_declarations(self, now_us: int) -> dict[SimHost, Idle] | None:
         """The ``Idle`` declaration of each node that has timers; None unless all are idle."""

@@ -433,6 +433,17 @@ def view_changes(n: int) -> Files:
     return scenario(10 * n, steady("transfers", 10 * n, 1, between=BANKS), crashes)
 
 
+def stalls(n: int) -> Files:
+    """a minute in which 7 of 19 validators are silent, and a transfer waits"""
+    silent = str([f"v{index}" for index in range(7)])
+    fault = table(
+        "faults", kind="byzantine", behaviour="silent", nodes=silent, at="0s", for_=f"{n}m"
+    )
+    files = scenario(60 * n, steady("transfers", 1, 1, between=BANKS), fault, validators=19)
+    # More validators are Byzantine than the protocol tolerates, which a scenario must acknowledge.
+    return {SCENARIO: 'expect.safety = "ignore"\n' + files[SCENARIO]}
+
+
 def validators(n: int) -> Files:
     """a validator, in 20 blocks; messages grow with the square of their number"""
     return scenario(2, steady("transfers", 20, 10), validators=n)
@@ -483,6 +494,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     restarts: 10,
     isolations: 8,
     view_changes: 6,
+    stalls: 5,
     validators: 6,
 }
 

@@ -71,7 +71,7 @@ def test_the_dashboard_runs_an_attack_like_a_plain_run():
 @pytest.mark.slow
 def test_idle_time_is_skipped_only_for_a_steady_attack():
     def skipped_messages(attack) -> int:
-        # Under any Byzantine fault, skipping begins only after the first hour.
+        # In so small a network, skipping under a Byzantine fault begins only after the first hour.
         fault = {"kind": "byzantine", "node": "v0", "behaviour": attack, "at": "1h"}
         later = {"kind": "transfers", "rate": "2/s", "start": "3690s", "stop": "3691s"}
         simulation = build(
