@@ -117,7 +117,7 @@ class AttackJob:
         self, plans: list[AttackPlan], jobs: int, on_fallback: OnFallback
     ) -> Iterator[tuple[GoalResult, str]]:
         """Run the plans, and yield each result with the TOML text of the scenario that ran."""
-        conditions = _conditions(self.market)
+        conditions = Conditions.of(self.market)
         with workers(min(jobs, len(plans)) or 1, on_fallback=on_fallback) as (executor, count):
             if count == 1:
                 for plan in plans:
@@ -157,7 +157,7 @@ class AttackJob:
                 continue
             plan = planner.plan(aim)
             if isinstance(plan, AttackPlan) and plan.row.prospect is Prospect.IMPOSSIBLE:
-                row, text = demonstrate(plan, _conditions(market))
+                row, text = demonstrate(plan, Conditions.of(market))
                 if row.answer is Answer.NO:
                     failed_attacks[aim] = self._write(row, text, f"{aim}-with-other-leaders.toml")
         if not failed_attacks:
@@ -184,10 +184,6 @@ class AttackJob:
             self.page = self.folder / PARTIAL_PAGE
         write_or_refuse(self.page, sheet)
         return wording
-
-
-def _conditions(market: AttackedMarket) -> Conditions:
-    return Conditions(market.base, market.members, market.watch_us, market.reaction_us)
 
 
 class AttackTest(Outcome):

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.validators.coalitions import Prospect
 from chainsim.studies.attack.excerpt import ExcerptRun
+from chainsim.studies.attack.market import BRIEF_DOUBLINGS, AttackedMarket
 from chainsim.studies.attack.members import Members
 from chainsim.studies.attack.plans import AttackPlan
 from chainsim.studies.attack.values import Aim, Answer, Demonstration, GoalResult, Means
@@ -32,6 +33,8 @@ OVERTIME: Final = 16
 request may only be delayed, which a short run can't tell from a veto."""
 BY_PROPOSAL: Final = (Aim.SPEND_TWICE, Aim.FORGE)
 """The goals whose attack consists of a member's own proposal."""
+WITHHOLDING: Final = ("silent", "veto", "fake-payment")
+"""The behaviours in which no member ever votes for the attacked request."""
 
 
 class Conditions(NamedTuple):
@@ -41,8 +44,16 @@ class Conditions(NamedTuple):
     members: Members
     watch_us: int
     """The time for which a run goes on after the attacked request."""
+    brief_watch_us: int
+    """Replaces ``watch_us`` in a run that needn't wait for all members to lose the lead."""
     reaction_us: int
     """The time from a member's first sight of a freeze order to the suspect's payment."""
+
+    @classmethod
+    def of(cls, market: AttackedMarket) -> Conditions:
+        return cls(
+            market.base, market.members, market.watch_us, market.brief_watch_us, market.reaction_us
+        )
 
 
 def goal_answer(prospect: Prospect, seen: Demonstration) -> Answer:
@@ -63,7 +74,14 @@ def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, s
     # Rotate the leader order so that a member leads first, as it would after enough view changes.
     # `first` is the index of the validator that is moved to the front. If no member may lead, the
     # rotation only varies which honest leader the members face.
-    untried = [(members.first_in_line() - shift) % count for shift in range(count)]
+    start = members.first_in_line()
+    lacks_quorum = plan.behaviour in WITHHOLDING and len(members.honest) < members.quorum
+    if lacks_quorum and conditions.brief_watch_us < conditions.watch_us:
+        # No leader can get the request decided, so waiting for each member's doubled time-out would
+        # add nothing. Begin with the last few members, so that an honest leader's turn comes soon.
+        conditions = conditions._replace(watch_us=conditions.brief_watch_us)
+        start = members.last_in_line(BRIEF_DOUBLINGS + 1)
+    untried = [(start - shift) % count for shift in range(count)]
     first = untried[0]
     text = ""
     for _ in range(min(count, MAX_ATTEMPTS)):
@@ -82,7 +100,7 @@ def demonstrate(plan: AttackPlan, conditions: Conditions) -> tuple[GoalResult, s
             break
         # Under some protocols, the leader changes with every block. Shift the order so that a
         # member takes the place of the validator that led in this attempt.
-        first = (first + members.first_in_line() - members.leaders.index(run.leader)) % count
+        first = (first + start - members.leaders.index(run.leader)) % count
         if first not in untried:
             first = untried[0]
     return row, text
@@ -96,7 +114,7 @@ def _run_attack(plan: AttackPlan, conditions: Conditions, first: int) -> tuple[s
         # The suspect pays shortly after a member first sees the freeze order. Runs are
         # deterministic, so a trial run without the payment finds that moment.
         order, payment = steps
-        text = excerpt.text(scenario, [order], conditions.watch_us // 4)
+        text = excerpt.text(scenario, [order], conditions.brief_watch_us // 4)
         attacks = ExcerptRun(text, honest, excerpt.at_us).attacks()
         seen_us = min((deeds.first_us or 0 for deeds in attacks), default=0)
         steps = (order, replace(payment, at=max(seen_us, order.at) + conditions.reaction_us))

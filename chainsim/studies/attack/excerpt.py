@@ -4,7 +4,8 @@
 has the user's planned transactions (*steps*) up to the attacked request, or up to a bid's deadline,
 as one script. The payments of long logs are left out, like steady workloads, so balances at a late
 freeze can differ from those of the whole scenario. A request counts as kept out if it is still
-waiting after f members could have been replaced as leaders, and after at least a minute.
+waiting after f members could have been replaced as leaders, and after at least a minute. If the
+honest validators are no quorum, no leader can help, and the time to replace a few members suffices.
 """
 
 from __future__ import annotations

@@ -65,6 +65,8 @@ MIN_WATCH_US: Final = 60 * SECOND_US
 """The shortest time for which a run goes on after the attacked request."""
 MAX_DOUBLINGS: Final = 10
 """Each Byzantine leader in a row doubles the time-out. Estimates allow for at most this many."""
+BRIEF_DOUBLINGS: Final = 3
+"""The doublings that a brief watch allows for. They take about half a minute by default."""
 CANDIDATES: Final = 4
 """Maximum number of the scenario's freezes, or of its bids, that are considered as the target.
 The first one that the ledger accepts in a run without an attack is chosen."""
@@ -185,6 +187,9 @@ class AttackedMarket:
         epoch_us = (tuning.window + tuning.checkpoint_interval) * self.block_us
         self.watch_us: Final = max(MIN_WATCH_US, self.delay_us + 2 * epoch_us)
         """The time for which a run goes on after the attacked request."""
+        brief_delay_us = timeout_us << (min(leaders, BRIEF_DOUBLINGS) + 1)
+        self.brief_watch_us: Final = max(MIN_WATCH_US, brief_delay_us + 2 * epoch_us)
+        """Replaces ``watch_us`` in a run that needn't wait for all members to lose the lead."""
 
     @cached_property
     def names(self) -> dict[str, str]:

@@ -124,3 +124,10 @@ class Members:
             return [id_ in self.nodes for id_ in order]
 
         return max(range(len(self.leaders)), key=series)
+
+    def last_in_line(self, count: int) -> int:
+        """The index in ``leaders`` at which the last ``count`` members of that run begin."""
+        first = self.first_in_line()
+        order = self.leaders[first:] + self.leaders[:first]
+        length = next((place for place, id_ in enumerate(order) if id_ not in self.nodes), 0)
+        return (first + max(0, length - count)) % len(order)

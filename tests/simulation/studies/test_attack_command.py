@@ -26,7 +26,7 @@ def result(goal, who, settings=None, name="explore-twins"):
     plan = Planner(market).plan(Aim(goal))
     if not isinstance(plan, AttackPlan):
         return plan
-    conditions = Conditions(market.base, market.members, market.watch_us, market.reaction_us)
+    conditions = Conditions.of(market)
     return demonstrate(plan, conditions)[0]
 
 

@@ -6,11 +6,14 @@ import pytest
 
 import chainsim
 from chainsim.api import attack as job
+from chainsim.runs.build import build
+from chainsim.studies.attack import excerpt
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
 from chainsim.studies.attack.findings import leaders_without_members
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.attack.plans import AttackPlan, Planner
-from chainsim.studies.attack.values import Aim
+from chainsim.studies.attack.values import Aim, Answer
+from scenarios.loader import load_text
 from tests.properties.random_powers import short_queue
 from tests.simulation.studies.attacked_markets import reached_in_full_run
 
@@ -33,12 +36,19 @@ def small_market(who, settings):
     return AttackedMarket(chainsim.load("explore-twins", SMALL | settings), who.split())
 
 
+def large_market(members, validators, protocol="pbft"):
+    """A market with the default time-outs, whose first ``members`` validators collude."""
+    consensus = {"protocol": protocol, "signatures": "fast"}
+    given = {"name": "large", "duration": "1m", "validators": validators, "consensus": consensus}
+    scenario = chainsim.load(given | {"genesis": {"include": "market"}})
+    return AttackedMarket(scenario, [f"v{index}" for index in range(members)])
+
+
 def result(goal, market):
     plan = Planner(market).plan(Aim(goal))
     if not isinstance(plan, AttackPlan):
         return plan
-    conditions = Conditions(market.base, market.members, market.watch_us, market.reaction_us)
-    return demonstrate(plan, conditions)[0]
+    return demonstrate(plan, Conditions.of(market))[0]
 
 
 def firms(licence="LICENSED", **more):
@@ -151,3 +161,30 @@ def test_a_list_is_offered_only_if_the_users_input_takes_one(
 def test_a_licence_that_a_step_grants_can_be_revoked(who, steps, answer):
     market = AttackedMarket(chainsim.load(firms("NONE", steps=steps)), who.split())
     assert result("survive-revocation", market).answer == answer
+
+
+@PROTOCOLS
+@pytest.mark.parametrize("goal", ["halt", "veto-freeze", "delay-freeze", "fake-payment"])
+def test_members_that_block_every_quorum_show_it_in_few_events(goal, protocol, monkeypatch):
+    """Waiting until six members could have lost the lead would take four times as long."""
+    monkeypatch.setattr(excerpt, "MAX_EVENTS", 55_000)
+    market = large_market(7, 19, protocol)
+    row = result(goal, market)
+    assert row.answer is Answer.YES
+    assert row.demonstration.watched_us == market.brief_watch_us < market.watch_us
+
+
+def test_a_brief_veto_outlasts_the_turn_of_an_honest_leader():
+    market = large_market(7, 19)
+    _, text = demonstrate(Planner(market).plan(Aim.VETO_FREEZE), Conditions.of(market))
+    world = build(load_text(text), memoise=True).world
+    world.run(market.opening.at_us + market.brief_watch_us)
+    # Members lead the first four views, and the twelve honest validators the next ones.
+    assert min(host.node.replica.view for host in world.validators) >= 4 + 12
+
+
+def test_members_that_leave_a_quorum_are_watched_until_all_have_lost_the_lead():
+    market = large_market(4, 13)
+    row = result("veto-freeze", market)
+    assert row.answer is Answer.NO
+    assert row.demonstration.watched_us == market.watch_us > market.brief_watch_us
