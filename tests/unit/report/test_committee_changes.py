@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def changing(tmp_path_factory: pytest.TempPathFactory) -> Observed:
-    """A run in which exchange-b joins, the leader v0 crashes, and its successor v1 is removed."""
+    """A run in which exchange-b joins, the leader v0 crashes, and v2 follows the removed v1."""
     changes = ['faults[1].node="v0"', 'faults[2].node="v1"']
     changes.append("faults[1].for=3s")  # v0 is back in time to learn that v1 leads
     scenario = load("add-and-remove-validator", changes)
@@ -25,7 +25,7 @@ def changing(tmp_path_factory: pytest.TempPathFactory) -> Observed:
 
 def test_timeline_views_restart_at_zero_in_each_epoch(changing: Observed) -> None:
     leads = [(lead.epoch, lead.view, lead.node) for lead in changing.timeline.history.leads]
-    assert leads == [(0, 0, "v0"), (1, 0, "v0"), (1, 1, "v1"), (2, 0, "v0")]
+    assert leads == [(0, 0, "v0"), (1, 0, "v0"), (1, 1, "v1"), (2, 0, "v2")]
     assert changing.validators == ("v0", "v1", "v2", "v3", "exchange-b")
     for node in changing.summary.nodes:
         *_, last = changing.timeline.history.view_spans(node.id, changing.summary.virtual_time_us)
@@ -43,7 +43,7 @@ def test_the_diagram_highlights_the_lane_of_the_current_proposer_across_epochs(
     band = draw_spacetime_diagram(changing).model.select_one({"name": "primaries"}).data_source.data
     spans = list(zip(band["left"], band["right"], band["top"], band["bottom"], strict=True))
     proposals = [f for f in changing.messages.flights.values() if f.type == "pre-prepare"]
-    assert {flight.sender for flight in proposals} == {"v0", "v1"}
+    assert {flight.sender for flight in proposals} == {"v0", "v1", "v2"}
     for flight in proposals:
         under = [
             (top + bottom) / 2
