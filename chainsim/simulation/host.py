@@ -252,7 +252,8 @@ class SimHost(Processor):
         assert self.node is not None
         # ``count`` is a shortcut that tallies a vote without calling the handler. It must be off if
         # a fault has wrapped the handler, or if anything needs to observe each step.
-        use_handler = self._world.plain or self.work_watched or handle != self.node.handle
+        is_observed = self.work_watched and self._world.recorder.in_order
+        use_handler = self._world.plain or is_observed or handle != self.node.handle
         use_handler = use_handler or self.cores is not None
         self.count = no_fast_path if use_handler else getattr(self.node, "count", no_fast_path)
         for key in forget:

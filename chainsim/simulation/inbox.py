@@ -24,9 +24,11 @@ from collections import deque
 from heapq import heappop, heappush
 from typing import Any, Final
 
-from chainsim.simulation.devices.cpu import CLIENTS
+from chainsim.simulation.devices.cpu import CLIENTS, worked_record
 from chainsim.simulation.processor import OF_CLIENTS, Processor
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEVER_US, Scheduler
+from chainsim.trace.recorder import Recorder
+from chainsim.trace.records import Worked
 from consensus.events import Receive
 from consensus.messages import Message
 
@@ -48,6 +50,7 @@ class Inbox:
         "_deferred",
         "_due_id",
         "_host",
+        "_recorder",
         "_scheduler",
         "_taken",
         "_turns",
@@ -57,8 +60,9 @@ class Inbox:
         "reach_us",
     )
 
-    def __init__(self, scheduler: Scheduler, host: Processor) -> None:
+    def __init__(self, scheduler: Scheduler, host: Processor, recorder: Recorder) -> None:
         self._scheduler: Final = scheduler
+        self._recorder: Final = recorder
         self._host = host
         self.arrivals: Final[list[Arrival]] = []
         """A heap of arriving messages. Call ``wake_for`` after adding one before ``due_us``."""
@@ -81,6 +85,9 @@ class Inbox:
     # Messages
 
     def add(self, at_us: int, event_id: int, message: Message) -> None:
+        # A traced run has inboxes only if it has no faults, so the delivery is certain.
+        if self._recorder.messages:
+            self._host.record_delivery(at_us, event_id, message)
         heappush(self.arrivals, (at_us, event_id, message))
         if at_us < self.due_us:
             self.wake_for(at_us, event_id)
@@ -229,6 +236,8 @@ class Inbox:
                 end_us = start_us + (host.slowed(start_us, verify_us) if is_slow else verify_us)
                 host.busy_until_us = end_us
                 meter.work(start_us, start_us, end_us)
+                if host.work_watched:
+                    self._recorder.detail(Worked(start_us, host.id, end_us - start_us, 0, 1, 0))
 
     def _pop_deferred(self, start_us: int) -> tuple[int, Message, int]:
         """Pop the next queued message in round-robin order, and promote its sender's next one."""
@@ -304,6 +313,8 @@ class Inbox:
         if cost_us:
             host.busy_until_us = start_us + cost_us
             host.cpu_meter.work(start_us, start_us, start_us + cost_us)
+            if host.work_watched:
+                self._recorder.detail(worked_record(start_us, host.id, cost_us, effects))
             if len(effects) > 1:
                 host.release_at(start_us, effects, 0)
         elif start_us == now_us and not ahead:

@@ -30,7 +30,7 @@ from chainsim.simulation.host_base import HostBase, NodeSpec
 from chainsim.simulation.outbox import Outbox
 from chainsim.simulation.scheduler import DISK, INSTANCE_SHIFT, MESSAGE, NEVER_US
 from chainsim.simulation.timers import Timers
-from chainsim.trace.records import VIEW_CHANGE_REQUESTED, Arrived, Inconsistent
+from chainsim.trace.records import VIEW_CHANGE_REQUESTED, Arrived, Inconsistent, Worked
 from consensus import effects as do
 from consensus.effects import Compute, TimerKey
 from consensus.events import Event, LeaveView, LinkChanged, Receive, Submit, TimerFired
@@ -124,6 +124,8 @@ class Processor(HostBase):
             end_us = now_us + (self.slowed(now_us, cost_us) if self.slowed_by else cost_us)
             self.busy_until_us = end_us
             self.cpu_meter.work(now_us, now_us, end_us)
+            if self.work_watched:
+                self._world.recorder.detail(Worked(now_us, self.id, end_us - now_us, 0, checks, 0))
             # With nothing to release, only a queued event needs a wake-up.
             if self.ingress.waiting:
                 self._wake_at(end_us)
@@ -140,12 +142,14 @@ class Processor(HostBase):
 
     def arrive_traced(self, now_us: int, event_id: int, message: Message) -> None:
         """Handle or queue an arriving message, and record its delivery in the trace."""
-        world = self._world
         if self.node is not None:
-            sender = world.hosts[event_id >> INSTANCE_SHIFT].id
-            world.network.moved(now_us, self.id, "delivered", sender, message, event_id)
-        arrive = self.arrive_recorded if world.recorder.arriving else self.arrive
+            self.record_delivery(now_us, event_id, message)
+        arrive = self.arrive_recorded if self._world.recorder.arriving else self.arrive
         arrive(now_us, event_id, message)
+
+    def record_delivery(self, at_us: int, event_id: int, message: Message) -> None:
+        sender = self._world.hosts[event_id >> INSTANCE_SHIFT].id
+        self._world.network.moved(at_us, self.id, "delivered", sender, message, event_id)
 
     def arrive_in_order(self, now_us: int, event_id: int, message: Message) -> None:
         """Handle or queue a message that came over an ordered connection, such as TCP.
@@ -156,7 +160,7 @@ class Processor(HostBase):
         world = self._world
         sender = world.hosts[event_id >> INSTANCE_SHIFT]
         if self.node is not None and world.recorder.messages:
-            world.network.moved(now_us, self.id, "delivered", sender.id, message, event_id)
+            self.record_delivery(now_us, event_id, message)
         if self.node is not None and self.busy_until_us > now_us:
             self._queue_in_order(now_us, sender, (Receive, event_id, message))
         elif world.recorder.arriving:

@@ -47,7 +47,7 @@ class Repetition:
         recorder = self._world.recorder
         for kind, is_wanted in ((MessageMoved, recorder.messages), (Worked, recorder.work)):
             if is_wanted:
-                recorder.subscribe(kind, self._keep_record)
+                recorder.subscribe(kind, self._keep_record, in_order=False)
 
     def _keep_record(self, record: MessageMoved | Worked) -> None:
         if self._is_recording:

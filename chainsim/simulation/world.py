@@ -245,25 +245,26 @@ class World:
 
     def enable_look_ahead(self) -> None:
         """Speed up the run by letting CPUs process queued messages early, with the same result. No
-        effect if detailed records are needed. Not for runs that are stepped or get more faults."""
+        effect if records are needed in order. Not for runs that are stepped or get more faults."""
         recorder = self.recorder
-        # Processing early gives the same result only if nothing records single messages or changes
-        # a node unexpectedly, and only for the simple CPU that ``Inbox`` models.
+        # Processing early gives the same result only if nothing changes a node unexpectedly, and
+        # only for the simple CPU that ``Inbox`` models. It records a delivery already when the
+        # message is sent, which a fault could prove wrong.
+        is_traced = recorder.messages or recorder.work
         if (
             self._started
             or self.plain
             or not self.network.allows_look_ahead
             or self.faults.standbys.hosts
-            or recorder.messages
             or recorder.arriving
-            or recorder.work
+            or (is_traced and (recorder.in_order or self.faults.are_planned))
             or not all(host.verify_us for host in self.validators)
             or any(host.cores or host.downlink for host in self.validators)
         ):
             return
         if len(self.validators) >= MIN_LOOK_AHEAD_NODES and not self.faults.awaited:
             for host in self.validators:
-                host.inbox = Inbox(self.scheduler, host)
+                host.inbox = Inbox(self.scheduler, host, recorder)
             self.faults.interpreter.set_reach()  # how far ahead each validator may work
 
     def run(

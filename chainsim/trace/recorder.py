@@ -80,6 +80,8 @@ class Recorder:
     def __init__(self, level: Level = "off", path: Path | None = None) -> None:
         self.messages = level == "messages"
         self.work = False
+        self.in_order = self.messages
+        """Whether anything needs such records of messages or work at the time that they state."""
         self.withheld = False
         self.inspects = False
         """Whether a subscriber wants the replicas' invariants to be evaluated."""
@@ -110,12 +112,22 @@ class Recorder:
         self.sealed = False
 
     def subscribe(
-        self, kind: type[Record], subscriber: Subscriber, names: Iterable[str] = ()
+        self,
+        kind: type[Record],
+        subscriber: Subscriber,
+        names: Iterable[str] = (),
+        *,
+        in_order: bool = True,
     ) -> None:
         """Calls ``subscriber`` with each record of exactly this type. Subscribe before the run.
 
         ``names`` filters ``Reached`` by event, and ``Signed`` and ``Sent`` (required) by type.
+
+        Without ``in_order``, ``MessageMoved`` and ``Worked`` records may come early, though no
+        delivery before its sending. The simulator then keeps its fast paths.
         """
+        if in_order and kind in (MessageMoved, Worked):
+            self.in_order = True
         to_all = self._subscribers.setdefault(kind, [])
         to_some = self._named(kind)
         if names and to_some is not None:
@@ -194,6 +206,14 @@ class Recorder:
             self._write(plain)
         for subscriber in self._subscribers.get(MessageMoved, ()):
             subscriber(record)
+
+    def messages_in_bulk(self, records: Iterable[MessageMoved]) -> None:
+        """Publishes the message records of one broadcast; only for a run without ``in_order``."""
+        assert not self._writes_messages, "a trace file is in order"
+        subscribers = self._subscribers.get(MessageMoved, ())
+        for record in records:
+            for subscriber in subscribers:
+                subscriber(record)
 
     def detail(self, record: Record) -> None:
         """Publishes a record to subscribers without hashing or writing it."""

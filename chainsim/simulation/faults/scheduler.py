@@ -112,6 +112,11 @@ class FaultScheduler:
         self.distant: Final[list[Window]] = []
         """The faults that end so late that the run doesn't normally wait for their end."""
 
+    @property
+    def are_planned(self) -> bool:
+        """Whether the run has any fault."""
+        return bool(self._planned)
+
     def add(self, fault: Fault) -> None:
         """Schedules one more fault. Raises ``SimulationError`` for an unknown node."""
         planned = self._plan(fault)

@@ -12,7 +12,7 @@ receiver. ``send_queue`` has the rules for a congested link. Faults are looked u
 - A ``Target`` is the cached link to one receiver, and a ``Plan`` has those of one broadcast.
 - A ``stage`` fault closes chosen links for a time. Its *gate* holds or drops their messages.
 - The *fast path* computes an arrival time and nothing else. The *slow path* (``_send_one``) also
-  handles faults, congestion and tracing. Where both apply they must give the same time, or tracing
+  handles faults, congestion and records in order. Both must give the same time, or tracing
   would change the run.
 """
 
@@ -31,6 +31,7 @@ from chainsim.simulation.host import SimHost
 from chainsim.simulation.latency import INDEX_MASK, SCALE_BITS, Table, fixed_latency
 from chainsim.simulation.links import Plan, Target
 from chainsim.simulation.meter import Meter
+from chainsim.simulation.network.broadcast_records import broadcast_records
 from chainsim.simulation.network.gates import Gates
 from chainsim.simulation.network.transmission import JITTER_SHIFT, Transmission
 from chainsim.simulation.scheduler import (
@@ -139,13 +140,14 @@ class Network:
         per_message_ns = message.wire_size * sender.ns_per_kbyte // 1000
         now_ns = now_us * 1000
         free_ns = start_ns = sender.card_free_ns if sender.card_free_ns > now_ns else now_ns
-        # The loop below knows nothing of faults (``rules``), tracing or queues, and can't serve
-        # receivers with and without an inbox at once (``mixed``). In those cases, take the slow
-        # path.
+        # The loop below knows nothing of faults (``rules``), the order of records or queues, and
+        # can't serve receivers with and without an inbox at once (``mixed``). In those cases, take
+        # the slow path.
+        is_traced = self._recorder.messages
         if (
             self._always_slow_path
             or sender.rules
-            or self._recorder.messages
+            or (is_traced and self._recorder.in_order)
             or self.has_downlinks
             or plan.mixed
             or start_ns + per_message_ns * len(to) > now_ns + BUFFER_NS
@@ -157,6 +159,7 @@ class Network:
         table = self._table
         ahead = plan.ahead
         jitter_ppm = self.transmission.added_jitter
+        arrivals_us: list[int] = []
         for word, sink, packed, base_us, spread_us in plan.fast:
             free_ns += per_message_ns
             # As ``Transmission.latency_us``, without the cost of its calls.
@@ -170,11 +173,16 @@ class Network:
                 # The sink is the receiver's inbox, which spares the scheduler an event for each
                 # message. If the inbox would wake only later, it would miss this arrival.
                 heappush(sink.arrivals, (at_us, event_id | packed, message))
+                if is_traced:
+                    arrivals_us.append(at_us)
                 if at_us < sink.due_us:
                     sink.wake_for(at_us, event_id | packed)
             else:
                 heappush(heap, (at_us, MESSAGE, event_id | packed, sink, message))
         sender.card_free_ns = free_ns
+        if is_traced:
+            records = broadcast_records(now_us, sender.id, plan, message, event_id, arrivals_us)
+            self._recorder.messages_in_bulk(records)
         # Report the card's work. The last copy is reported separately, because it waits longest.
         if per_message_ns and plan.fast:
             last_us = (free_ns - per_message_ns) // 1000
