@@ -28,7 +28,6 @@ from chainsim.runs.replay import (
     subscribe_comparison,
 )
 from chainsim.simulation.status import Progress
-from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Reached
 from consensus.accountability.forensics import Decision, forks_of
 from consensus.declaring.lookup import is_withheld
@@ -60,7 +59,7 @@ def investigate_run(
     # Drop the user's own checks: they don't affect the validators, so the replay doesn't need them.
     expect = msgspec.structs.replace(scenario.expect, checks=None)
     scenario = msgspec.structs.replace(scenario, expect=expect)
-    simulation = build(scenario, Recorder(), legacy=legacy_of(recorded), baseline="unread")
+    simulation = build(scenario, memoise=True, legacy=legacy_of(recorded), baseline="unread")
     # A run of real processes can't be replayed either. Without a replay, only the trace is used.
     obstacle = REAL if recorded is not None and recorded.real else lost_code
     if obstacle:

@@ -126,7 +126,13 @@ class Holdings:
         party = state.get(kinds.PARTY, id_) if state else None
         if not (state and party) or party.role == "investor":  # This saves a scan of all balances.
             return None
-        return next((firm for firm in custody_in(state) if firm.custodian == id_), None)
+        return self._custody.get(id_)
+
+    @cached_property
+    def _custody(self) -> dict[str, Custody[Amount]]:
+        """The totals of each firm that keeps holdings for investors."""
+        state = self._source.state
+        return {firm.custodian: firm for firm in custody_in(state)} if state else {}
 
     def _customer_holdings(self, firm: str) -> Iterator[CustomerHolding]:
         """Yields the holdings in all accounts whose custodian is ``firm``."""

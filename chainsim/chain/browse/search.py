@@ -16,7 +16,7 @@ doesn't apply.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from typing import Final, get_args
 
@@ -205,17 +205,19 @@ class Search:
     def _find_account(self, name: str) -> Found | None:
         return self._find_party(name, or_accounts=self._source.subjects.owners)
 
-    def _find_party(self, name: str, or_accounts: Iterable[str] = ()) -> Found | None:
+    def _find_party(self, name: str, or_accounts: Collection[str] = ()) -> Found | None:
         """Finds a party by its id or full name, or one of ``or_accounts`` by its id."""
+        # A report looks up every party by its exact id, which must not take a scan of them all.
+        if name in self._source.parties or name in or_accounts:
+            return self._holdings.account(name, is_party=name in self._source.parties)
         aliases: dict[str, Sequence[str]] = dict.fromkeys(or_accounts, ())
         aliases.update((id_, (full,) if full else ()) for id_, full in self._source.parties.items())
         ids = _named(name, aliases)
-        # Unless the name is exactly an id, also offer the parties that have it as their full name.
-        if name not in aliases:
-            for id_, full in self._source.parties.items():
-                if full and full.casefold() == name.casefold():
-                    ids.append(id_)
-            ids = sorted(set(ids))
+        # Also offer the parties that have it as their full name.
+        for id_, full in self._source.parties.items():
+            if full and full.casefold() == name.casefold():
+                ids.append(id_)
+        ids = sorted(set(ids))
         if len(ids) == 1:
             return self._holdings.account(ids[0], is_party=ids[0] in self._source.parties)
         return self._matches(name, (Match(id_, self._source.parties.get(id_, "")) for id_ in ids))

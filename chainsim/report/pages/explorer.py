@@ -120,13 +120,18 @@ class Explorer:
         """Adds a page for each of ``names`` until the budget of ``kind`` is used up. ``contents``
         has the value to show for each name. Returns the values that were added."""
         compressor, size = zlib.compressobj(), 0
+        bound = 0  # the size as last measured, plus the uncompressed pages since then
         added = []
         for name, value in zip(names, contents, strict=True):
             page = _page(name, value)
-            size += len(compressor.compress(msgspec.json.encode(page)))
-            pending = compressor.copy().flush()
-            if size + len(pending) > SHARES[kind]:
-                break
+            text = msgspec.json.encode(page)
+            size += len(compressor.compress(text))
+            bound += len(text)
+            # Measuring copies the compressor, so do it only when the budget may be used up.
+            if bound > SHARES[kind]:
+                bound = size + len(compressor.copy().flush())
+                if bound > SHARES[kind]:
+                    break
             self.pages.append(page)
             added.append(value)
         return added

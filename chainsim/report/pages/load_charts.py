@@ -40,8 +40,8 @@ def traffic(observed: Observed) -> Any:
 
 def cpu(observed: Observed) -> Any:
     """Plots each validator's CPU time by kind of work, and its utilisation over time."""
-    nodes = list(observed.validators)
-    rows = [(node, *map(seconds, observed.workload.work.get(node, [0, 0, 0]))) for node in nodes]
+    nodes, work = list(observed.validators), observed.workload.work
+    rows = [(node, *map(seconds, work.get(node, [0, 0, 0]))) for node in nodes]
     drawn = style.empty_plot(
         min(90 + 24 * len(nodes), 700),
         "",

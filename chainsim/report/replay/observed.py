@@ -22,6 +22,7 @@ import msgspec
 from chainsim.chain.database import Unreadable, open_database
 from chainsim.report.replay.messages import MessageLog
 from chainsim.report.replay.recording import Recording, recording_of
+from chainsim.report.replay.retrace import retrace
 from chainsim.report.replay.timeline import TimelineCollector
 from chainsim.report.replay.workload import Workload
 from chainsim.report.wording.names import Names, names_of
@@ -207,7 +208,11 @@ def observe(
     needs_all = slices or summary.first_violation is not None
     if is_large and not needs_all and (abridged := _abridged(scenario, folder, summary, forward)):
         return abridged
-    observed.workload.keeps_slices = slices
+    retraced, recorder = _empty_observed(scenario, folder, summary), Recorder()
+    retraced.workload.keeps_slices = observed.workload.keeps_slices = slices
+    _subscribe_collectors(recorder, retraced)
+    if (plan := retrace(scenario, folder, forward, recorder)) is not None:
+        return msgspec.structs.replace(retraced, plan=plan)
     cut_short = summary.ended == "interrupted"
     replayed = replay(
         scenario,
@@ -310,15 +315,18 @@ def _subscribe_collectors(recorder: Recorder, observed: Observed) -> None:
     def moment(record: Record) -> None:
         messages.moment(record.at_us)
 
+    # A Perfetto trace lists tasks in order, and a twin's messages are told by their order too.
+    has_twin = any(behaviour_traits(fault.behaviour).HAS_TWIN for fault in observed.summary.faults)
+    in_order = workload.keeps_slices or has_twin
     recorder.subscribe(FaultChanged, moment)
     recorder.subscribe(Reached, moment, ["view-change-started"])
     observed.timeline.listen(recorder)
     observed.log.listen(recorder)
-    recorder.subscribe(MessageMoved, messages.on_message)
-    if any(behaviour_traits(fault.behaviour).HAS_TWIN for fault in observed.summary.faults):
+    recorder.subscribe(MessageMoved, messages.on_message, in_order=in_order)
+    if has_twin:
         recorder.subscribe(Handled, messages.on_handled)
-    recorder.subscribe(MessageMoved, workload.on_message)
-    recorder.subscribe(Worked, workload.on_work)
+    recorder.subscribe(MessageMoved, workload.on_message, in_order=in_order)
+    recorder.subscribe(Worked, workload.on_work, in_order=in_order)
     recorder.subscribe(Repeated, workload.on_repeated)
     recorder.subscribe(Skipped, messages.on_skipped)
 

@@ -44,8 +44,20 @@ class Workload:
         self.slices: list[Worked] = []
         """The individual CPU tasks, if ``keeps_slices``; at most ``MAX_SLICES``."""
         self.keeps_slices = False
-        self.work: dict[str, list[int]] = defaultdict(lambda: [0, 0, 0])
+        self._tasks_us: Final[Counter[tuple[str, int, int, int]]] = Counter()
+        """The busy time of all like tasks, by (node, signatures, verifications, transactions)."""
+
+    @property
+    def work(self) -> dict[str, list[int]]:
         """Node -> microseconds of signing, verifying and executing."""
+        work: dict[str, list[int]] = {}
+        for (node, *counts), busy_us in self._tasks_us.items():
+            costs = self._own_costs.get(node, self._costs)
+            shares = [count * cost for count, cost in zip(counts, costs, strict=True)]
+            # Split the actual busy time in proportion to the costs, because the CPU may be slowed.
+            for kind, share in enumerate(shares):
+                work.setdefault(node, [0, 0, 0])[kind] += busy_us * share // (sum(shares) or 1)
+        return work
 
     def counted(self, times_us: Iterable[int | None]) -> list[int]:
         """The number of the given times in each time bin."""
@@ -70,7 +82,7 @@ class Workload:
         for record in repeated.records:
             if isinstance(record, Worked):
                 busy_us[record.node] += times * record.busy_us
-                self._apportion(record, times)
+                self._add_task(record, times)
             elif record.what == "sent":
                 sent[record.type] += times
                 self.sent_bytes[record.type] += times * record.size
@@ -99,18 +111,11 @@ class Workload:
         if self.keeps_slices and len(self.slices) < MAX_SLICES:
             self.slices.append(record)
         self._spread(self.busy[record.node], record.at_us, record.busy_us)
-        self._apportion(record, 1)
+        self._add_task(record, 1)
 
-    def _apportion(self, record: Worked, times: int) -> None:
-        """Adds a task's busy time, ``times`` over, to the node's totals for each kind of work."""
-        work = self.work[record.node]
-        counts = (record.signatures, record.verifications, record.transactions)
-        costs = self._own_costs.get(record.node, self._costs)
-        shares = [count * cost for count, cost in zip(counts, costs, strict=True)]
-        total = sum(shares) or 1
-        # Split the actual busy time in proportion to the costs, because the CPU may be slowed.
-        for kind, share in enumerate(shares):
-            work[kind] += times * record.busy_us * share // total
+    def _add_task(self, record: Worked, times: int) -> None:
+        task = record.node, record.signatures, record.verifications, record.transactions
+        self._tasks_us[task] += times * record.busy_us
 
     def _spread(self, bins: list[int], at_us: int, busy_us: int) -> None:
         """Distributes a task's duration over the time bins that it spans."""

@@ -12,6 +12,7 @@ test (``--rate``) counts from the start of its load until its last request is fi
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 from fractions import Fraction
 from functools import partial
 from itertools import groupby
@@ -22,7 +23,6 @@ from msgspec.structs import replace
 from chainsim.results.history.request_log import count_refusals
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.window import has_real_days
-from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
 from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
 from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
@@ -52,15 +52,23 @@ IDLE_INTERVALS: Final = 20
 IDLE_MESSAGES: Final = 50
 """An idle run lasts ``IDLE_INTERVALS`` times its longest timer. It is lengthened until each link
 has carried ``IDLE_MESSAGES`` on average, since idle validators send ever fewer status messages."""
+FEW_VALIDATORS: Final = 15
+"""The loads of CPUs and links explain an overload, but following them slows a large network's run
+several times. With more validators than this, only a run that fell behind is repeated for them."""
 
 
 def measure(
     scenario: Scenario, horizon: Horizon = ALWAYS_OPEN, watch: Watch | None = None
 ) -> Costs:
     """Runs the scenario and returns its resource use."""
-    idle, sample = _measure_idle(scenario, horizon), _Sample(scenario, steady_load(scenario), 0)
-    result = sample.simulation.run(watch and watch(sample.simulation))
-    return sample.costs(result.measures.tables.requests, horizon, idle)
+    idle = _measure_idle(scenario, horizon)
+
+    def run(explains: bool) -> Costs:
+        sample = _Sample(scenario, steady_load(scenario), explains=explains)
+        result = sample.simulation.run(watch and watch(sample.simulation))
+        return sample.costs(result.measures.tables.requests, horizon, idle)
+
+    return _with_bottleneck(run(len(scenario.validators) <= FEW_VALIDATORS), run)
 
 
 def measure_trades(
@@ -69,16 +77,29 @@ def measure_trades(
     """Measures the resource use of a steady stream of trades, excluding warm-up and wind-down."""
     idle, load = _measure_idle(trades.scenario, horizon), steady_load(trades.scenario)
     assert load is not None
-    for _ in range(1 + MAX_DOUBLINGS):
-        sample = _Sample(load.scenario, load, trades.since_us)
+
+    def run(load: SteadyLoad, explains: bool) -> Costs:
+        sample = _Sample(load.scenario, load, explains=explains)
+        sample.measure_from(trades.since_us)
         sample.simulation.world.run(load.stop_us, progress=watch and watch(sample.simulation))
-        costs = sample.costs(sample.simulation.measurement.requests(load.stop_us), horizon, idle)
+        return sample.costs(sample.simulation.measurement.requests(load.stop_us), horizon, idle)
+
+    explains = len(trades.scenario.validators) <= FEW_VALIDATORS
+    costs = run(load, explains)
+    for _ in range(MAX_DOUBLINGS):
         # A backlog may come from the warm-up, so sample longer, unless under 90 % got through.
         if costs.sustained or 10 * costs.final < 9 * costs.offered:
             break
         load = load.lasting(load.length_us + costs.virtual_time_us)
+        costs = run(load, explains)
+    costs = _with_bottleneck(costs, partial(run, load))
     per_day = round(Fraction(trades.per_hour * horizon.market_us, HOUR_US))
-    return replace(costs, trade_kind=trades.kind, trades_per_day=per_day)  # type: ignore[possibly-undefined]
+    return replace(costs, trade_kind=trades.kind, trades_per_day=per_day)
+
+
+def _with_bottleneck(costs: Costs, run: Callable[[bool], Costs]) -> Costs:
+    """Returns ``costs``, or those of a run that explains their overload if they lack the cause."""
+    return costs if costs.sustained or costs.bottleneck else run(True)
 
 
 def _measure_idle(scenario: Scenario, horizon: Horizon) -> Idle:
@@ -91,36 +112,39 @@ def _measure_idle(scenario: Scenario, horizon: Horizon) -> Idle:
     settings = scenario.consensus
     empty_us = conduct(scenario).empty_block_us or 0
     length_us = IDLE_INTERVALS * max(settings.status_interval, settings.request_timeout, empty_us)
-    # Lengthen the run until it has seen enough messages, or covers a day.
+    longest_us = max(length_us, 8 * CLOCK_DAY_US)
+    quiet = replace(scenario, workload=(), faults=(), duration=2 * longest_us)
+    sample = _Sample(quiet, None, explains=False)
+    # Measure ever longer periods of one run, until one has enough messages or covers a day.
     while True:
         since_us = length_us // 2
-        quiet = replace(scenario, workload=(), faults=(), duration=since_us + length_us)
-        sample = _Sample(quiet, None, since_us)
-        sample.simulation.world.run(quiet.duration - 1)
-        idle, sent = sample.idle(length_us), sample.meter.messages
+        sample.measure_from(since_us)
+        sample.simulation.world.run(since_us + length_us - 1)
+        sent = sample.meter.messages
         if sent.total() >= IDLE_MESSAGES * max(1, len(sent)) or length_us >= CLOCK_DAY_US:
-            return idle
+            return sample.idle(length_us)
         length_us *= 8
 
 
 class _Sample:
-    """A simulation that is measured from ``since_us`` until its caller stops running it."""
+    """A simulation that is measured until its caller stops running it."""
 
-    def __init__(self, scenario: Scenario, load: SteadyLoad | None, since_us: int) -> None:
+    def __init__(self, scenario: Scenario, load: SteadyLoad | None, *, explains: bool) -> None:
+        """``explains`` also follows the loads of CPUs and links, to name a bottleneck."""
         self._scenario: Final = scenario
         self._load: Final = load
-        self._since_us: Final = since_us
-        self.meter: Final = Meter(scenario, since_us)
+        self._since_us = 0
+        self.meter: Final = Meter(scenario)
         adjusted = replace(
             scenario,
             consensus=replace(scenario.consensus, signatures="ed25519"),
             disk=replace(scenario.disk, rewrite_after=NEVER_COMPACT),
         )
         self.simulation: Final = build(
-            adjusted, self.meter.recorder, baseline=for_expectations(adjusted)
+            adjusted, self.meter.recorder, memoise=True, baseline="unread"
         )
         period = (0, scenario.duration) if load is None else load.second_half
-        self._utilisation: Final = Utilisation(self.simulation, *period)
+        self._utilisation: Final = Utilisation(self.simulation, *period) if explains else None
         self._blocks: Final[dict[int, Block]] = {}
         self._first = 1
         """The first height that is executed in the period."""
@@ -129,9 +153,16 @@ class _Sample:
         self.meter.recorder.subscribe(Executed, self._on_executed)
         self._before = _state_sizes(self.simulation.nodes.validator(scenario.validators[0].id))[0]
         """The size of the ledger's state when the measurement begins."""
-        if since_us:
-            self.simulation.world.run(since_us - 1)
-            self._before = self._largest_state()[0]
+        self.simulation.enable_shortcuts()
+
+    def measure_from(self, since_us: int) -> None:
+        """Runs up to ``since_us``, and leaves everything before that out of the measurement."""
+        self._since_us = since_us
+        self._first += len(self._blocks)
+        self._blocks.clear()
+        self.meter.restart(since_us)
+        self.simulation.world.run(since_us - 1)
+        self._before = self._largest_state()[0]
 
     def _on_executed(self, record: Executed) -> None:
         # Every validator reports each block, so keep only the first report.
@@ -157,6 +188,9 @@ class _Sample:
         blocks, orders, since_us = self._blocks.values(), requests.rows, self._since_us
         ledger, replies = self._largest_state()
         is_sustained = self._is_sustained(requests)
+        bottleneck = None
+        if self._utilisation and not is_sustained:
+            bottleneck = bottleneck_without_trial(self._utilisation)
         costs = Costs(
             virtual_time_us=requests.end_us - since_us,
             final=sum((order.final_us or -1) >= since_us for order in orders),
@@ -169,7 +203,7 @@ class _Sample:
             offered=sum(order.due_us >= since_us for order in orders),
             failed=sum(count_refusals(block, requests.copies) for block in blocks),
             sustained=is_sustained,
-            bottleneck=None if is_sustained else bottleneck_without_trial(self._utilisation),
+            bottleneck=bottleneck,
             horizon=horizon,
             idle=idle,
         )

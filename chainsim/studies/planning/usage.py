@@ -40,15 +40,20 @@ class Meter:
     """Sums a simulation's CPU work and traffic from ``since_us`` on, from its trace records."""
 
     def __init__(self, scenario: Scenario, since_us: int = 0) -> None:
-        self._since_us: Final = since_us
-        self.work: Final = {node.id: Work() for node in all_ledger_nodes(scenario)}
-        self.messages: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
-        self.bytes: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
-        """Bytes sent, by (sender, receiver)."""
+        self._nodes: Final = [node.id for node in all_ledger_nodes(scenario)]
+        self.restart(since_us)
         self.recorder: Final = Recorder()
-        self.recorder.subscribe(MessageMoved, self._on_moved)
-        self.recorder.subscribe(Worked, self._on_worked)
+        self.recorder.subscribe(MessageMoved, self._on_moved, in_order=False)
+        self.recorder.subscribe(Worked, self._on_worked, in_order=False)
         self.recorder.subscribe(Repeated, self._on_repeated)
+
+    def restart(self, since_us: int) -> None:
+        """Forgets the sums so far, and counts from ``since_us`` on."""
+        self._since_us = since_us
+        self.work = {id_: Work() for id_ in self._nodes}
+        self.messages: Counter[tuple[NodeId, NodeId]] = Counter()
+        self.bytes: Counter[tuple[NodeId, NodeId]] = Counter()
+        """Bytes sent, by (sender, receiver)."""
 
     def _on_moved(self, record: MessageMoved) -> None:
         if record.at_us >= self._since_us:
@@ -72,15 +77,17 @@ class Meter:
                 self._add_message(record, times)
 
     def _add_message(self, record: MessageMoved, times: int) -> None:
+        if record.what == "delivered":
+            if receiver := self.work.get(record.node):
+                receiver.received_bytes += times * record.size
         # A withdrawn message was counted as sent, but then dropped as a copy of a queued one.
-        if record.what == "sent" or is_withdrawn(record):
+        elif record.what == "sent" or is_withdrawn(record):
             count = times if record.what == "sent" else -times
-            self.messages[record.node, record.peer] += count
-            self.bytes[record.node, record.peer] += count * record.size
+            link = record.node, record.peer
+            self.messages[link] += count
+            self.bytes[link] += count * record.size
             if sender := self.work.get(record.node):
                 sender.sent_bytes += count * record.size
-        elif record.what == "delivered" and (receiver := self.work.get(record.node)):
-            receiver.received_bytes += times * record.size
 
     def _add_work(self, record: Worked, times: int) -> None:
         work = self.work.get(record.node)

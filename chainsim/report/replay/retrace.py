@@ -1,0 +1,57 @@
+"""Repeats a recorded run only for its trace, without the checks and figures that are stored."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from chainsim.checks.liveness.progress import Liveness
+from chainsim.runs.build import build
+from chainsim.runs.replay import (
+    legacy_of,
+    read_recorded_summary,
+    subscribe_comparison,
+    with_recorded_settings,
+)
+from chainsim.simulation.scheduler import gc_disabled
+from chainsim.simulation.status import Progress
+from chainsim.trace.recorder import Recorder
+from consensus.types import NodeId
+from scenarios.schema import Scenario
+from scenarios.workload import Submission
+
+
+def retrace(
+    scenario: Scenario,
+    folder: Path,
+    progress: Callable[[Progress], None] | None,
+    recorder: Recorder,
+) -> Sequence[tuple[Submission, NodeId]] | None:
+    """Publishes the records of the run in ``folder`` to the subscribers of ``recorder``.
+
+    Returns the planned transactions with their clients. Returns None if the run needs a full
+    ``replay``, because a check failed in it or it may not repeat its recording.
+    """
+    recorded = read_recorded_summary(folder)
+    if recorded is None or recorded.by_another or recorded.ended == "interrupted":
+        return None
+    if scenario.schedule is not None or not all(check.ok for check in recorded.checks):
+        return None
+    simulation = build(
+        with_recorded_settings(scenario, folder),
+        recorder,
+        memoise=True,
+        legacy=legacy_of(recorded),
+        has_checks=False,
+        further=(Liveness.name,),  # it has a say in when the run stops
+    )
+    comparison, world = subscribe_comparison(folder, recorded, recorder), simulation.world
+    simulation.enable_shortcuts()
+    with gc_disabled():
+        world.run(scenario.duration, stop=simulation.may_stop, progress=progress)
+        world.close()
+    simulation.release_child()
+    if recorder.digest() != recorded.digest or (comparison and comparison.finish()):
+        return None
+    planned = simulation.measurement.requests(world.now_us).planned
+    return [(row.plan, row.client) for row in planned if row.plan]
