@@ -19,7 +19,7 @@ import msgspec
 
 from chainsim.benchmark.measure import BenchmarkFailed
 from chainsim.cli import main
-from tools.growth.parts import PAGE, SCENARIO
+from tools.growth.parts import SCENARIO, THEN
 from tools.growth.rows import ROWS
 
 FACTOR: Final = 10
@@ -68,15 +68,16 @@ def write(name: str, n: int, folder: Path) -> Path:
 
 
 def run(file: Path) -> int:
-    """Does ``chainsim run``, with its output and run folder beside ``file``, and opens the row's
-    page if it has one. Returns the exit code."""
-    runs, page = file.parent / "runs", file.parent / PAGE
+    """Does ``chainsim run``, with its output and run folder beside ``file``, and then the row's
+    command if it has one. Returns the exit code."""
+    runs, then = file.parent / "runs", file.parent / THEN
     log = file.with_suffix(".txt").open("w", encoding="utf-8")
     with log, redirect_stdout(log), redirect_stderr(log):
         code = _command("run", str(file), "--out", str(runs))
-        if code or not page.exists():
+        if code or not then.exists():
             return code
-        return _command("show", str(max(runs.glob("growth-*"))), page.read_text(encoding="utf-8"))
+        name, *arguments = then.read_text(encoding="utf-8").split()
+        return _command(name, str(max(runs.glob("growth-*"))), *arguments)
 
 
 def _command(*arguments: str) -> int:

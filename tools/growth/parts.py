@@ -10,8 +10,8 @@ Files = dict[str, str]
 """The text of a scenario and of its data files, by file name."""
 
 SCENARIO: Final = "scenario.toml"
-PAGE: Final = "page.txt"
-"""If a row has this file, the page that it names is opened with ``chainsim show`` after the run."""
+THEN: Final = "then.txt"
+"""If a row has this file, it holds a command to do on the finished run, such as ``show bank-a``."""
 START: Final = datetime.date(2021, 3, 3)
 BOND: Final = "PIB-5Y-05MAR2024"
 BANKS: Final = '["bank-a/cash", "bank-b/cash"]'

@@ -14,9 +14,10 @@ from typing import Final
 from tools.growth.parts import (
     BANKS,
     BOND,
-    PAGE,
     RATE,
+    SCENARIO,
     START,
+    THEN,
     Files,
     bond,
     crowd,
@@ -95,7 +96,8 @@ def mints(n: int) -> Files:
 def tokens(n: int) -> Files:
     """a commodity that is issued to one party, and shown on that party's page"""
     issues = (table("workload.steps", issue=f"1 tonne M{i}", to="bank-a/cash") for i in range(n))
-    return verb_scenario(n, issues, *(metal(f"M{i}") for i in range(n)), _OPEN) | {PAGE: "bank-a"}
+    files = verb_scenario(n, issues, *(metal(f"M{i}") for i in range(n)), _OPEN)
+    return files | {THEN: "show bank-a"}
 
 
 def epochs(n: int) -> Files:
@@ -449,6 +451,19 @@ def validators(n: int) -> Files:
     return scenario(2, steady("transfers", 20, 10), validators=n)
 
 
+# Commands that repeat a run
+
+
+def reported_payers(n: int) -> Files:
+    """a dealer with one transfer, in the run and in its report"""
+    return payers(n) | {THEN: "report"}
+
+
+def priced_validators(n: int) -> Files:
+    """a validator, in the run and in its `costs`"""
+    return validators(n) | {THEN: "costs"}
+
+
 _SIZES: Final[dict[Callable[[int], Files], int]] = {
     transfers: 200,
     requests: 200,
@@ -496,10 +511,12 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     view_changes: 6,
     stalls: 5,
     validators: 6,
+    reported_payers: 50,
+    priced_validators: 4,
 }
 
 ROWS: Final = {make.__name__.replace("_", "-"): (make, n) for make, n in _SIZES.items()}
 """Each row's function and its N, by name. 10 N units take about 2 s of CPU."""
 
-SUPERLINEAR: Final = frozenset({"validators"})
+SUPERLINEAR: Final = frozenset({"validators", "priced-validators"})
 """The rows to which the goal doesn't apply."""
