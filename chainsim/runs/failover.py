@@ -32,6 +32,7 @@ from chainsim.results.figures.downtime.yearly import (
 )
 from chainsim.results.figures.validators.coalitions import leaders_among, to_halt
 from chainsim.runs.assembly.setup import Setup
+from chainsim.simulation.scheduler import gc_disabled
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Final as Result
 from chainsim.trace.records import Reached
@@ -153,6 +154,7 @@ def _has_elected_leaders(scenario: Scenario) -> bool:
     return protocol.elects and protocol.fault_model == "crash"
 
 
+@gc_disabled()  # or each probe would scan the last one; MAX_MESSAGES bounds their memory
 def _measure_failover_gaps(
     scenario: Scenario, members: Sequence[Validator], failures: Sequence[LeaderFailure]
 ) -> tuple[Sequence[Gap | None], str]:

@@ -168,7 +168,9 @@ class Outbox:
                 self._waiting_us = now_us
             return
         host = self._host
-        done_us = finish_us(now_us + self._world.fsync_us(host, mark), host.fsync_recoveries)
+        done_us = now_us + self._world.fsync_us(host, mark)
+        if host.fsync_recoveries:
+            done_us = finish_us(done_us, host.fsync_recoveries)
         self.synced_at_us = done_us
         host.disk_meter.work(now_us, now_us, done_us)
         if self._waiting_us is not None:

@@ -101,8 +101,9 @@ class Ballot(Generic[V]):
             return None
         agreeing = []
         for position in sorted(votes):
-            if votes[position].digest == digest:
-                agreeing.append(votes[position])
+            vote = votes[position]
+            if vote.digest == digest:
+                agreeing.append(vote)
         return tuple(agreeing[:count]) if len(agreeing) >= count else None
 
     @property

@@ -87,6 +87,10 @@ class ViewChange(Message, frozen=True, dict=True, tag="view-change"):
 
     @property
     def uncovered(self) -> str:
+        return self._uncovered
+
+    @lazy
+    def _uncovered(self) -> str:
         return uncovered_in(certificate.pre_prepare for certificate in self.prepared)
 
     @lazy

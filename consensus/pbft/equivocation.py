@@ -20,8 +20,9 @@ def compare_prepared(core: Core, message: ViewChange, others: Iterable[ViewChang
     shown = {certificate.sequence: certificate for certificate in message.prepared}
     for sequence, certificate in shown.items():
         _report_slot_conflicts(core, sequence, certificate)
+    claims = message.claims
     for other in others:
-        if other.claims == message.claims:
+        if other.claims == claims:
             continue  # the usual case, which would cost a comparison for each certificate
         for held in other.prepared:
             same_slot = shown.get(held.sequence)

@@ -103,14 +103,14 @@ class ViewChanger:
         # Among f+1 peers one is honest, so Byzantine replicas alone can't force a view change.
         # Waiting for this replica's own time-out would only delay the quorum.
         while True:
+            before = core.view
             higher = [
                 vc.view
-                for sender, vc in self.received.items()
-                if sender != core.id and vc.view > core.view
+                for vc in self.received.values()
+                if vc.view > before and vc.sender != core.id
             ]
             if len(higher) < core.committee.weak_quorum:
                 return
-            before = core.view
             self.start(min(higher), Cause.JOINED_VIEW_CHANGE.text(count=len(higher)))
             if core.view == before:
                 return
@@ -123,7 +123,8 @@ class ViewChanger:
             return
         # Requests for higher views count too. Only each member's latest one is kept, so without
         # them the timer might never start, and this replica would wait forever.
-        requests = sum(1 for vc in self.received.values() if vc.view >= core.view)
+        pending = core.view
+        requests = len([vc for vc in self.received.values() if vc.view >= pending])
         if requests >= core.committee.quorum:
             core.timeouts.quorum_wants_view()
         if core.committee.primary(core.view) == core.id and core.id not in core.entrance.entries:
