@@ -7,21 +7,11 @@ repeats an earlier one with the same *reference* (idempotency key). It sends not
 the *dispatcher* hands each part to its sender's client.
 
 Consensus may order concurrent requests in any way, so Bob could spend Alice's payment before it
-arrives. The dispatcher therefore holds a verb back by these rules:
+arrives. The dispatcher therefore holds a verb back; ``chainsim.simulation.dispatch.verb_waits``
+says for what. A verb without a time (``at``), or with ``wait = true``, is *strict*. All verbs but
+those with ``wait = false`` are *ordered*.
 
-- A verb without a time (``at``), or with ``wait = true``, is *strict*. It stays in order with every
-  verb that shares a party with it, even while a fault keeps that party from sending.
-- Issues of one commodity always stay in order.
-- Two verbs with ``at`` follow the order of their planned times, but don't wait for a party that
-  can't send.
-- A verb with ``wait = false`` waits for no other verb. All others are called *ordered*.
-
-For these rules, a verb that acts on a whole series (``restrict``, ``halt``, ``resume``, ``attest``)
-counts as sharing a party with every verb that moves it, and a halt of the ledger with all business.
 A *series* is a bond, a bill or a commodity token, and the verb ``issue`` creates new units of one.
-
-Under each rule, a verb also waits for the onboarding and licensing of its parties. Changes of one
-licence or of the validator set stay in order too (``chainsim.simulation.dispatch.verb_order``).
 """
 
 from __future__ import annotations

@@ -9,8 +9,11 @@ workload first look here for a report. If there is one, the vault only confirms 
 
 from __future__ import annotations
 
+from bisect import bisect_right, insort
+from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from nodes.ledger import transactions as tx
@@ -37,7 +40,8 @@ class Reports:
         self._surroundings: Final = surroundings
         self._names: Final = names
         self._governance: Final = governance
-        self._of_verbs: Final[list[PlannedReport]] = []
+        self._of_verbs: Final[dict[str, list[PlannedReport]]] = defaultdict(list)
+        """Series -> the reports of verbs, sorted."""
 
     def note(self, verb: Verb, at_us: int) -> None:
         """Record the report of an ``attest`` that is due at ``at_us``, unless the scenario expects
@@ -45,9 +49,8 @@ class Reports:
         if verb.expect_code in (None, "", OK, ANY_CODE):
             series = self._names.money(verb.subject, "attest").asset
             at_us = max(at_us, self._surroundings.first_issue_us)
-            self._of_verbs.append(
-                PlannedReport(at_us, authority(self._names, verb, "vault"), series)
-            )
+            report = PlannedReport(at_us, authority(self._names, verb, "vault"), series)
+            insort(self._of_verbs[series], report)
 
     def foresee(self, verbs: Iterable[Verb]) -> None:
         """Record in advance the reports among ``verbs``, whose workload is not planned yet."""
@@ -62,7 +65,12 @@ class Reports:
     def latest(self, series: str, at_us: int) -> PlannedReport | None:
         """The last report of a series up to a time, or None. Reports that the ledger will refuse
         are skipped: the sender is no vault, or the ledger's rules don't have VAULT_REPORT yet."""
-        reports = list(self._of_verbs)
+        of_verbs = self._of_verbs[series]
+        reports = []
+        for index in reversed(range(bisect_right(of_verbs, at_us, key=attrgetter("at_us")))):
+            if self._names.roles.get(of_verbs[index].vault) == "vault":
+                reports.append(of_verbs[index])
+                break
         for sent_us, sender, body, *_ in self._surroundings.scripted_reports:
             if (
                 isinstance(body, tx.VaultReport)

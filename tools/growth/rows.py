@@ -80,6 +80,12 @@ def verbs(n: int) -> Files:
     return scenario(n / RATE, workload("verbs") + steps)
 
 
+def halts(n: int) -> Files:
+    """a `halt` or `resume` without `at`, which waits for all earlier ones"""
+    steps = [table("workload.steps", **{("halt", "resume")[i % 2]: BOND}) for i in range(n)]
+    return verb_scenario(n, steps)
+
+
 def moves(n: int) -> Files:
     """a customer that a `move` takes to another custodian, with cash and a bond"""
     customers = crowd(n, "1000.00 PKR", "100.00 PKR B", investors=True)
@@ -469,6 +475,7 @@ _SIZES: Final[dict[Callable[[int], Files], int]] = {
     requests: 200,
     steps: 150,
     verbs: 200,
+    halts: 50,
     moves: 100,
     mints: 40,
     tokens: 25,

@@ -77,7 +77,7 @@ class Attempts:
     def begin(self, now_us: int, step: DispatchStep) -> None:
         """Mark a step as sent, and encode its transaction for the ledger's present state."""
         step.operation = self._operation(step)
-        step.state = "sent"
+        step.become("sent")
         step.sent_us = now_us
         if step.code:  # an earlier attempt was refused
             self._resending.unwatch(step)
@@ -177,7 +177,8 @@ class Attempts:
         for step in undecided:
             if step is not ended and self._keep_for_retry(now_us, step):
                 continue
-            step.state, step.ended_us = "done", now_us
+            step.become("done")
+            step.ended_us = now_us
             self._on_done(now_us, step)
             self._funds.on_ended(step)
             del self._senders[step.client].steps[step]

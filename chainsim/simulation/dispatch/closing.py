@@ -21,6 +21,7 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping
 from typing import Final, Literal
 
+from chainsim.simulation.dispatch.states import QUEUED
 from chainsim.simulation.dispatch.steps import DispatchStep, Probe, Sender
 from consensus.types import NodeId
 from nodes.ledger import transactions as tx
@@ -118,7 +119,7 @@ class Closing:
             if dealer not in impaired
             for bid in self._bids[dealer]
         )
-        return any(bid.state in ("held", "sent") for bid in bids)
+        return any(bid.state in QUEUED for bid in bids)
 
     def _waiting(self) -> list[NodeId]:
         """The dealers that still owe a bid, are not absent, and await a transaction's result."""

@@ -2,15 +2,8 @@
 
 If every step were sent at its planned time, an outage would let a payment overtake the one that
 funds it, and the ledger would refuse it for a reason that real banks would avoid. So a step that is
-due is *held* until the earlier steps that it depends on have results:
-
-    planned --due--> held --examined--> sent --result--> done (or held again, or parked)
-
-Waiting for ever would be just as wrong: one crashed bank would stop the market. A client that gets
-no result for some time (the *patience*), while the network serves others, is *absent*. Its steps
-are
-*deferred*, which lets later steps go on without them. If such a later step is refused, for example
-for lack of the deferred payment, it is *parked* and sent again once that payment succeeds.
+due is *held* until the earlier steps that it depends on have results (``states``). The steps of an
+*absent* client are *deferred*, which lets later steps go on without them (``absences``).
 
 A step's ``place`` says what it waits for; an *unordered* step has none. A *verb* is a scenario's
 action of several steps, such as a sale. A *move* is the verb that takes investors to a new
@@ -29,6 +22,7 @@ from typing import Final
 
 from msgspec import UNSET
 
+from chainsim.simulation.dispatch.absences import Absences
 from chainsim.simulation.dispatch.arrears import Arrears
 from chainsim.simulation.dispatch.attempts import Attempts
 from chainsim.simulation.dispatch.auctions import Auctions
@@ -46,7 +40,6 @@ from chainsim.simulation.dispatch.interface import (
     Followed,
     Netted,
     Submit,
-    Withheld,
 )
 from chainsim.simulation.dispatch.moves import Moves
 from chainsim.simulation.dispatch.newcomers import Newcomers
@@ -60,7 +53,7 @@ from chainsim.simulation.dispatch.verbs import Verbs
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.simulation.settings import WorldSettings
 from chainsim.trace import records
-from chainsim.trace.records import Awaited, Held, Offered, Submitted
+from chainsim.trace.records import Held, Offered, Submitted
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.codes import OK
@@ -109,17 +102,16 @@ class Dispatcher:
         )
         self._congested_until_us = 0
         """Until when a full block may still be delaying requests, which clients must send again."""
-        self._withheld: Final[list[DispatchStep]] = []
-        """The steps that ``_wait_for_return`` holds back until their clients are properly
-        online."""
-        self._will_examine = self._will_check = False
-        """Whether an alarm is already set for ``_examine_next`` and for
-        ``_mark_absent_clients``."""
+        self._will_examine = False
+        """Whether an alarm is already set for ``_examine_next``."""
         self._effects: Final[list[Effect]] = []
         """The effects of the current event. The helper objects share the list, to keep the
         order."""
         resending = Resending()
         self._waiting: Final = Waiting(self._senders, resending, self._effects)
+        self._absences: Final = Absences(
+            self._senders, self._patience, self._waiting, self._effects
+        )
         self._verbs: Final = Verbs(
             self._senders,
             self._waiting,
@@ -176,7 +168,7 @@ class Dispatcher:
             self._attempts.doubts_receipts = event.doubts_receipts
             self._verbs.purchases.offline = event.offline if event.can_serve else ()
             for client in self._patience.on_conditions(event):
-                self._on_return(now_us, client)
+                self._absences.on_return(now_us, client)
         # Any event may end the wait of these steps, and no alarm would wake them.
         if self._attempts.unfunded:
             self._attempts.decide_unfunded(now_us, self._queues)
@@ -222,23 +214,18 @@ class Dispatcher:
         if self._waiting.unexamined and not self._will_examine:
             self._will_examine = True
             self._effects.append(Alarm(now_us, "examine"))
-        if not self._will_check and (first := self._patience.first(now_us)):
-            _, left_us = first  # the client whose patience runs out first
-            # Patience doesn't run out during an outage, so an alarm would only repeat in vain.
-            if left_us <= 0 or self._patience.is_running:
-                self._will_check = True
-                self._effects.append(Alarm(now_us + max(0, left_us), "patience"))
+        self._absences.set_alarm(now_us)
 
     def _on_alarm(self, now_us: int, alarm: Alarm) -> None:
         if alarm.timer == "examine":
             self._will_examine = False
             self._examine_next(now_us)
         elif alarm.timer == "patience":
-            self._mark_absent_clients(now_us)
+            self._absences.mark_absent_clients(now_us)
         elif alarm.timer == "extension":
             self._waiting.review_closings()
         elif alarm.timer == "resume":
-            self._review_withheld()
+            self._absences.review_withheld()
         elif alarm.timer == "grace" and alarm.step is not None and alarm.step.place:
             self._waiting.unexamined.append(alarm.step)
         elif alarm.timer in ("verb", "grace") and alarm.step is not None:
@@ -295,7 +282,7 @@ class Dispatcher:
             self._verbs.held.remove(step)
             self._verbs.drop(now_us, step)
             self._day_end.unordered.pop(step, None)
-            self._verbs.on_done(now_us, step)
+            self._verbs.finish_unordered(now_us, step)
         elif not (self._moves.wait_for_move(step) or self._verbs.purchases.wait(now_us, step)):
             self._verbs.held.remove(step)
             self._send(now_us, step)
@@ -377,7 +364,7 @@ class Dispatcher:
                 self._effects.append(Alarm(step.plan.cut_off_us, "cut-off"))
             self._day_end.waiting[step] = None
             return None
-        if is_free and self._wait_for_return(now_us, step):
+        if is_free and self._absences.wait_for_return(now_us, step):
             return None
         # Closing a sale at once would shut out the bids that a fault has delayed.
         if closing := self._waiting.closings.get(step):
@@ -402,30 +389,6 @@ class Dispatcher:
         if step in self._attempts.unfunded:
             return False
         return not (step.place and step.place.needs_funds) or self._funds.covers(step)
-
-    def _wait_for_return(self, now_us: int, step: DispatchStep) -> bool:
-        """Hold back a step that would overtake a deferred one, around an outage of its client.
-
-        Several clients may come back together, and the deferred step should then go first. So the
-        step waits while its client is offline, and for one grace period after that. Returns whether
-        it waits.
-        """
-        client, patience = step.client, self._patience
-        is_offline, until_us = client in patience.offline, patience.grace_until_us(client)
-        if not (is_offline or now_us < (step.resumes_us or until_us)) or not step.would_overtake():
-            return False
-        if is_offline:
-            patience.expect(now_us, client)
-            self._effects.append(Withheld(client))
-        elif not step.resumes_us:
-            step.resumes_us = until_us
-            self._effects.append(Alarm(until_us, "resume"))
-        self._withheld.append(step)
-        return True
-
-    def _review_withheld(self) -> None:
-        self._waiting.unexamined.extend(self._withheld)
-        self._withheld.clear()
 
     def _wait_for_full_blocks(self, now_us: int, closing: Closing) -> bool:
         """Make a close wait while full blocks may keep bids out; return whether it waits."""
@@ -471,7 +434,7 @@ class Dispatcher:
             if step := sender.on_signed(answer.number):
                 self._attempts.on_signed(answer.digest, step)
         else:
-            self._note_if_overdue(now_us, client)
+            self._absences.note_if_overdue(now_us, client)
             step = sender.on_result(answer)
             code = answer.code if isinstance(answer, records.Final) else ""
             # Any result shows that the client is alive, so the time for its other steps restarts.
@@ -479,7 +442,7 @@ class Dispatcher:
             if sender.is_waiting:
                 self._patience.expect(now_us, client)
             elif client in self._patience.offline:  # a late reply; the client is still away
-                self._review_withheld()
+                self._absences.review_withheld()
             if isinstance(step, Probe):
                 self._on_probed(now_us, step, code)
             elif step is not None and step.place is None:
@@ -487,7 +450,7 @@ class Dispatcher:
             elif step is not None and not self._attempts.is_early(step, code):
                 self._attempts.on_result(now_us, step, code)
             if sender.is_absent:
-                self._set_absent(now_us, client, is_absent=False)
+                self._absences.set_absent(now_us, client, is_absent=False)
         if sender.backlog:
             self._waiting.unexamined.extend(sender.next_of_backlog())
 
@@ -503,50 +466,8 @@ class Dispatcher:
             closing.probe = None
         elif code and self._patience.has_served(probe.sent_us, now_us):
             for client in closing.on_served(now_us, self._link_us):
-                self._set_absent(now_us, client, is_absent=True)
+                self._absences.set_absent(now_us, client, is_absent=True)
         else:
             closing.extend(until_us := now_us + self._times.patience_us)
             self._effects.append(Alarm(until_us, "extension"))
         self._waiting.review_closings()
-
-    # Absence
-
-    def _mark_absent_clients(self, now_us: int) -> None:
-        """Mark as absent the clients that have waited too long while the network served others."""
-        self._will_check = False
-        while (first := self._patience.first(now_us)) and first[1] <= 0:
-            self._set_absent(now_us, first[0], is_absent=True)
-
-    def _note_if_overdue(self, now_us: int, client: NodeId) -> None:
-        """Record in the trace that a returning client was absent. No alarm notices an absence while
-        no step is held, so it may be found only now."""
-        if self._patience.is_overdue(now_us, client):
-            steps = self._senders[client].steps
-            self._effects.extend(Awaited(now_us, client, step.index) for step in steps)
-
-    def _on_return(self, now_us: int, client: NodeId) -> None:
-        """Make the others wait for a client that has come back, while it sends its steps again."""
-        if (sender := self._senders.get(client)) is None:
-            return
-        self._note_if_overdue(now_us, client)
-        if sender.is_waiting:
-            self._patience.renew(now_us, client)
-        else:
-            self._patience.forget(client)
-        if sender.is_absent:
-            self._set_absent(now_us, client, is_absent=False)
-        self._review_withheld()
-
-    def _set_absent(self, now_us: int, client: NodeId, *, is_absent: bool) -> None:
-        """Defer all steps of an absent client, or make others wait for them again on its return."""
-        sender = self._senders[client]
-        sender.is_absent = is_absent
-        if is_absent:
-            self._patience.forget(client)
-        for step in sender.steps:
-            if step.state != "parked":
-                self._waiting.defer(now_us, step, client if is_absent else "")
-            if step.state == "held":
-                self._waiting.unexamined.append(step)
-        if not is_absent:
-            self._review_withheld()

@@ -49,7 +49,7 @@ class Moves:
         self._freezes: Final[Counter[str]] = Counter()
         """Account or party -> the number of freezes in force on all of its holdings."""
         self._orders: Final[dict[str, list[DispatchStep]]] = defaultdict(list)
-        """Account -> the steps sent so far that freeze it, or that empty it by forced transfer."""
+        """Account -> the latest sent steps that freeze it, or that empty it by forced transfer."""
         self._withheld: Final[set[str]] = set()
         """The accounts that a move has not opened because of a freeze."""
         self._paid: Final[set[tuple[str, int]]] = set()
@@ -216,7 +216,8 @@ class Moves:
                 self._substitutes[step.plan.lane][body.source, asset] = source
             self._unbooked.add((source, asset))
         if account := self._account_under_order(step):
-            self._orders[account].append(step)
+            under_way = [other for other in self._orders[account] if other.state == "sent"]
+            self._orders[account] = [*under_way, step]
 
     def wait_for_rival(self, step: DispatchStep) -> DispatchStep | None:
         """Make a forced transfer wait for a freeze of its account that is under way, and vice

@@ -91,7 +91,7 @@ class SeatChanges:
         """Prevent admissions that are stuck from holding up an ``expel`` or ``configure``.
 
         If it expels a newcomer whose node has not caught up, that admission ends now. If it waits
-        for other verbs, it is retried after ``patience_us``, when it may overtake admissions.
+        for an admission, it is retried after ``patience_us``, when it may overtake that.
         """
         for run in list(self.pending):
             absent = run.taking_effect and run.taking_effect.absent
@@ -99,7 +99,8 @@ class SeatChanges:
                 self._report_outcome(now_us, run, "unused")
         step = remedy.steps[0]
         until_us = step.plan.at_us + self._times.patience_us
-        if remedy.prerequisites and step not in self.queued:
+        is_behind_admission = any(other.verb.spec.admit for other in remedy.nearest_prerequisites())
+        if is_behind_admission and step not in self.queued:
             self.queued[step] = None
             if now_us < until_us:
                 self._effects.append(Alarm(until_us, "catch-up"))

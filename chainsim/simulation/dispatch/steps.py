@@ -14,10 +14,11 @@ from __future__ import annotations
 
 from collections import OrderedDict, defaultdict
 from heapq import heappop, heappush
-from typing import Final, Literal
+from typing import Final
 
 from msgspec import UNSET, UnsetType
 
+from chainsim.simulation.dispatch.states import QUEUED, TRANSITIONS, StepState
 from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.transactions import Body
@@ -64,9 +65,7 @@ class DispatchStep:
         self.plan: Final = plan
         self.index = index
         self.place = place
-        self.state: Literal["planned", "held", "sent", "parked", "done"] = "planned"
-        """A "held" step is due but waits. A "parked" one was refused for lack of a deferred step,
-        and is sent again once that has succeeded."""
+        self.state: StepState = "planned"
         self.absent: NodeId = ""
         """The unresponsive client because of which this step is deferred; empty if it isn't."""
         self.last_absent: NodeId = ""
@@ -99,6 +98,11 @@ class DispatchStep:
         """The transaction as it was last sent."""
         self.waited_for: int | UnsetType = UNSET
         """The position of the step that last blocked or released this one."""
+
+    def become(self, state: StepState) -> None:
+        """Change the step's state, by one of the transitions in ``states``."""
+        assert (self.state, state) in TRANSITIONS, f"a {self.state} step can't become {state}"
+        self.state = state
 
     @property
     def debits(self) -> tuple[Debit, ...]:
@@ -226,7 +230,7 @@ class Queue:
         deferred = self._deferred
         while deferred:
             rank, _, step = deferred[0]
-            if step.state in ("held", "sent") and step.absent:
+            if step.state in QUEUED and step.absent:
                 return rank < limit
             heappop(deferred)
         return False
@@ -258,7 +262,7 @@ class Queue:
         members = self._members
         while members:
             step = members[0][2]
-            if step.state in ("held", "sent") and (self._is_deal or not step.absent):
+            if step.state in QUEUED and (self._is_deal or not step.absent):
                 return step
             heappop(members)
         return None

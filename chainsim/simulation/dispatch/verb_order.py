@@ -5,20 +5,36 @@ dispatcher normally lets later steps pass one whose party is down. But some orde
 regardless: a vault's newer statement of its stock must not be replaced by an older one, for
 example.
 
-A *strict* verb (``wait = true``) waits for all earlier verbs of its parties, and later ones wait
-for it. A *timed* verb only has a planned time. A verb with ``wait = false`` is *unordered*, and its
-steps have no ``place``. ``scenarios.verbs.planner`` states the rules.
+``verb_waits`` states the rules, and defines *strict*, *timed* and *unordered* verbs.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from itertools import takewhile
+from collections.abc import Iterable, Iterator
+from itertools import islice
 from typing import Final
 
 from chainsim.simulation.dispatch.steps import DispatchStep
-from chainsim.simulation.dispatch.verb_run import VerbRun
+from chainsim.simulation.dispatch.verb_lines import Line, Position
+from chainsim.simulation.dispatch.verb_run import VerbRun, VerbStep
 from scenarios.verbs.spec import LEDGER
+
+
+class _Series:
+    """The due steps of the unfinished verbs on one series."""
+
+    def __init__(self) -> None:
+        self.restrictions: Final[dict[tuple[str, bool], Line[VerbStep]]] = defaultdict(Line)
+        """Verbs such as halts and vaults' reports, by what they change and whether they are
+        ordered."""
+        self.strict_restrictions: Final = Line[VerbStep]()
+        self.dealings: Final = Line[VerbStep]()
+        """The ordered verbs that transfer the series."""
+
+    def lines_of(self, *, is_ordered: bool) -> list[Line[VerbStep]]:
+        """The lines of all ordered restrictions, or of all unordered ones."""
+        return [line for (_, ordered), line in self.restrictions.items() if ordered == is_ordered]
 
 
 class VerbOrder:
@@ -35,15 +51,14 @@ class VerbOrder:
         """Commodity -> a vault's last attestation of its stock."""
         self._statements: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
         """Series -> a vault's last attestation or report."""
-        self._restrictions: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """Series -> the unfinished verbs that restrict it, such as halts and vaults' reports."""
-        self._dealings: Final[dict[str, dict[VerbRun, DispatchStep]]] = defaultdict(dict)
-        """Series -> the unfinished ordered verbs that transfer it."""
+        self._series: Final[dict[str, _Series]] = defaultdict(_Series)
+        self._positions: Final[dict[VerbRun, list[Position[VerbStep]]]] = defaultdict(list)
+        """The positions at which each verb stands in the lines of ``_series``."""
         self._payments: Final[dict[tuple[str, str], tuple[VerbRun, DispatchStep]]] = {}
         """(owner, reference) -> the first payment with that reference, until it is over."""
 
-    def enter(self, run: VerbRun, step: DispatchStep) -> list[tuple[VerbRun, DispatchStep]]:
-        """Note that a step is due, and return the steps of other verbs that it must wait for.
+    def enter(self, run: VerbRun, step: DispatchStep) -> None:
+        """Note that a step is due, and give ``run`` the steps of other verbs that it waits for.
 
         Only steps that are already due count. If an earlier verb settles tomorrow, today's steps
         don't wait for that settlement.
@@ -69,13 +84,20 @@ class VerbOrder:
             first, payment = self._payments.setdefault(key, (run, step))
             if first is not run and payment.state == "held":
                 earlier[first] = payment
+        run.behind[step] = []
         if verb.series:
-            earlier |= self._enter_series(run, step, verb.series)
+            self._enter_series(run, step, verb.series)
         # A pause treats the ledger as one series in which all business deals.
         if verb.series != LEDGER and not verb.spec.ends_epoch:
-            earlier |= self._enter_series(run, step, LEDGER)
-        if step.place is None:
-            return list(earlier.items())
+            self._enter_series(run, step, LEDGER)
+        if step.place is not None:
+            earlier |= self._enter_ordered(run, step)
+            earlier.pop(run, None)
+        run.earlier[step] = list(earlier.items())
+
+    def _enter_ordered(self, run: VerbRun, step: DispatchStep) -> dict[VerbRun, DispatchStep]:
+        """Return the verbs to wait for because they share a party, or issue the same commodity."""
+        verb, earlier = run.verb, dict[VerbRun, DispatchStep]()
         for party in verb.parties:
             if verb.wait:
                 # This verb waits for all earlier ones, so later verbs need wait only for it.
@@ -90,43 +112,54 @@ class VerbOrder:
             # Only the first issue of a day fixes the price, which the others need too.
             earlier |= self._issues[verb.commodity]
             self._issues[verb.commodity] = {run: step}
-        earlier.pop(run, None)
-        return list(earlier.items())
-
-    def _enter_series(
-        self, run: VerbRun, step: DispatchStep, series: str
-    ) -> dict[VerbRun, DispatchStep]:
-        """Return the verbs on the same series to wait for: restrictions wait for each other, and
-        restrictions and transfers keep their order if either is strict."""
-        verb = run.verb
-        restrictions, dealings = self._restrictions[series], self._dealings[series]
-        # Only a transfer's first step waits; otherwise two verbs could wait for each other.
-        is_first_step = step is run.steps[0]
-        earlier: dict[VerbRun, DispatchStep] = {}
-        if verb.restrains_series and verb.series == series:
-            restrictions[run] = step
-            for other, last in takewhile(lambda item: item[0] is not run, restrictions.items()):
-                # Of two changes to the same thing, the later must win, even if both are unordered.
-                # Different things are independent: a timed halt needn't wait for a vault's report.
-                is_bound = verb.wait or other.verb.changes == verb.changes
-                if is_bound and (last.place is None) == (step.place is None):
-                    earlier[other] = last
-            if verb.wait:
-                earlier |= dealings
-        elif step.place is not None:
-            dealings[run] = step
-            for other, last in restrictions.items():
-                if is_first_step and last.place and (verb.wait or other.verb.wait):
-                    earlier[other] = last
         return earlier
+
+    def _enter_series(self, run: VerbRun, step: DispatchStep, name: str) -> None:
+        """Put a step behind the verbs on a series: restrictions wait for each other, and
+        restrictions and transfers keep their order if either is strict."""
+        verb, series, is_ordered = run.verb, self._series[name], step.place is not None
+        if verb.restrains_series and verb.series == name:
+            # Of two changes to the same thing, the later must win, even if both are unordered.
+            # Different things are independent: a timed halt needn't wait for a vault's report.
+            joined = [series.restrictions[verb.changes, is_ordered]]
+            awaited = series.lines_of(is_ordered=is_ordered) if verb.wait else joined.copy()
+            if verb.wait:
+                run.behind[step].append(series.dealings.end())
+            if verb.wait and is_ordered:
+                joined.append(series.strict_restrictions)
+        elif is_ordered:
+            joined = [series.dealings]
+            strict_only = [series.strict_restrictions]
+            awaited = series.lines_of(is_ordered=True) if verb.wait else strict_only
+        else:
+            return
+        # Only the first step waits for restrictions; otherwise two verbs could wait for each other.
+        if step is run.steps[0]:
+            run.behind[step] += (line.end() for line in awaited if line.members)
+        self._positions[run] += (line.join((run, step)) for line in joined)
 
     def leave(self, run: VerbRun) -> None:
         """Forget a verb that is over."""
         key = run.verb.owner, run.verb.spec.reference or ""
         if key in self._payments and self._payments[key][0] is run:
             del self._payments[key]
-        self._restrictions[run.verb.series].pop(run, None)
-        self._dealings[run.verb.series].pop(run, None)
-        self._dealings[LEDGER].pop(run, None)
+        for position in self._positions.pop(run, ()):
+            position.leave()
+        run.earlier.clear()  # or else each verb would keep all before it in memory
         for party in run.verb.parties:
             self._timed[party].pop(run, None)
+
+
+def unfinished_verbs_before(run: VerbRun, step: DispatchStep) -> Iterator[DispatchStep]:
+    """Yield the steps of other verbs that ``step`` still waits for; of a line, the nearest."""
+    yield from _blocking(run.earlier[step])
+    for position in run.behind[step]:
+        yield from islice(_blocking(position.ahead()), 1)
+
+
+def _blocking(earlier: Iterable[VerbStep]) -> Iterator[DispatchStep]:
+    for other, step in earlier:
+        if other.cleaning:  # the other verb has failed, and is undoing its effects
+            yield other.cleaning
+        elif step.state != "done" and not (other.failure or other.awaits_absent_node):
+            yield step

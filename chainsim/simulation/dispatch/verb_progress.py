@@ -97,14 +97,14 @@ class VerbProgress:
         if step.plan.lane and not run.steps:
             self._moves.on_begun(step.plan.lane, run)
         run.steps.append(step)
-        run.earlier[step] = self._order.enter(run, step)
+        self._order.enter(run, step)
         if run.verb.first and self.awaits_original(run.verb):
             self._repetitions[run.verb.first.id].append(step)
 
     # Going on
 
     def drop(self, now_us: int, step: DispatchStep) -> None:
-        """End a step without sending it: its verb is a repetition or has failed, or the step is
+        """Record why a step ends unsent: its verb is a repetition or has failed, or the step is
         not needed."""
         run = self.run_of(step)
         if run.verb.first:
@@ -115,7 +115,6 @@ class VerbProgress:
             self._skip(now_us, run, step)
         elif step is not run.current:  # `give_up` has already recorded the current step
             self._note_dropped(now_us, step, run.failure)
-        step.state = "done"
 
     def _skip(self, now_us: int, run: VerbRun, step: DispatchStep) -> None:
         """Count a step that is not needed as succeeded, and end the verb if it was the last."""
@@ -204,7 +203,6 @@ class VerbProgress:
             self.runs.pop(run.verb.id, None)
             self.governance.leave(run)
             self._order.leave(run)
-            run.earlier.clear()  # or else each verb would keep all before it in memory
 
     # Cleaning up
 

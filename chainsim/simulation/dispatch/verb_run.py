@@ -20,11 +20,14 @@ cleaning ──> failed
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from itertools import islice
 from typing import Final
 
 from msgspec.structs import replace
 
 from chainsim.simulation.dispatch.steps import DispatchStep
+from chainsim.simulation.dispatch.verb_lines import Position
 from chainsim.trace import records
 from consensus.types import NodeId
 from nodes.ledger.values.codes import E_PAUSED, E_STATE, OK
@@ -54,10 +57,12 @@ class VerbRun:
         self.graces = self.grace_until_us = 0
         """How often a purchase has waited for the buyer's cash to arrive, and until when it
         waits."""
-        self.earlier: Final[dict[DispatchStep, list[tuple[VerbRun, DispatchStep]]]] = {}
+        self.earlier: Final[dict[DispatchStep, list[VerbStep]]] = {}
         """For each step, the earlier steps of other verbs that it must wait for."""
-        self.prerequisites: list[VerbRun] = []
-        """The governance verbs that must end before this verb begins."""
+        self.behind: Final[dict[DispatchStep, list[Position[VerbStep]]]] = {}
+        """For each step, the positions in lines whose earlier members it must wait for too."""
+        self.prerequisites: Final[list[Position[VerbRun]]] = []
+        """The same for the governance verbs that must end before this verb begins."""
         self.registrations: list[DispatchStep] = []
         """The steps of other workloads that must first register this verb's parties or accounts."""
         self.skipped: Final[list[int]] = []
@@ -85,6 +90,11 @@ class VerbRun:
         """The transaction of the clean-up that is under way."""
         self.undo: list[Submission] = []
         """The rest of the clean-up, beginning with the transaction that is under way or paused."""
+
+    def nearest_prerequisites(self) -> Iterator[VerbRun]:
+        """Yield the nearest verb that is not over in each line of ``prerequisites``."""
+        for position in self.prerequisites:
+            yield from islice(position.ahead(), 1)
 
     @property
     def has_outcome(self) -> bool:
@@ -170,6 +180,10 @@ class VerbRun:
                 self.undo.pop(0)
         elif not has_fallback or shows_trade_ended(type_, step.code):
             self.undo.clear()  # going on could deliver assets although the verb has failed
+
+
+VerbStep = tuple[VerbRun, DispatchStep]
+"""A verb, and one of its steps."""
 
 
 def lane_verb(verb: PlannedVerb, step: Submission) -> PlannedVerb:

@@ -1,14 +1,42 @@
-"""Decides whether a transaction of a scenario's action must wait for others before it is sent.
+"""Says what a *verb*, a scenario's action such as a sale, waits for.
 
-A *verb* is an action in a scenario, such as a sale, and its *steps* are its transactions. A step is
-sent only after the previous step of its verb has succeeded. It may also depend on other work: a
-bond issue needs its business day to be open, and a trade needs its parties to be registered. This
-module handles such dependencies. Separately, queues keep the planned order among those steps that
-have a ``place``; steps without one are not queued.
+A verb's *steps* are its transactions. A verb without ``at``, or with ``wait = true``, is *strict*.
+One that only has ``at`` is *timed*, and one with ``wait = false`` is *unordered*. The steps of
+strict and timed verbs stand in the plan's queues (``scenarios.plan.order``), but those let a step
+pass one that is *deferred* because its party is unresponsive. The waits below hold even then, and
+``VerbWaits._awaited`` has them in the same order.
 
-The step of an unresponsive (*absent*) party is *deferred*: it leaves the queues, so that the rest
-of the market goes on. *Governance* verbs change the parties, their licences or the validator set:
-``onboard`` registers a party, ``admit`` votes a candidate into the set, and ``expel`` removes one.
+1. A step waits for the success of its verb's previous step.
+2. An unordered issue, ``attest`` or dated sale waits for the opening of its day, and such an
+   ``attest`` for a workload's earlier statements of the stock.
+3. An ``expel`` waits for the end of the admissions that it has withdrawn (``admissions``).
+4. A step waits for earlier verbs (``verb_order``):
+
+   - Two ordered verbs keep their order if either is strict, and they share a party, or one
+     restricts a series that the other moves or restricts. A pause restricts all business.
+     A timed ``freeze``, ``seize`` or ``decertify`` doesn't wait for its target's verbs.
+   - Two changes of the same aspect of a series keep their order, and so do a vault's statements,
+     the ordered issues of a commodity, and payments with the same reference.
+   - An ordered ``redeem`` waits for the last ordered ``attest``.
+
+5. A first step waits for earlier *governance* verbs (``governance_order``):
+
+   - A verb waits for the onboarding and licensing of its parties, and for an imminent vote on
+     their seats. Unless it freezes a whole party or account, it waits for their moves too.
+   - The changes of one licence keep their order. A ``revoke`` waits for its firm's ``admit`` if
+     either is strict, until the new node counts as unresponsive.
+   - ``admit``, ``expel`` and ``configure`` keep their order, because each affects whether the next
+     leaves a quorum and a leader. A ``configure``, or an ``expel`` that leaves enough validators,
+     may however overtake an ``admit`` that is stuck.
+
+After 24 hours, a verb is *overdue* (``verb_deadlines``), and of 4 and 5 only the wait for an
+onboarding remains. Three waits depend on the ledger instead of other verbs:
+
+6. A vote of the validators waits until the previous change is in force (``seat_changes``), and
+   that of an ``admit`` until its node has caught up (``wait``).
+7. A step with only one attempt waits for a deferred step that brings its funds
+   (``wait_for_provider``), and a purchase until its cash account can be chosen (``purchases``).
+8. A step waits for the move that opens its account, and a forced move for a freeze (``moves``).
 """
 
 from __future__ import annotations
@@ -22,6 +50,7 @@ from chainsim.simulation.dispatch.moves import Moves
 from chainsim.simulation.dispatch.permissions import Permissions, ends_epoch
 from chainsim.simulation.dispatch.resending import Resending
 from chainsim.simulation.dispatch.steps import CleanUp, DispatchStep
+from chainsim.simulation.dispatch.verb_order import unfinished_verbs_before
 from chainsim.simulation.dispatch.verb_progress import VerbProgress
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from nodes.ledger.transactions import DvpPropose
@@ -84,12 +113,7 @@ class VerbWaits:
             self._admissions.fail_late_candidate(now_us, run.verb.spec.expel)
         if (run.verb.spec.expel or run.verb.spec.configure) and not run.is_overdue:
             self._progress.seats.hasten(now_us, run)
-        awaited = list(self._unfinished_before(run, step))
-        if step is run.steps[0] and not run.is_overdue:
-            awaited += self._governance_before(now_us, run)
-        elif step is run.steps[0]:
-            awaited += _unfinished_onboardings(run)
-        if awaited:
+        if awaited := list(self._awaited(now_us, run, step)):
             return self._wait_for_steps(now_us, run, step, awaited)
         self._fail_if_hopeless(now_us, run, step)
         if run.failure or not ends_epoch(step):
@@ -99,7 +123,7 @@ class VerbWaits:
             return step
         return self._admissions.wait_for_candidate(now_us, run) if run.verb.spec.admit else None
 
-    def _unfinished_before(self, run: VerbRun, step: DispatchStep) -> Iterator[DispatchStep]:
+    def _awaited(self, now_us: int, run: VerbRun, step: DispatchStep) -> Iterator[DispatchStep]:
         """Yield the unfinished steps, of this verb or of others, on which ``step`` depends."""
         if step is not run.current:
             yield run.steps[run.steps.index(step) - 1]
@@ -110,15 +134,14 @@ class VerbWaits:
         # An expulsion cancels pending admissions of its node. Even if overdue, it waits until they
         # have ended, because the ledger would refuse it before then.
         yield from (other.steps[-1] for other in run.withdrawn if other.is_before_vote)
-        if not run.is_overdue:
-            for other, earlier in run.earlier[step]:
-                if other.cleaning:  # the other verb has failed, and is undoing its effects
-                    yield other.cleaning
-                elif earlier.state != "done" and not (other.failure or other.awaits_absent_node):
-                    yield earlier
-
-    def _governance_before(self, now_us: int, run: VerbRun) -> Iterator[DispatchStep]:
-        """Yield the steps of governance that must end before a verb begins."""
+        is_first = step is run.steps[0]
+        if run.is_overdue:
+            if is_first:
+                yield from _unfinished_onboardings(run)
+            return
+        yield from unfinished_verbs_before(run, step)
+        if not is_first:
+            return
         yield from self._admissions.votes_before(now_us, run)
         may_pass = self._progress.seats.may_pass_admissions(now_us, run)
         yield from self._progress.governance.unfinished_before(run, may_pass=may_pass)
@@ -178,7 +201,7 @@ class VerbWaits:
 def _unfinished_onboardings(run: VerbRun) -> Iterator[DispatchStep]:
     """Yield the last step of each running onboarding that the verb needs. Even an overdue verb
     waits for these, or it would fail for lack of a party that is about to be registered."""
-    for other in run.prerequisites:
+    for other in run.nearest_prerequisites():
         if other.verb.spec.onboard and other.unfinished and not other.failure:
             yield other.steps[-1]
 

@@ -143,7 +143,7 @@ class Verbs:
         return self._is_unnecessary(run, step)
 
     def drop(self, now_us: int, step: DispatchStep) -> None:
-        """End a step that ``is_unwanted``, and record why."""
+        """Record why a step ``is_unwanted``. The caller then finishes it."""
         self._progress.drop(now_us, step)
 
     def _is_unnecessary(self, run: VerbRun, step: DispatchStep) -> bool:
@@ -207,16 +207,15 @@ class Verbs:
             party = step.plan.party
             self._permissions.on_accepted(answer.at_us, party, answer.number, step.operation)
         if step.place is None and step.plan.verb is None and step.plan.type in _AWAITED:
-            step.state = "done"
-            self.on_done(answer.at_us, step)
+            self.finish_unordered(answer.at_us, step)
         if step.plan.verb:
             step.answer = answer
             if self._was_overtaken(step, code):
                 step.code = code
                 self._holds.hold(answer.at_us, step)
             elif step.place is None:
-                step.code, step.state = code, "done"
-                self.on_done(answer.at_us, step)
+                step.code = code
+                self.finish_unordered(answer.at_us, step)
         if self._progress.runs and code == OK and operation_type_name(step.operation) == "UNPAUSE":
             self._progress.on_unpaused(answer.at_us)
 
@@ -227,6 +226,10 @@ class Verbs:
             return step.operation != self._moves.operation(step)
         is_outdated = ends_epoch(step) and self._permissions.ordered_us > step.sent_us
         return code == E_STATE and is_outdated
+
+    def finish_unordered(self, now_us: int, step: DispatchStep) -> None:
+        step.become("done")
+        self.on_done(now_us, step)
 
     def on_done(self, now_us: int, step: DispatchStep) -> None:
         """Go on after a step that has its last result, or was dropped."""

@@ -1,12 +1,6 @@
 """Keeps the planned transactions (*steps*) that are due, but that ``dispatcher`` can't send yet.
 
-Steps that depend on each other stand in ordered queues, and are sent in their planned order.
-
-- A *held* step waits for earlier steps.
-- A *deferred* step depends on an unresponsive (*absent*) client, so later steps may overtake it.
-- A *parked* step was refused by the ledger, for example because the payment that funds it was
-  deferred. It is sent again when the cause may be gone.
-
+``states`` explains the terms *held*, *deferred* and *parked*.
 Whenever a change may have unblocked a step, that step is added to ``unexamined``.
 """
 
@@ -47,7 +41,7 @@ class Waiting:
 
     def hold(self, step: DispatchStep) -> None:
         """Hold a step until an examination finds that it may be sent."""
-        step.state = "held"
+        step.become("held")
         self.held += 1
         self.unexamined.append(step)
         # If a scenario's action (a verb) planned the close, it already waits for its only order.
@@ -65,7 +59,7 @@ class Waiting:
 
     def park(self, now_us: int, step: DispatchStep, remedy: DispatchStep | None) -> None:
         """Take a refused step out of the queues, until ``remedy`` succeeds or money arrives."""
-        step.state = "parked"
+        step.become("parked")
         absent = step.last_absent
         if remedy:
             step.waited_for, absent = remedy.index, remedy.absent or remedy.client

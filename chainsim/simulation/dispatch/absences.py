@@ -1,0 +1,116 @@
+"""Lets the plan go on without a client that doesn't respond, and takes it back on its return.
+
+Otherwise one crashed bank would stop the market. A client that gets no result while the network
+serves others is *absent* (``patience``). Its *steps* (planned transactions) are *deferred*: they
+hold up no others, except that no business is done on a day that is not open, and that the later
+steps of a deal are deferred with them.
+
+The client is back when it is online again, or gets a result. Its steps then count again, and so go
+out in their order, ahead of all that are still held. A client that is offline, or only just back,
+overtakes no deferred step, so clients that return together don't race.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from chainsim.simulation.dispatch.interface import Alarm, Effect, Withheld
+from chainsim.simulation.dispatch.patience import Patience
+from chainsim.simulation.dispatch.steps import DispatchStep, Sender
+from chainsim.simulation.dispatch.waiting import Waiting
+from chainsim.trace.records import Awaited
+from consensus.types import NodeId
+
+
+class Absences:
+    """Defers and resumes the steps of clients. Alarms and records are appended to ``effects``."""
+
+    def __init__(
+        self,
+        senders: Mapping[NodeId, Sender],
+        patience: Patience,
+        waiting: Waiting,
+        effects: list[Effect],
+    ) -> None:
+        self._senders: Final = senders
+        self._patience: Final = patience
+        self._waiting: Final = waiting
+        self._effects: Final = effects
+        self._withheld: Final[list[DispatchStep]] = []
+        """The steps that ``wait_for_return`` holds back until their clients are properly online."""
+        self._will_check = False
+        """Whether an alarm is already set for ``mark_absent_clients``."""
+
+    def set_alarm(self, now_us: int) -> None:
+        """Ask to be woken when the next client may count as absent."""
+        if not self._will_check and (first := self._patience.first(now_us)):
+            _, left_us = first  # the client whose patience runs out first
+            # Patience doesn't run out during an outage, so an alarm would only repeat in vain.
+            if left_us <= 0 or self._patience.is_running:
+                self._will_check = True
+                self._effects.append(Alarm(now_us + max(0, left_us), "patience"))
+
+    def mark_absent_clients(self, now_us: int) -> None:
+        """Mark as absent the clients that have waited too long while the network served others."""
+        self._will_check = False
+        while (first := self._patience.first(now_us)) and first[1] <= 0:
+            self.set_absent(now_us, first[0], is_absent=True)
+
+    def note_if_overdue(self, now_us: int, client: NodeId) -> None:
+        """Record in the trace that a returning client was absent. No alarm notices an absence while
+        no step is held, so it may be found only now."""
+        if self._patience.is_overdue(now_us, client):
+            steps = self._senders[client].steps
+            self._effects.extend(Awaited(now_us, client, step.index) for step in steps)
+
+    def on_return(self, now_us: int, client: NodeId) -> None:
+        """Make the others wait for a client that has come back, while it sends its steps again."""
+        if (sender := self._senders.get(client)) is None:
+            return
+        self.note_if_overdue(now_us, client)
+        if sender.is_waiting:
+            self._patience.renew(now_us, client)
+        else:
+            self._patience.forget(client)
+        if sender.is_absent:
+            self.set_absent(now_us, client, is_absent=False)
+        self.review_withheld()
+
+    def set_absent(self, now_us: int, client: NodeId, *, is_absent: bool) -> None:
+        """Defer all steps of an absent client, or make others wait for them again on its return."""
+        sender = self._senders[client]
+        sender.is_absent = is_absent
+        if is_absent:
+            self._patience.forget(client)
+        for step in sender.steps:
+            if step.state != "parked":
+                self._waiting.defer(now_us, step, client if is_absent else "")
+            if step.state == "held":
+                self._waiting.unexamined.append(step)
+        if not is_absent:
+            self.review_withheld()
+
+    def wait_for_return(self, now_us: int, step: DispatchStep) -> bool:
+        """Hold back a step that would overtake a deferred one, around an outage of its client.
+
+        Several clients may come back together, and the deferred step should then go first. So the
+        step waits while its client is offline, and for one grace period after that. Returns whether
+        it waits.
+        """
+        client, patience = step.client, self._patience
+        is_offline, until_us = client in patience.offline, patience.grace_until_us(client)
+        if not (is_offline or now_us < (step.resumes_us or until_us)) or not step.would_overtake():
+            return False
+        if is_offline:
+            patience.expect(now_us, client)
+            self._effects.append(Withheld(client))
+        elif not step.resumes_us:
+            step.resumes_us = until_us
+            self._effects.append(Alarm(until_us, "resume"))
+        self._withheld.append(step)
+        return True
+
+    def review_withheld(self) -> None:
+        self._waiting.unexamined.extend(self._withheld)
+        self._withheld.clear()
