@@ -12,6 +12,7 @@ There are exceptions. A step need not wait for an earlier one:
 - that Byzantine nodes have falsely confirmed, or that another branch of a fork has executed;
 - that is another party's freeze or similar legal order, or an investor's change of custodian.
 
+A ``configure`` with ``at`` need only wait for changes of the validators, settings or rules.
 Unordered cash transfers, and the steps of a script with ``wait = false``, are not checked.
 """
 
@@ -32,7 +33,7 @@ from chainsim.trace.records import Deferred, Dropped, Executed, Offered, Record,
 from chainsim.trace.records import Final as Confirmed
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
-from scenarios.plan.order import StepPlace
+from scenarios.plan.order import CHAIN_CHANGES, StepPlace
 
 NEVER: Final = 1 << 62
 """The height of a step that was not executed."""
@@ -144,7 +145,7 @@ class StepOrder(BlockProperty):
             overtaken = None
             shared = list(_ordering_constraints(place, item.at_us))
             awaited = [(group, place.round, place.round) for group in place.awaited_groups]
-            for subject, _, limit in shared + awaited:
+            for subject, _, limit in awaited if place.is_remedy else shared + awaited:
                 before = latest[subject]
                 count = bisect_left(ranks[subject], limit)
                 if count and before[count - 1].height >= execution.height:
@@ -153,6 +154,8 @@ class StepOrder(BlockProperty):
                 # This step is a legal order, for which only the parties that know of it wait. So
                 # file it under their groups, instead of the subject "" that all steps share.
                 shared[:1] = [(group, place.round, place.round) for group in place.order_groups]
+            if place.changes_chain:
+                shared.append((CHAIN_CHANGES, place.round, place.round))
             if step not in self._excused and step not in self._dropped:
                 for subject, rank, _ in shared:
                     before = latest[subject]

@@ -24,7 +24,7 @@ from consensus.types import NodeId
 from nodes.ledger.transactions import Body
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
-from scenarios.plan.order import ALL_MOVES, ALL_ORDERS, Debit, StepPlace, body_of
+from scenarios.plan.order import ALL_MOVES, ALL_ORDERS, CHAIN_CHANGES, Debit, StepPlace, body_of
 from scenarios.plan.probe import PROBE
 from scenarios.workload.base import Submission
 
@@ -304,10 +304,14 @@ class Queues:
                 step.deal = self._deals[subjects.deal], subjects.rank_in_deal(at_us)
                 step.deal[0].join(step, step.deal[1])
         step.queues = step.joined = tuple(queues)
+        if place.is_remedy:
+            step.queues = ()
         if place.awaited_groups:
             step.queues += self._of_orders(place.awaited_groups, place.round)
         if place.order_groups:  # The step joins these groups instead of the rounds' queue.
             step.joined = (*self._of_orders(place.order_groups, place.round), *queues[1:])
+        if place.changes_chain:
+            step.joined += self._of_orders((CHAIN_CHANGES,), place.round)
         for queue, rank, _ in step.joined:
             queue.join(step, rank)
 

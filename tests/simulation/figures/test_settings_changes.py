@@ -175,7 +175,7 @@ def test_the_report_draws_the_change_on_its_charts(tmp_path):
     run = chainsim.run("take-back-the-lead", out=tmp_path)
     observed = observe(run.scenario, Path(run.summary.run_dir))
     chart = figure()
-    assert mark_settings_changes(chart, observed, 0, 1) == [pytest.approx(16, abs=1)]
+    assert mark_settings_changes(chart, observed, 0, 1) == [pytest.approx(14.5, abs=1)]
     (line,) = chart.select(name="settings")
     assert line.data_source.data["text"][0].startswith("leaders from all to ")
 
@@ -213,18 +213,14 @@ def test_requests_that_are_merely_under_way_at_the_end_are_no_concern():
     assert summary.outcome.concerns == ()
 
 
-@pytest.mark.parametrize(
-    ("stop", "reason"),
-    [
-        ("3s", "it was sent at 00:00:20, but no block with it was executed"),
-        ("30s", "it was never sent"),
-    ],
-)
-def test_an_unfinished_change_says_how_far_it_got(stop, reason):
-    changes = {3: {"leaders": ["v3"]}, 20: {"leaders": "all"}}
+@pytest.mark.parametrize("stop", ["3s", "30s"], ids=["no payment is open", "payments are open"])
+def test_an_unfinished_change_says_how_far_it_got(stop):
+    changes = {3: {"leaders": ["v3"]}, 20: {"leaders": "all"}, 25: {"block_max_txs": 9}}
     summary = summary_of(changes, "crash node=v3 at=10s", load=PAYMENTS | {"stop": stop})
-    (step,) = (line.step for line in summary.expectations if line.step)
-    assert step.reason == reason
+    assert [line.step.reason for line in summary.expectations if line.step] == [
+        "it was sent at 00:00:20, but no block with it was executed",
+        "it was never sent",
+    ]
 
 
 def test_a_growing_network_states_both_sizes_and_the_time_of_its_stop():

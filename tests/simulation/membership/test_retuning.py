@@ -61,6 +61,39 @@ def test_changes_keep_their_order_and_each_ends_with_its_epoch(protocol, timing)
     assert all(ending.at_us >= end_us for ending, end_us in zip(endings, ends_us, strict=True))
 
 
+UPGRADE = """{ at = "3s", from = "v0", cosigners = ["v1", "v2"], tx = "RULES_UPGRADE", \
+body = { version = 12 } },"""
+
+
+@pytest.mark.parametrize(
+    ("earlier", "wait", "passes"),
+    [
+        ("", "", True),
+        ("", ", wait = true", False),
+        ('{ at = "3s", by = "v1", configure = { block_max_txs = 7 }, wait = true },', "", False),
+        (UPGRADE, "", False),
+    ],
+    ids=["payment", "wait", "settings", "upgrade"],
+)
+def test_a_timed_change_passes_an_open_payment_but_no_change_of_the_chain(earlier, wait, passes):
+    text = f"""
+    steps = [
+      {{ at = "2s", pay = "1 PKR", from = "dealer-a", to = "dealer-b" }},
+      {earlier}
+      {{ at = "4s", configure = {{ request_timeout = "3s" }}{wait} }},
+    ]
+    faults = ["crash node=dealer-a at=1s for=20s"]
+    """
+    settings = (
+        "clients.patience=60s",
+        "duration=40s",
+        f"genesis.rules_version={11 if earlier == UPGRADE else 12}",
+    )
+    result, endings, _ = simulate(text, *settings)
+    assert (endings[-1].at_us < 21 * SECOND_US) == passes
+    assert [check.name for check in result.checks if not check.ok] == []
+
+
 def test_a_change_overtakes_an_admission_that_is_stuck():
     result, endings, _ = simulate("""
     steps = [
