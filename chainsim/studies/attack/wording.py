@@ -115,6 +115,7 @@ class AttackWording:
         self.findings: Final = findings
         self.clock: Final = clock_of(scenario)
         self._units: Final = scenario_units(scenario)
+        self._honest_seats: Final = len(findings.validators) - len(findings.members)
 
     def _name(self, id_: str) -> str:
         return self._names.get(id_, id_)
@@ -178,7 +179,12 @@ class AttackWording:
 
     def _describe_success(self, row: GoalResult, seen: Demonstration) -> str:
         party, watched = self._name(seen.subject.party), long_duration(seen.watched_us)
+        others, quorum = self._honest_seats, self.findings.quorum
         match row.goal:
+            case Aim.HALT | Aim.VETO_FREEZE if others < quorum:
+                # Such a run is brief, so its length is no evidence. No wait could end the attack.
+                blocked = "payment" if row.goal is Aim.HALT else "freeze"
+                return f"no {blocked}: {plural(others, 'other')}, but a quorum is {quorum}"
             case Aim.HALT:
                 return f"{party} still could not pay after {watched}"
             case Aim.VETO_FREEZE:
@@ -205,9 +211,8 @@ class AttackWording:
         """Say why a member kept its seat, despite a vote or the revocation of its licence."""
         if row.means is Means.SMALLEST_SET:
             return "four seats must remain"
-        signers = len(self.findings.validators) - len(self.findings.members)
-        if row.goal is Aim.SURVIVE_VOTE and signers < self.findings.quorum:
-            return f"{signers} of {self.findings.quorum} signatures"
+        if row.goal is Aim.SURVIVE_VOTE and self._honest_seats < self.findings.quorum:
+            return f"{self._honest_seats} of {self.findings.quorum} signatures"
         return "the change never took effect" if seen.code else "the order was kept out"
 
     def _describe_failure(self, row: GoalResult, seen: Demonstration) -> str:

@@ -9,10 +9,11 @@ from chainsim.api import attack as job
 from chainsim.runs.build import build
 from chainsim.studies.attack import excerpt
 from chainsim.studies.attack.demonstration import Conditions, demonstrate
-from chainsim.studies.attack.findings import leaders_without_members
+from chainsim.studies.attack.findings import attack_findings, leaders_without_members
 from chainsim.studies.attack.market import AttackedMarket
 from chainsim.studies.attack.plans import AttackPlan, Planner
 from chainsim.studies.attack.values import Aim, Answer
+from chainsim.studies.attack.wording import AttackWording
 from scenarios.loader import load_text
 from tests.properties.random_powers import short_queue
 from tests.simulation.studies.attacked_markets import reached_in_full_run
@@ -172,6 +173,14 @@ def test_members_that_block_every_quorum_show_it_in_few_events(goal, protocol, m
     row = result(goal, market)
     assert row.answer is Answer.YES
     assert row.demonstration.watched_us == market.brief_watch_us < market.watch_us
+
+
+@pytest.mark.parametrize(("goal", "blocked"), [("halt", "payment"), ("veto-freeze", "freeze")])
+def test_the_evidence_of_a_brief_watch_is_the_missing_quorum(goal, blocked):
+    market = large_market(7, 19)
+    row = result(goal, market)
+    wording = AttackWording(attack_findings(market, [row]), market.scenario)
+    assert wording.cells(row)[2:] == ("YES", f"no {blocked}: 12 others, but a quorum is 13")
 
 
 def test_a_brief_veto_outlasts_the_turn_of_an_honest_leader():
