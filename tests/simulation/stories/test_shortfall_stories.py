@@ -167,6 +167,16 @@ def test_a_limit_judges_the_lowest_share_backed(bound, is_met):
     assert chainsim.run(document).summary.ok == is_met
 
 
+def test_many_shortfalls_are_counted_and_only_the_worst_described():
+    stocks = [stock for missing in (10, 50, 20, 40, 30) for stock in (1000 - missing, 1000)]
+    steps = [{"at": f"{5 + i}s", "attest": f"{stock} tonnes TEA"} for i, stock in enumerate(stocks)]
+    shown = overview_of(chainsim.run(market(*steps)).summary)
+    count, second, third = [row.text for row in shown.figures if row.label == "shortfall"]
+    assert count == "5 in all, of which only the worst 3 are described"
+    for text, missing in ((shown.opening, 50), (second, 40), (third, 30)):
+        assert f"{missing}.000 tonnes of TEA" in text
+
+
 def test_reports_give_each_shortfall_a_sentence_and_the_pages_the_last_share(tmp_path):
     stocks = {"10s": 900, "15s": 1000, "25s": 500}
     reports = [{"at": at, "attest": f"{tonnes} tonnes TEA"} for at, tonnes in stocks.items()]

@@ -66,7 +66,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
                 is_noticed = any(line.noticed_us is not None for line in run.divergences)
                 ending = "" if is_noticed else ", and never noticed"
                 yield Phrase(concern, f"{who} miscalculated a balance{ending}")
-        elif concern == "shortfall":  # Only the first; the summary has a row for each other one.
+        elif concern == "shortfall":  # Only the first; the summary has rows for the others.
             yield Phrase(concern, shortfall_clause(run.shortfalls[0], run.clock))
         elif concern == "censored":
             yield _censorship(run.faults)

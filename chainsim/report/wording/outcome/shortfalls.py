@@ -3,10 +3,26 @@ such as gold, than the ledger had tokens for it."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
+from typing import Final
+
 from chainsim.results.values.reserves import Shortfall
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.quantities import format_ppm_percent
 from chainsim.support.text.scales import spoken
+
+MAX_DESCRIBED: Final = 3
+
+
+def shortfall_clauses(
+    shortfalls: Sequence[Shortfall], clock: Clock, skips_worst: bool
+) -> Iterator[str]:
+    """Describes the first few ``shortfalls``, which are the worst, and counts them if there are
+    more. ``skips_worst`` leaves out the first, for a summary whose opening reports it."""
+    if len(shortfalls) > MAX_DESCRIBED:
+        yield f"{len(shortfalls):,} in all, of which only the worst {MAX_DESCRIBED} are described"
+    for shortfall in shortfalls[1 if skips_worst else 0 : MAX_DESCRIBED]:
+        yield shortfall_clause(shortfall, clock)
 
 
 def shortfall_clause(shortfall: Shortfall, clock: Clock) -> str:

@@ -61,7 +61,7 @@ from chainsim.report.wording.outcome.remarks import (
     losses,
     remarks,
 )
-from chainsim.report.wording.outcome.shortfalls import shortfall_clause
+from chainsim.report.wording.outcome.shortfalls import shortfall_clauses
 from chainsim.report.wording.outcome.steps import failed_steps
 from chainsim.report.wording.outcome.verdict import open_request_warnings
 from chainsim.report.wording.settlements import credit as credit_wording
@@ -156,10 +156,8 @@ def figures(
     yield Row("blocks", blocks_text(summary), Topic.PERFORMANCE)
     yield Row("finality", finality_text(summary), Topic.PERFORMANCE)
     yield Row("settled", settlement_counts_text(summary))
-    # The first shortfall is the worst, and the opening may have reported it.
-    for shortfall in summary.shortfalls[1:] if "shortfall" in reported else summary.shortfalls:
-        text = with_branch_prefix(summary, shortfall_clause(shortfall, summary.clock))
-        yield Row("shortfall", text, Topic.WARNING, "warning")
+    for clause in shortfall_clauses(summary.shortfalls, summary.clock, "shortfall" in reported):
+        yield Row("shortfall", with_branch_prefix(summary, clause), Topic.WARNING, "warning")
     yield from _loss_rows(summary)
     for limit in (summary.highlights or Highlights()).above_limits or ():
         yield Row("limit", with_branch_prefix(summary, excess(limit)), Topic.LOSS, "warning")
