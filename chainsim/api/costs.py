@@ -202,6 +202,7 @@ def _storage_notes(costs: Figures) -> Iterator[tuple[str, str]]:
         "snapshot",
         f"the whole state: after a year, {entries:,} entries of {entry_size} on average",
     )
+    yield "growth", "from deals, and the second half's new parties, series and dates"
     every_us = disk.blocks_per_compaction * costs.virtual_time_us // costs.blocks
     load = " of load" if costs.horizon.whole.idle_us else ""
     when = f"about every {long_duration(every_us)}{load} after a year"

@@ -168,8 +168,8 @@ def with_yearly_projection(
 ) -> Costs:
     """Adds the projected traffic and disk use of each year to ``costs``.
 
-    During the measurement, the ledger state grew by ``growth`` to the size ``now``, and the archive
-    by ``stored`` bytes. ``disk`` estimates a validator's disk use from a state and its growth.
+    The measurement left a state of the size ``now``. Each repetition adds ``growth`` to it, and
+    ``stored`` bytes to the archive. ``disk`` estimates disk use from a state and its growth.
     """
     horizon, years, states = costs.horizon, [], []
     for number, year in enumerate(horizon.years, 1):

@@ -31,6 +31,7 @@ from chainsim.runs.long_runs.forecast import Watch
 from chainsim.studies.planning.cost_figures import Costs, Idle, with_yearly_projection
 from chainsim.studies.planning.disk_use import NEVER_COMPACT, State, peak_disk_use, stored_size
 from chainsim.studies.planning.horizon import ALWAYS_OPEN, Horizon
+from chainsim.studies.planning.state_growth import StateGrowth
 from chainsim.studies.planning.trades import Trades
 from chainsim.studies.planning.usage import Meter
 from chainsim.trace.records import Executed
@@ -151,8 +152,8 @@ class _Sample:
         self._log_bytes = 0
         """The largest size that a validator's log of votes reached."""
         self.meter.recorder.subscribe(Executed, self._on_executed)
-        self._before = _state_sizes(self.simulation.nodes.validator(scenario.validators[0].id))[0]
-        """The size of the ledger's state when the measurement begins."""
+        founder = self.simulation.nodes.validator(scenario.validators[0].id)
+        self._growth = StateGrowth(founder.ledger.trees[0])
         self.simulation.enable_shortcuts()
 
     def measure_from(self, since_us: int) -> None:
@@ -162,7 +163,7 @@ class _Sample:
         self._blocks.clear()
         self.meter.restart(since_us)
         self.simulation.world.run(since_us - 1)
-        self._before = self._largest_state()[0]
+        self._growth = StateGrowth(self._largest_trees()[0])
 
     def _on_executed(self, record: Executed) -> None:
         # Every validator reports each block, so keep only the first report.
@@ -172,8 +173,11 @@ class _Sample:
             self._first = record.sequence + 1
             return
         self._blocks[record.sequence] = record.block
-        disk = self.simulation.world.network.hosts[record.node].disk
-        self._log_bytes = max(self._log_bytes, disk.size("log"))
+        host = self.simulation.world.network.hosts[record.node]
+        self._log_bytes = max(self._log_bytes, host.disk.size("log"))
+        if isinstance(host.node, Validator):
+            requests = len(record.block.batch.requests)
+            self._growth.add_block(host.node.ledger.trees[0], record.at_us, requests)
 
     def idle(self, length_us: int) -> Idle:
         """Reads the results of a run without load, and discards the simulation."""
@@ -186,7 +190,7 @@ class _Sample:
     def costs(self, requests: Requests, horizon: Horizon, idle: Idle) -> Costs:
         """Reads the results and discards the simulation."""
         blocks, orders, since_us = self._blocks.values(), requests.rows, self._since_us
-        ledger, replies = self._largest_state()
+        ledger, replies = map(_size, self._largest_trees())
         is_sustained = self._is_sustained(requests)
         bottleneck = None
         if self._utilisation and not is_sustained:
@@ -199,7 +203,7 @@ class _Sample:
             work=self.meter.work,
             chain_bytes=sum(len(encode(block)) for block in blocks),
             state_bytes=ledger.size + replies.size,
-            grown_bytes=ledger.size - self._before.size,
+            grown_bytes=ledger.size - _size(self._growth.first).size,
             offered=sum(order.due_us >= since_us for order in orders),
             failed=sum(count_refusals(block, requests.copies) for block in blocks),
             sustained=is_sustained,
@@ -208,7 +212,7 @@ class _Sample:
             idle=idle,
         )
         now = State(ledger.entries + replies.entries, costs.state_bytes)
-        growth = State(max(0, ledger.entries - self._before.entries), max(0, costs.grown_bytes))
+        growth = self._growth.recurring((since_us + requests.end_us) // 2)
         files = (self._scenario, self._block_file_records(), self._log_bytes)
         self.simulation.discard()
         # ``window_us`` is the market time that this run stands for; 0 means its whole length. The
@@ -250,12 +254,15 @@ class _Sample:
             links[f"{cities.get(sender, '')} > {cities.get(receiver, '')}"] += size
         return dict(sorted(links.items(), key=lambda link: (-link[1], link[0])))
 
-    def _largest_state(self) -> tuple[State, State]:
-        """The sizes of ledger state and reply table at the validator where they are largest."""
-        states = (_state_sizes(host.node) for host in self.simulation.world.validators)
-        largest = max(states, key=lambda state: state[0].size + state[1].size)
-        # If every validator is down, fall back on the size at the start.
-        return largest if largest[0].size else (self._before, largest[1])
+    def _largest_trees(self) -> tuple[StateTree, StateTree]:
+        """The ledger state and reply table of the validator where they are largest. If every
+        validator is down, the state at the start stands in."""
+        nodes = (host.node for host in self.simulation.world.validators)
+        return max(
+            (node.ledger.trees for node in nodes if isinstance(node, Validator)),
+            key=lambda trees: sum(_size(tree).size for tree in trees),
+            default=(self._growth.first, StateTree()),
+        )
 
     def _block_file_records(self) -> list[object]:
         """The measured blocks, plus the snapshots at their heights in the largest block file."""
@@ -280,14 +287,6 @@ def _market_time_us(requests: Requests, horizon: Horizon, days: Timetable) -> in
         min(length_us - days.span_us(day)[0], max(horizon.market_us, spreads_us[day]))
         for day in range(days.count_before(length_us))
     )
-
-
-def _state_sizes(node: object) -> tuple[State, State]:
-    """Sizes of a node's ledger state and of its reply table."""
-    if not isinstance(node, Validator):
-        return State(0, 0), State(0, 0)
-    entries, replies = node.ledger.trees
-    return _size(entries), _size(replies)
 
 
 def _size(tree: StateTree) -> State:
