@@ -48,8 +48,9 @@ from chainsim.testing.false_passes.unfinished import Wait, claims_progress, prov
 from chainsim.testing.operations.fault_operations import Injected
 from chainsim.testing.operations.message_rules import MessageRules
 from chainsim.testing.operations.queries import Readings
-from chainsim.testing.parties.party import Controls, PartySession, SimulatedParty
+from chainsim.testing.parties.party import SimulatedParty
 from chainsim.testing.parties.pending import Pending, PendingTransaction, SeveralPending
+from chainsim.testing.parties.session import Controls, PartySession
 from chainsim.testing.saved_scenario import save_scenario
 from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.transactions import Transaction

@@ -17,8 +17,9 @@ from chainsim.processes.deployed.reading import Balance, Lookup
 from chainsim.testing.arguments.durations import Duration, duration_us
 from chainsim.testing.control import Cluster
 from chainsim.testing.default_scenario import make_scenario
-from chainsim.testing.parties.party import Business, PartySession, Transactions
+from chainsim.testing.parties.party import Business
 from chainsim.testing.parties.pending import Pending
+from chainsim.testing.parties.session import PartySession, Transactions
 from chainsim.testing.parties.statements import StatementPage
 from chainsim.testing.trio_tests.task_driver import TaskDriver
 from scenarios.schema import Scenario

@@ -24,8 +24,8 @@ import trio
 from chainsim.results.history.request_log import RequestRow
 from chainsim.simulation.dispatch.response_times import ResponseTimes
 from chainsim.testing.errors import WrongUse
-from chainsim.testing.parties.party import READ_US, Controls
 from chainsim.testing.parties.pending import Pending
+from chainsim.testing.parties.session import READ_US, Controls
 from chainsim.testing.trio_tests.stalls import STALL_RETRIES, STALL_WAKE_UPS, Stall
 from chainsim.testing.trio_tests.trio_seed import timers
 from scenarios.values.client_ids import party_of
