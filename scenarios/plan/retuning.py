@@ -32,9 +32,15 @@ def default_timeout_us(name: str, interval_us: int, cap_us: int | None) -> int:
     return max(shortest_us, min(2 * interval_us, cap_us or 2 * interval_us))
 
 
+def timeout_cap_us(consensus: Consensus) -> int | None:
+    """The lower of the two settings that cap a time-out; None if neither is given."""
+    caps_us = consensus.max_view_timeout, getattr(consensus.qbft, "max_round_timeout", None)
+    return min((cap_us for cap_us in caps_us if isinstance(cap_us, int)), default=None)
+
+
 def is_left_out(consensus: Consensus, name: str) -> bool:
     """Whether a loaded scenario has a time-out by default, and not because its file states it."""
-    default_us = default_timeout_us(name, consensus.block_interval, consensus.max_view_timeout)
+    default_us = default_timeout_us(name, consensus.block_interval, timeout_cap_us(consensus))
     return getattr(consensus, name) == default_us and name not in (consensus.stated_timeouts or ())
 
 
@@ -71,7 +77,7 @@ def settings_to_send(
         field = f"{name}_us"
         if not is_left_out(first, name) or any(field in each.stated for each in changes):
             continue
-        values_us = [default_timeout_us(name, us, first.max_view_timeout) for us in intervals_us]
+        values_us = [default_timeout_us(name, us, timeout_cap_us(first)) for us in intervals_us]
         # An earlier change may fail, so the time-out is sent unless it has never moved.
         if any(value_us != getattr(first, name) for value_us in values_us):
             change = replace(change, **{field: values_us[-1]})

@@ -104,7 +104,7 @@ def refusal(code: str, detail: str = "", limit: str = "") -> str:
         case details.Detail(details.PAST_DEADLINE | details.WRONG_KEY):  # the phrase says as much
             return reason
         case details.Detail(details.TOO_FEW_REMAIN, details.Fields(count=1 | 2)):
-            return "four validators must remain; before rules version 12, two or fewer can't grow"
+            return "four validators must remain; `admit` others, which needs rules version 12"
         case details.Detail(details.TOO_FEW_REMAIN):
             return "four validators must remain, so first `admit` another"
     return f"{reason}: {detail}" if detail else reason

@@ -21,11 +21,13 @@ def fit_timeouts(read: Read) -> None:
     """
     consensus = table_at(read.document, "consensus")
     with suppress(UnitError):  # Conversion reports it.
-        interval_us, cap_us = Parameters().block_interval_us, None
+        interval_us = Parameters().block_interval_us
         if "block_interval" in consensus:
             interval_us = parse_duration(consensus["block_interval"])
-        if "max_view_timeout" in consensus:
-            cap_us = parse_duration(consensus["max_view_timeout"])
+        qbft = consensus.get("qbft")
+        round_cap = qbft.get("max_round_timeout") if isinstance(qbft, dict) else None
+        caps = (cap for cap in (consensus.get("max_view_timeout"), round_cap) if cap is not None)
+        cap_us = min(map(parse_duration, caps), default=None)
         for name in TIMEOUTS:
             default_us = default_timeout_us(name, interval_us, cap_us)
             if name not in consensus:

@@ -16,7 +16,13 @@ from scenarios.errors import ScenarioErrors
 from scenarios.loading.cross_field_rules.retuning import change_problems
 from scenarios.loading.stage4_warn.even_load import even_load_warnings
 from scenarios.loading.stage4_warn.few_leaders import few_leaders_warnings, list_warnings
-from scenarios.plan.retuning import TIMEOUTS, default_timeout_us, settings_to_send, with_changes
+from scenarios.plan.retuning import (
+    TIMEOUTS,
+    default_timeout_us,
+    settings_to_send,
+    timeout_cap_us,
+    with_changes,
+)
 from scenarios.plan.seats import planned_retunings
 from scenarios.schema import Scenario
 from scenarios.values.units import show_duration
@@ -84,7 +90,7 @@ def prepare_change(
 def _stated_part(scenario: Scenario, settings: Settings) -> Settings:
     """The settings of an epoch without the time-outs that have only followed its block interval.
     The ledger doesn't record that, so they are recognised by their value."""
-    interval_us, cap_us = settings.block_interval_us, scenario.consensus.max_view_timeout
+    interval_us, cap_us = settings.block_interval_us, timeout_cap_us(scenario.consensus)
     for name in TIMEOUTS:
         value_us = getattr(settings, f"{name}_us")
         if interval_us and value_us == default_timeout_us(name, interval_us, cap_us):

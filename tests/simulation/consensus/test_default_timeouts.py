@@ -22,6 +22,7 @@ def scenario(faults=(), **consensus):
         ({"block_interval": "500ms"}, (2, 2)),
         ({"request_timeout": "2s"}, (2, 10)),
         ({"max_view_timeout": "8s"}, (8, 8)),
+        ({"protocol": "qbft", "qbft": {"max_round_timeout": "8s"}}, (8, 8)),
         ({"protocol": "besu"}, (1, 1)),
     ],
 )
