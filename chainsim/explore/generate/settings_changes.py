@@ -22,7 +22,7 @@ from chainsim.explore.generate.faults.reconfiguration import JOINER, with_joiner
 from chainsim.explore.generate.faults.single_faults import drawn_kinds
 from chainsim.explore.generate.limits import may_shrink_windows, with_short_window
 from nodes.ledger.versions import RULES_V12
-from scenarios.derived_facts import conduct
+from scenarios.derived_facts import conduct, protocol_declaration
 from scenarios.faults import Fault, When
 from scenarios.faults.membership import LASTING, AddValidator
 from scenarios.faults.network import Isolate
@@ -69,8 +69,9 @@ def _chance(draw: Draw, scenario: Scenario) -> int:
         return draw.model.configure
     # A user's time limit or checks may rely on the scenario's settings.
     is_specific = draw.model.kinds or scenario.expect.within or scenario.expect.checks
-    is_built_in = scenario.consensus.protocol in ("pbft", "qbft")
-    return CHANCE if scenario.explore and is_built_in and not is_specific else 0
+    protocol = protocol_declaration(scenario)
+    can_change = protocol.speaks_pbft_or_qbft and protocol.follows_settings
+    return CHANCE if scenario.explore and can_change and not is_specific else 0
 
 
 def _draw_change(draw: Draw, scenario: Scenario) -> Configure:
