@@ -127,6 +127,7 @@ POOLS = {
     "topic": ["identity", "approval"],
     "change": ["add", "remove", "rotate"],
     "version": [8, 9],
+    "settings": [{"leaders": ["bank"]}],
     **dict.fromkeys(("direct", "buyback"), (True,)),
     "dates": [DAYS[1:2]],
     "bars": [[], [{"serial": "1", "fine_units": LOT}]],

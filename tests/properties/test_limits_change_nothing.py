@@ -50,6 +50,7 @@ def test_limits_change_neither_the_digest_nor_a_figure(seed):
     generate, duration_s = draw.pick(((moving_market, 150), (governed_market, 300)))
     market, options = generate(seed), options_of(draw, duration_s)
     market.pop("network", None)  # Idle time on lossy links is slow to simulate.
+    market["genesis"].setdefault("policies", {}).setdefault("programme_cap", "900bn USD")
     has_load = any("rate" in workload for workload in market.get("workload", ()))
     limits = limits_of(draw, "expect.beside=undisturbed" in options, has_load)
     in_file = draw.sample(limits, len(limits) // 2)

@@ -117,7 +117,8 @@ def test_a_held_step_names_the_absent_party_and_the_step_that_it_waited_for(tmp_
 def test_a_planned_admission_is_told_apart_from_the_faults():
     crash = '{ kind = "crash", node = "v3", at = "20s", for = "5s" }'
     summary = run('{ admit = "east" }', PAY, faults=crash)
-    assert "east" not in told(summary)
+    story, validators_row = told(summary).split("validators east admitted")
+    assert "east" not in story + validators_row
     assert events(summary) == ["membership | east joined the validators: quorum 4 of 5"]
 
 

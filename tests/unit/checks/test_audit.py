@@ -247,7 +247,8 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         (drop(request_execution, "open_envelope", "E_EXPIRED"),
          play(DAY, lambda desk: desk.send("sbp", s.mint_cash(desk)[1], expiry=1))),
         (drop(parties, "register", "E_ROLE"), play(sample(s.register_investor, role="vasp"))),
-        (drop(validators, "update", "E_STATE"), play(sample(s.remove_validator, times=2))),
+        (drop(validators, "_changeable_configuration", "E_STATE"),
+         play(sample(s.remove_validator, times=2))),
     ],
     "no-wrongful-refusal": [
         ((credit, "repay", "cash > debt", "cash >= debt"),

@@ -29,6 +29,7 @@ pytestmark = pytest.mark.slow
 
 EXEMPT = {
     "node.ledger": "the ledger's permanent records",
+    "node.clients": "the host's list of the parties' clients",
     "node._file._opening": "the genesis state",
     "node._file._last": "immutable trees",
     "node._own_effects": "a constant table of handlers",

@@ -62,7 +62,7 @@ def other_role(id_: str) -> Genesis:
     return replace(GENESIS, parties=parties, validators=seats)
 
 
-IN_PERSON = ("KEY_ROTATE", "CASH_BURN", "VALIDATOR_UPDATE", "RULES_UPGRADE")
+IN_PERSON = ("KEY_ROTATE", "CASH_BURN", "VALIDATOR_UPDATE", "SETTINGS_UPDATE", "RULES_UPGRADE")
 """The types whose co-signers sign as themselves, not in a role."""
 COSIGNED_IN_A_ROLE = [(name, make) for name, make in COSIGNED if name not in IN_PERSON]
 

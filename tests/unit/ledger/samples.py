@@ -324,7 +324,7 @@ def remove_validator(desk: Desk) -> Sample:
 
 
 def change_settings(desk: Desk) -> Sample:
-    body = _body("SETTINGS_UPDATE", settings={"leaders": ["node-2"], "block_max_txs": 7})
+    body = _body("SETTINGS_UPDATE", settings={"leaders": [], "block_max_txs": 7})
     return "node-1", body, ("node-3", "node-4", "node-5")
 
 

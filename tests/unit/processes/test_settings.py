@@ -40,8 +40,8 @@ async def configure(network: Network, body: str) -> None:
         ('leaders = "all"', Settings(leaders=())),
         ('leaders = "v3,all:validators"', Settings(leaders=("v3", "v0", "v1", "v2"))),
         (
-            '{"settings": {"leaders": [], "request_timeout_us": 5000}}',
-            Settings(leaders=(), request_timeout_us=5000),
+            '{"settings": {"leaders": [], "request_timeout_us": 500000}}',
+            Settings(leaders=(), request_timeout_us=500_000),
         ),
     ],
 )
