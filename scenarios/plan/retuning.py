@@ -1,8 +1,9 @@
 """Works out the consensus settings after a change on a running chain (a *retuning*).
 
-They are those that the scenario would have if the changes so far were written in ``[consensus]``.
-So a time-out that neither the file nor a change has stated follows the block interval. The ledger
-knows no such rule, and the transaction SETTINGS_UPDATE therefore states those time-outs too.
+The result equals the settings that the scenario would have if all changes so far were written in
+``[consensus]``. In that table, the default of a time-out grows with the block interval. So a change
+of the interval also moves each time-out that neither the file nor a change has stated. The ledger
+only stores values, so the transaction SETTINGS_UPDATE must carry those time-outs too.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ def with_changes(scenario: Scenario, *changes: Settings) -> Scenario:
     consensus = scenario.consensus
     for change in changes:
         values = {name.removesuffix("_us"): value for name, value in change.stated.items()}
-        values.pop("first_leader", None)  # An epoch has it, but it is no setting.
+        values.pop("first_leader", None)  # The ledger chooses it; files can't.
         if change.leaders == ():
             values["leaders"] = None
         consensus = replace(consensus, **values)
@@ -59,9 +60,12 @@ def with_changes(scenario: Scenario, *changes: Settings) -> Scenario:
 def settings_to_send(
     scenario: Scenario, earlier: Sequence[Settings], change: Settings, members: Sequence[str]
 ) -> Settings:
-    """Complete a ``change`` with the time-outs that follow its block interval, and replace its
-    selectors by the ``members`` that they pick. One that picks none stays, for validation to
-    report. ``earlier`` has what the chain's previous changes have stated."""
+    """Return ``change`` as its transaction must state it. ``earlier`` has the previous changes.
+
+    Default time-outs are added if the block interval moves them. Each *selector* among the leaders,
+    such as ``role:bank``, becomes the ``members`` that it picks. A selector that picks no member is
+    kept, so that validation can report it.
+    """
     first = scenario.consensus
     if not is_fully_converted(first):
         return change  # The scenario is refused.
@@ -72,13 +76,16 @@ def settings_to_send(
     if change.block_interval_us is None:
         return change
     changes = (*earlier, change)
-    intervals_us = [each.block_interval_us for each in changes if each.block_interval_us]
+    intervals_us = [
+        each.block_interval_us for each in changes if each.block_interval_us is not None
+    ]
     for name in TIMEOUTS:
         field = f"{name}_us"
         if not is_left_out(first, name) or any(field in each.stated for each in changes):
             continue
         values_us = [default_timeout_us(name, us, timeout_cap_us(first)) for us in intervals_us]
-        # An earlier change may fail, so the time-out is sent unless it has never moved.
+        # An earlier change may have failed, so the value in force is unknown. If any interval so
+        # far has moved the time-out, state it again.
         if any(value_us != getattr(first, name) for value_us in values_us):
             change = replace(change, **{field: values_us[-1]})
     return change

@@ -3,8 +3,10 @@
 import pytest
 
 import chainsim
+from consensus.settings import Settings
 from scenarios.loader import load_text
 from scenarios.loading.user_notation.scenario_toml import brief_toml
+from scenarios.plan.retuning import settings_to_send
 
 LOAD = {"kind": "requests", "rate": "1/s", "arrivals": "random", "stop": "30s"}
 
@@ -49,3 +51,9 @@ def test_loader_warns_exactly_if_a_short_time_out_replaces_a_healthy_leader(prot
     )
     is_warned = warning in [str(each.message) for each in recwarn]
     assert is_warned == (summary.view_changes > 0) == (protocol == "pbft")
+
+
+def test_time_outs_return_to_their_default_when_a_change_sets_the_interval_to_zero():
+    longer, zero = Settings(block_interval_us=5_000_000), Settings(block_interval_us=0)
+    sent = settings_to_send(scenario(block_interval="100ms"), [longer], zero, [])
+    assert (sent.request_timeout_us, sent.view_change_timeout_us) == (2_000_000, 2_000_000)
