@@ -88,7 +88,7 @@ class CheckFailed(ClusterFailure):
 
 
 class NotReached(ClusterFailure):
-    """A wait timed out, or a named check had nothing to judge; the message says why."""
+    """A wait timed out, or a named check saw no block or event to judge; the message says why."""
 
 
 class Cluster(MessageRules):
@@ -222,6 +222,8 @@ class Cluster(MessageRules):
         return self._stepper.last_ticket(party)
 
     def _send_verb(self, verb: Verb) -> None:
+        """Add a verb to the recorded scenario, and run to its start a microsecond from now. Raises
+        ``WrongUse`` if an attacker controls one of its senders."""
         self._require_running()
         if verb.expel:
             verb = replace(verb, expel=self._id(verb.expel))
@@ -350,7 +352,7 @@ class Cluster(MessageRules):
         as in ``check("safety", "longest outage <= 3s")``. Without names, all checks and the
         scenario's expectations apply.
 
-        A claim of progress first runs the cluster on, until nothing is outstanding.
+        To judge liveness or a limit, the cluster first runs on until nothing is outstanding.
         ``check("safety")`` never moves the clock. The run can continue afterwards.
         """
         base = self._recording.base
@@ -401,15 +403,16 @@ class Cluster(MessageRules):
             self._wait_for_disks(self.now_us + wait.patience_us)
 
     def _require_tested(self, names: Sequence[str], result: RunResult) -> None:
-        """Raise if a ``check(*names)`` without a failure has proved less than it claims. The errors
-        are no ``CheckFailed``, because a test may expect that as the proof of a violation."""
+        """Raise if a ``check(*names)`` without a failure has proved less than it claims. This never
+        raises ``CheckFailed``, because a test may expect that error as the proof of a violation."""
         # Validators that were asked for a block, and safely decided none, have been tested.
         has_withstood = result.transactions.open and not result.chain
         if not has_withstood and (unjudged := unjudged_complaints(names, result.checks)):
             raise NotReached("\n".join(unjudged), self)
         if not claims_progress(names, self._recording.base.expect):
             return
-        # An async test ends with an automatic check, which claims nothing of an idle network.
+        # A bare check of an idle network is a mistake only if the test's author wrote it. An async
+        # test (``is_played``) ends with an automatic one.
         is_own_claim = not (names or self._simulation.measurement.is_played)
         has_progress = result.chain or any(self.views.values())
         if is_own_claim and not has_progress and self._recording.base.expect.liveness == "recovers":
@@ -417,7 +420,9 @@ class Cluster(MessageRules):
                 "check() claims progress, but no block was decided: submit a request first, or "
                 'name what to judge, as in check("safety")'
             )
-        if not used_clusters.is_test_running():  # a script has no end at which to look for these
+        # A test is searched for unseen violations and idle faults at its end. A script has no such
+        # end, so search now.
+        if not used_clusters.is_test_running():
             review = self._review()
             if oversights := [*review.flaws, *review.idle]:
                 raise WrongUse("\n".join(map(str, oversights)))

@@ -3,7 +3,7 @@
 ``Reach`` is a pure function of its fields, whose answers are computed on demand:
 
 - ``certain``: a correct protocol must decide blocks. Only then do deadlines apply.
-- ``possible``: a new block may be decided. Only its absence may be called "no quorum".
+- ``possible``: a new block may be decided. Outputs say "no quorum" only if this is false.
 - ``absent``: the validators that can't vote, and why.
 
 Between the first two, progress depends on luck, such as the order in which time-outs expire. A
@@ -66,8 +66,9 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def certain(self) -> bool:
-        """Whether every correct protocol must decide blocks. Unless its leaders take turns, as in
-        PBFT and QBFT, any half-connected validator may keep disrupting its elections."""
+        """Whether every correct protocol must decide blocks. A live quorum suffices if leaders take
+        turns, as in PBFT and QBFT. If leaders are elected, a validator that reaches only some of
+        the others may disrupt the elections for ever."""
         if not self.live_quorum or self.pattern.family in _ALL_TO_ALL:
             return bool(self.live_quorum)
         return len(self.interfering(self.live_quorum)) <= self.committee.max_byzantine
@@ -112,8 +113,11 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def voters(self) -> list[NodeId]:
-        """The members whose links let them take part; empty if they are no quorum. If no quorum is
-        well linked, these are the members that may vote for a block that gets decided."""
+        """The members whose links let them take part in a decision; empty if there is no quorum.
+
+        Usually each of them exchanges votes with a quorum. Failing that, one-way links may still
+        let some validator collect a quorum's votes, and the members that can vote are returned.
+        """
         if self._well_linked or self._has_hub or len(self.alive) < self.committee.quorum:
             return self._well_linked
         backers = set().union(*self._backers(self.alive, {}))
@@ -121,7 +125,7 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def working(self) -> list[NodeId]:
-        """The ``voters``, if a validator can lead them. It suffices that its proposals arrive."""
+        """The ``voters``, or none if no validator that may lead can get its proposals to them."""
         is_led = not self.committee.listed_leaders or any(self._backers(self._leaders, {}))
         return self.voters if is_led else []
 
@@ -131,7 +135,7 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def lost_type(self) -> str:
-        """The first type of message that rules keep from a working quorum; empty if none."""
+        """The first message type whose dropping by a fault prevents decisions; empty if none."""
         lost: dict[str, frozenset[Link]] = {}
         for name, links in self._lost.items():
             lost[name] = links
@@ -150,7 +154,7 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
         return unbridged(self.cut, self._relays)
 
     def is_linked_to_quorum(self, node: NodeId) -> bool:
-        """Whether the links of any node would serve it, if all members were running."""
+        """Whether ``node``, member or not, would reach a quorum if all members were running."""
         peers = self._two_way_peers(node, self.committee.ids)
         return len(peers) >= self.committee.quorum or node in self._well_linked
 
@@ -181,7 +185,8 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
 
     @lazy
     def _well_linked(self) -> list[NodeId]:
-        """The members that exchange votes with a quorum of such members, or with a hub of one."""
+        """The largest group in which each member exchanges votes with a quorum of the group. If
+        followers talk only to the leader, it suffices that one member, the *hub*, does so."""
         group, quorum = self.alive, self.committee.quorum
         if self.dead and self._has_hub:
             stars = (self._two_way_peers(hub, group) for hub in group)
@@ -282,7 +287,7 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
         reasons = {node: apart for node in alive if node not in largest}
         if len(largest) >= quorum:
             linked = self._linked_within(largest)
-            if self._has_hub or len(linked) >= quorum:  # no member is to blame, so list all
+            if self._has_hub or len(linked) >= quorum:  # the fault isn't any one member's
                 linked = []
             reasons |= {node: Inability.FEW_LINKS for node in largest if node not in linked}
         return reasons

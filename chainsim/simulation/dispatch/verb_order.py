@@ -5,7 +5,13 @@ dispatcher normally lets later steps pass one whose party is down. But some orde
 regardless: a vault's newer statement of its stock must not be replaced by an older one, for
 example.
 
-``verb_waits`` states the rules, and defines *strict*, *timed* and *unordered* verbs.
+A verb without ``at``, or with ``wait = true``, is *strict* (``verb.wait``). One that only has
+``at`` is *timed*. Both are *ordered*, and their steps have a ``place`` in the plan's queues. A verb
+with ``wait = false`` is *unordered*. ``verb_waits`` states all rules.
+
+A *series* is one token, such as a bond. The verbs on a series queue in *lines* (``verb_lines``).
+For each step, ``run.behind`` gets the points of the lines behind which it stands, and
+``run.earlier`` the single verbs that it waits for.
 """
 
 from __future__ import annotations
@@ -79,7 +85,7 @@ class VerbOrder:
                     earlier[other] = last
         if verb.is_payment and verb.spec.reference:
             # A payment may be planned twice under one reference. If the copy overtook an original
-            # that waits for money, it would be refused, and that result would stand for both.
+            # that waits for money, the ledger would refuse the copy, and keep that result for both.
             key = verb.owner, verb.spec.reference
             first, payment = self._payments.setdefault(key, (run, step))
             if first is not run and payment.state == "held":
@@ -87,7 +93,7 @@ class VerbOrder:
         run.behind[step] = []
         if verb.series:
             self._enter_series(run, step, verb.series)
-        # A pause treats the ledger as one series in which all business deals.
+        # A halt of the whole ledger restricts every verb, so the ledger counts as one more series.
         if verb.series != LEDGER and not verb.spec.ends_epoch:
             self._enter_series(run, step, LEDGER)
         if step.place is not None:
@@ -104,7 +110,7 @@ class VerbOrder:
                 earlier |= self._strict[party] | self._timed.pop(party, {})
                 self._strict[party] = {run: step}
                 continue
-            # A timed order of an authority is a surprise, so it waits for no verb.
+            # An authority doesn't announce a freeze or the like, so a timed one waits for no verb.
             if not (verb.spec.freeze or verb.spec.seize or verb.spec.decertify):
                 earlier |= self._strict[party]
             self._timed[party][run] = step
@@ -116,7 +122,8 @@ class VerbOrder:
 
     def _enter_series(self, run: VerbRun, step: DispatchStep, name: str) -> None:
         """Put a step behind the verbs on a series: restrictions wait for each other, and
-        restrictions and transfers keep their order if either is strict."""
+        restrictions and transfers keep their order if either is strict. The step waits for the
+        ``awaited`` lines, and enters the ``joined`` ones, for which later steps wait."""
         verb, series, is_ordered = run.verb, self._series[name], step.place is not None
         if verb.restrains_series and verb.series == name:
             # Of two changes to the same thing, the later must win, even if both are unordered.
@@ -151,7 +158,8 @@ class VerbOrder:
 
 
 def unfinished_verbs_before(run: VerbRun, step: DispatchStep) -> Iterator[DispatchStep]:
-    """Yield the steps of other verbs that ``step`` still waits for; of a line, the nearest."""
+    """Yield the steps of other verbs that ``step`` still waits for. Of each line, only the
+    nearest blocking step is yielded, since that one waits for those before it."""
     yield from _blocking(run.earlier[step])
     for position in run.behind[step]:
         yield from islice(_blocking(position.ahead()), 1)

@@ -1,7 +1,9 @@
 """The part of ``migration`` that concerns the *genesis*, the ledger's initial state.
 
 Each function returns the scenario with further settings, and notes them in ``Settings`` for the
-user. A scenario's genesis may include a shipped one; the *market* is the two merged.
+user. A scenario's genesis may include a shipped one; the *market* is the two merged. A *series* is
+one token, such as a bond. A *crowd* is a group of like investors, whose accounts a bank or exchange
+(their *custodian*) may keep.
 """
 
 from __future__ import annotations
@@ -54,7 +56,8 @@ Settings: TypeAlias = dict[str, Any]
 """The path of each stated value -> that value. An entry of the genesis is named by its id."""
 
 _LOWEST_RULES: Final = {1: RULES_V4, 2: RULES_V4, 3: RULES_V5, 4: RULES_V5, 5: RULES_V8}
-"""A schema -> the version of the ledger's rules that it gave a scenario without later features."""
+"""Each old schema's default version of the ledger's rules. A scenario that used a feature of a
+later version got that version instead."""
 _ENTRY_TYPES: Final = {
     "parties": PartySpec,
     "accounts": AccountSpec,
@@ -87,7 +90,7 @@ def with_rules_version(scenario: Scenario, schema: int, settings: Settings) -> S
 
 
 def _rules_needed_by(series: SeriesSpec) -> list[int]:
-    """The version that introduced each feature of a series, which may not be validated yet."""
+    """The rules version that introduced each feature of a series. Its fields may have errors."""
     limits = (name for name in LIMITS_BY_NAME if getattr(series.rules, name, None) is not None)
     needed = [LIMITS_BY_NAME[name].since for name in limits]
     if any(getattr(table, name, None) for table in (series, series.terms) for name in COUPON_TERMS):
@@ -100,8 +103,9 @@ def _rules_needed_by(series: SeriesSpec) -> list[int]:
 def without_new_accounts(scenario: Scenario, has_verbs: bool, settings: Settings) -> Scenario:
     """Withhold the default accounts and licences that only the latest schema gives.
 
-    An older one gave default accounts only if the file lists none, and has *verbs* (steps such as
-    ``pay``) or a party's ``balance``. Otherwise a holder was taken to lack an account on purpose.
+    An older schema gave default accounts only to a *short* file that lists no accounts. A file is
+    short if it has *verbs* (steps such as ``pay``) or a party's ``balance``. In other files, a
+    holder was taken to lack an account on purpose.
     """
     genesis = scenario.genesis
     if not is_fully_converted((genesis.parties, genesis.accounts, genesis.series)):
@@ -126,8 +130,9 @@ def with_cities(scenario: Scenario, settings: Settings) -> Scenario:
     """State the cities that were defaults up to schema 3.
 
     An included party stayed in its own city, even if its validator was elsewhere. And a fault of a
-    city also hit the nodes and clients that were there only by default, so all are placed if a
-    fault selects a city, or if the file names one that a stress test could take down.
+    city also hit the nodes and clients that were there only by default, so each of them gets
+    an explicit city if a fault selects a city. The same holds if the file names any city, because
+    the command ``stress`` could take that city down.
     """
     if not scenario.validators:
         return scenario
@@ -167,9 +172,12 @@ def _with_placed_nodes(scenario: Scenario, settings: Settings) -> Scenario:
 def with_pakistans_market(scenario: Scenario, settings: Settings) -> Scenario:
     """State the market's defaults up to schema 2.
 
-    Opening holdings counted towards the cap only with a stated rate, income stayed in the
-    securities account, and an empty genesis had Pakistan's policies. Rules before version 5 imply
-    the last two.
+    - An empty genesis had Pakistan's policies.
+    - Opening holdings counted towards the programme's cap on issues only if their series stated a
+      dollar rate.
+    - Income stayed in the securities account.
+
+    Rules before version 5 imply the first and the third default, so those need no setting there.
     """
     market = merged_genesis(scenario)
     if is_country_neutral(scenario):

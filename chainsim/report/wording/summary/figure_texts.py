@@ -1,7 +1,7 @@
 """Words the figures of a run's summary: blocks, finality, settlements and refusals.
 
 Each function returns the text of one row; ``rows`` decides which rows appear, and in which order. A
-*step* is one action that the scenario plans, and a *verb* is a step written as ``pay`` or the like.
+*step* is one action that the scenario plans: either a raw transaction, or a *verb* such as ``pay``.
 """
 
 from __future__ import annotations
@@ -41,7 +41,8 @@ def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
 
 def finality_text(summary: RunSummary) -> str:
     """Returns the row on the time until transactions were final."""
-    # A load test's own row has the percentiles. Those of all transactions would differ a little.
+    # A run that tests a steady load has a row with that load's percentiles. Leave them out here,
+    # because those of all transactions would differ a little.
     repeated = PERCENTILES if any(load.is_tested for load in summary.load.steady) else ()
     words = GAP.join(
         f"{PERCENTILES.get(figure.name, figure.metric.label)} {figure}"
@@ -50,8 +51,8 @@ def finality_text(summary: RunSummary) -> str:
     )
     wait, outage = summary.load.waits_us.get("earlier-steps"), summary.service.longest_outage()
     # A step waits for the steps that it depends on, so its finality can exceed the longest outage.
-    # Explain that, unless a client was down: ``wait`` then includes downtime that finality
-    # excludes.
+    # The row explains this excess. It can't if a client was down (``service.clients``), because
+    # ``wait`` then includes downtime that finality excludes.
     is_counted = wait and not summary.service.clients and wait.max <= (summary.finality_us.max or 0)
     if wait and outage and is_counted and wait.max > outage.length_us:
         words += f",\nincluding up to {seconds(wait.max)} that a step waited for earlier steps"
@@ -90,7 +91,7 @@ def settlement_counts_text(summary: RunSummary) -> str:
     words = f"{settled:,} of {money.count('due') - refunds:,} settled"
     if late:
         words += f", {late:,} late"
-    elif timing and settled > undated:  # Up to release 0.15.0, a run didn't record its deadlines.
+    elif timing and settled > undated:  # Runs up to release 0.15.0 have no ``timing``.
         words += ", none late"
     cash = {line.asset: line.settled for line in money.totals if line.asset not in money.units}
     if worth := wording.in_assets(money, cash):
@@ -100,7 +101,7 @@ def settlement_counts_text(summary: RunSummary) -> str:
     if refunds:
         words += f"; {plural(refunds, 'refund')} came late"
     if timing and undated:
-        # The short wording needs all settlements to be undated, including those that never settled.
+        # Say "no deadline" only if no settlement had one, counting those that never settled.
         is_all = undated == money.count("due")
         words += "; no deadline" if is_all else f"; {undated:,} had no deadline"
         if timing.longest_delay_us is not None:

@@ -5,8 +5,14 @@ for programs, and as ``Shown`` for people. ``covered`` says what part of the run
 
 A figure that was not measured fails its bound. But if a run ended early and the rest of it could
 still have met the bound, ``Facts.unless_early`` turns the failure into "not judged".
-A bound on uptime or outages also fails if a fault that no request met may hide a miss. One on the
-latency of steady loads fails if a load falls behind, since a longer run would then miss it.
+
+A *limit* is a bound that the user puts on a named figure. Two kinds of limit can fail although the
+measured value keeps them:
+
+- An outage shows only while a request waits. So a limit on uptime or outages fails as *untested* if
+  a fault during which no request was sent could have broken it.
+- If the network can't keep up with a load at a constant rate, the waits grow for as long as the run
+  lasts. So a limit on that load's latency fails.
 """
 
 from __future__ import annotations
@@ -49,7 +55,7 @@ _MISSES: Final[dict[Unit, tuple[str, str]]] = {
 _OF_OUTAGES: Final = ("longest_recovery", "time_down")
 """The figures that are only a lower bound while an outage goes on."""
 _OF_SERVICE: Final = (*_OF_OUTAGES, "uptime_ppm", "availability_ppm")
-"""The figures that miss an outage in which no request waited."""
+"""The figures that overlook an outage in which no request waited."""
 
 
 def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -99,7 +105,7 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if metric.name in _OF_SERVICE and facts.requests is not None:
             faults = fault_lines(scenario, facts.requests)
             verdict = qualified(verdict, metric, faults, facts.requests.service)
-        # A limit in one currency can be met while there is harm in another, so point that out.
+        # A limit in one currency can hold while payments in another fail or are late, so say so.
         left_out = (
             harm_left_out(metric.name, figure.asset, facts) if figure and figure.asset else ""
         )
@@ -130,8 +136,11 @@ def limit_line(
 def qualified(
     verdict: ExpectationLine, metric: ExpectMetric, faults: Sequence[FaultLine], service: Service
 ) -> ExpectationLine:
-    """Take the faults into account that no request met, and that may have stopped the service
-    unnoticed. A limit fails as untested if it would be missed with such a stop."""
+    """Return the ``verdict`` on a limit, corrected for faults during which no request was sent.
+
+    Such a fault may have stopped the service unnoticed. The limit fails as untested if a stop for
+    the fault's whole length would break it.
+    """
     if bound_note(metric.name, faults):
         verdict = replace(verdict, is_upper_bound=True)
     unmet = [fault for fault in faults if fault.began and fault.untested]
@@ -160,6 +169,7 @@ def _worst_case(name: str, faults: Sequence[FaultLine], service: Service) -> Mea
         return Measured(name, sum(service.counted_us(*span) for span in down))
     states = UP_STATES if name == "uptime_ppm" else ("serving",)
     lost = hidden | service.spans(*(state for state in LABELS if state not in states))
+    # If an option lengthened the run, uptime counts up to its first length or the last outage.
     until_us = max([service.lengthened_from_us or end_us, *(until_us for _, until_us in lost)])
     window_us = max(1, service.counted_us(0, until_us))
     lost_us = sum(service.counted_us(*span) for span in lost)
