@@ -103,7 +103,7 @@ def test_only_a_timeout_that_was_never_stated_follows_the_interval(head, changes
         ('consensus.max_view_timeout = "4s"', 'request_timeout = "5s"', "", "max_view_timeout"),
         (
             'consensus = { protocol = "qbft", qbft.max_round_timeout = "4s" }',
-            'block_interval = "3s"',
+            'request_timeout = "5s"',
             "",
             "max_round_timeout",
         ),
