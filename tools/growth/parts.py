@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 Files = dict[str, str]
@@ -117,3 +117,34 @@ def bond(id_: str, issued: str = "2019-03-05", matures: str = "2029-03-05") -> s
         issuer_account="mof/cash",
         pkr_per_usd=157.1,
     )
+
+
+PAYMENT: Final = 'source = "bank-a/cash", target = "bank-b/cash", amount = "1.00 PKR"'
+BY_SBP: Final = 'cosigners = ["sbp"],'
+LONG_GENESIS: Final = (
+    "".join(table("genesis.parties", id=it, role=it) for it in ("mof", "sbp", "vault"))
+    + table("genesis.accounts", id="mof/cash", owner="mof", balance=["1000000.00 PKR"])
+    + dealers(1)
+)
+"""A genesis for long runs: unlike the shipped ones, its calendar covers all years."""
+OPEN_DAY: Final = workload("days", count=1, pkr_per_usd=157.1)
+"""The workload that opens a single business day."""
+
+
+def scripted(steps: list[str], *tables: str) -> Files:
+    """The steps on one business day, beside transfers that fill a block every 100 ms."""
+    count = len(steps)
+    traffic = workload(
+        "transfers", rate="10/s", start="2s", stop=ms(2 + count / RATE), between=BANKS
+    )
+    return scenario(count / RATE, *tables, OPEN_DAY, script(steps, start_s=2), traffic)
+
+
+def logged(n: int, header: str, row: Callable[[int], str], *tables: str) -> Files:
+    """A log of ``n`` rows in the first half of the first day, of two."""
+    day_s = 8 + n // 10
+    first = datetime.datetime.combine(START, datetime.time(3))
+    rows = (f"{first + datetime.timedelta(seconds=i * 43_200 // n)},{row(i)}\n" for i in range(n))
+    plan = workload("days", count=2) + workload("log", rows="log.csv")
+    files = scenario(2 * day_s, *tables, plan, day_s=day_s)
+    return files | {"log.csv": f"Time,{header}\n{''.join(rows)}"}

@@ -27,7 +27,7 @@ from scenarios.plan.submissions import plan_of
 from scenarios.schema import Scenario
 from scenarios.verbs.planner import Planner
 from scenarios.verbs.register import Register
-from tools.growth import measure, parts, rows
+from tools.growth import measure, networks, parts, workloads
 
 
 def _loaded(files: parts.Files) -> Scenario:
@@ -69,13 +69,13 @@ def test_cluster_submits_from_a_party_that_had_no_client() -> None:
 def test_loader_refuses_more_senders_than_the_simulator_has_room_for() -> None:
     assert MAX_NODES == INSTANCES - 1
     investors = MAX_NODES - 6  # four validators; the ministry and the central bank also send
-    _loaded(rows.clients(investors))
+    _loaded(workloads.clients(investors))
     with pytest.raises(ScenarioErrors, match=r"workload\[1\]: more than 4,091 .*sent_by"):
-        _loaded(rows.clients(investors + 1))
+        _loaded(workloads.clients(investors + 1))
 
 
 def test_crashed_validator_is_freed_without_the_garbage_collector() -> None:
-    simulation = build(_loaded(rows.view_changes(1)))
+    simulation = build(_loaded(networks.view_changes(1)))
     with gc_disabled():
         simulation.world.run(1_500_000)
         ledger = weakref.ref(simulation.world.node("v0").ledger)
@@ -101,8 +101,14 @@ def test_auction_table_reads_each_figure_a_fixed_number_of_times(
 @pytest.mark.parametrize(
     ("files", "message"),
     [
-        (rows.bids(3_600), r"workload\[1\].bids: AUCTION_ALLOT exceeds the limit of 65,536 bytes"),
-        ({parts.SCENARIO: rows.commodity(1)[parts.SCENARIO] + "bars = 2000"}, "bars: VAULT_ATTEST"),
+        (
+            workloads.bids(3_600),
+            r"workload\[1\].bids: AUCTION_ALLOT exceeds the limit of 65,536 bytes",
+        ),
+        (
+            {parts.SCENARIO: workloads.commodity(1)[parts.SCENARIO] + "bars = 2000"},
+            "bars: VAULT_ATTEST",
+        ),
         (
             parts.scenario(
                 1,
@@ -129,7 +135,7 @@ def test_run_folder_opens_although_its_scenario_has_a_transaction_that_is_too_la
 def test_all_warnings_share_one_plan_of_the_verbs() -> None:
     def plans(**options: object) -> int:
         with patch.object(Planner, "plan", autospec=True, side_effect=Planner.plan) as plan:
-            load_text(rows.mints(5)[parts.SCENARIO], **options)
+            load_text(workloads.mints(5)[parts.SCENARIO], **options)
         return plan.call_count
 
     assert plans(report=lambda _: None) - plans() == 5
@@ -158,7 +164,7 @@ def test_page_of_a_party_with_many_tokens_reads_the_statements_together(tmp_path
 def test_planning_enters_each_change_of_settings_a_fixed_number_of_times() -> None:
     def entries(count: int) -> int:
         with patch.object(Register, "enter", autospec=True, side_effect=Register.enter) as enter:
-            _loaded(rows.epochs(count))
+            _loaded(workloads.epochs(count))
         return enter.call_count
 
     assert 0 < entries(20) <= 5 * entries(5)
