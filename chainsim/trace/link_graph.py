@@ -1,6 +1,7 @@
-"""Graph functions on nodes and their faulty links. ``quorums.py`` draws the conclusions.
+"""Computes which nodes can reach each other when some links have failed.
 
-``cut`` is a set of directed links that carry nothing. All other links work.
+``cut`` is the set of directed links that carry no messages; all other links work. ``quorums.py``
+uses these functions to work out which validators can still decide a block.
 """
 
 from __future__ import annotations
@@ -22,7 +23,8 @@ def undirected(one: NodeId, other: NodeId) -> Link:
 def groups(
     alive: Iterable[NodeId], cut: Collection[Link], voters: Container[NodeId]
 ) -> tuple[tuple[NodeId, ...], ...]:
-    """Splits the live nodes into groups joined by working links, those with most voters first."""
+    """Splits the live nodes into connected groups, and puts those with the most voters first. Only
+    a link that works in both directions connects two nodes."""
     left = dict.fromkeys(alive)
     order = {id_: index for index, id_ in enumerate(left)}
     components: list[tuple[NodeId, ...]] = []
@@ -71,8 +73,11 @@ def clique(nodes: Iterable[NodeId], bad: Iterable[Link]) -> frozenset[NodeId]:
 
 
 def outside(nodes: Iterable[NodeId], cut: Iterable[Link]) -> set[NodeId]:
-    """Return the nodes that a cut separates from the majority. The majority is taken to be the
-    nodes that lose the fewest peers; a node is outside if all of these have lost it."""
+    """Return the nodes that a cut separates from the majority.
+
+    The majority is taken to be the nodes that are cut off from the fewest peers. A node is outside
+    if its link to each of those nodes is cut, in either direction.
+    """
     lost = {node: set[NodeId]() for node in nodes}
     for sender, receiver in cut:
         if sender in lost and receiver in lost:

@@ -1,7 +1,7 @@
 """Finds the numbers that an unquoted comma has split into two cells of a CSV file.
 
-The row ``Bank A,1,500`` has the cells "1" and "500". That shows if the row is then longer than the
-header, or if the "500" lands in a column of text.
+The row ``Bank A,1,500`` has the cells "1" and "500". The mistake can be detected if it makes the
+row longer than the header, or if the "500" lands in a column of text.
 """
 
 from __future__ import annotations
@@ -35,7 +35,8 @@ def split_number_error(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError
 def doubt_split_thousands(
     records: list[Record], header: Header, index: int, options: Reading
 ) -> None:
-    """Doubt the numbers in the column ``index`` that seem to continue in a column of text."""
+    """Ask the user about numbers in the column ``index`` whose last three digits seem to have
+    landed in the next column, if that is a column of text (see ``Reading.doubt``)."""
     joined = {record.line: f"{record.at(index)},{record.at(index + 1)}" for record in records}
     lines = options.unconfirmed(line for line in joined if _THOUSANDS.fullmatch(joined[line]))
     if not lines:

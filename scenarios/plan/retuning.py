@@ -40,7 +40,7 @@ def timeout_cap_us(consensus: Consensus) -> int | None:
 
 
 def is_left_out(consensus: Consensus, name: str) -> bool:
-    """Whether a loaded scenario has a time-out by default, and not because its file states it."""
+    """Whether the time-out ``name`` of a loaded scenario is a default that its file omits."""
     default_us = default_timeout_us(name, consensus.block_interval, timeout_cap_us(consensus))
     return getattr(consensus, name) == default_us and name not in (consensus.stated_timeouts or ())
 

@@ -2,7 +2,8 @@
 
 A *seat* is a place in the validator set. Some faults add or remove validators, and so do the
 *verbs* (scenario actions) ``admit``, ``expel`` and ``revoke``. A ``Register`` models who has a seat
-or a licence. Entering the planned changes into it, one by one, gives each later validator set.
+or a licence. Entering the planned changes into it, one by one, gives each later validator set. A
+*retuning* is a change of the consensus settings, by the verb ``configure`` or by a script.
 """
 
 from __future__ import annotations

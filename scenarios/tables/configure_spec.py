@@ -13,7 +13,7 @@ from scenarios.tables.table import Positive, Table
 from scenarios.values.units import Duration, show_duration
 
 ALL: Final = "all"
-"""The value of ``leaders`` that lifts the list."""
+"""The value of ``leaders`` that lets every validator lead."""
 
 
 class Configure(Table, frozen=True, kw_only=True):
@@ -43,7 +43,7 @@ class Configure(Table, frozen=True, kw_only=True):
         return settings
 
     def __str__(self) -> str:
-        """The settings as they are typed at the prompt: ``leaders=a,b request_timeout=5s``."""
+        """The settings as a user types them in the dashboard, like ``leaders=a,b``."""
         words = []
         for name, value in self.settings.stated.items():
             if name == "leaders":

@@ -77,6 +77,7 @@ BESU_RULES: Final = {
 NO_LEADERS: Final = (
     'Besu lets every validator propose in turn; remove the list, or set protocol = "qbft"'
 )
+"""The error for a list of ``leaders`` under the preset."""
 BESU_EXECUTE: Final = "415us"
 """The cost of one transaction in Besu, fitted to a published benchmark. The method and the errors
 are in ``docs/reference/measurements.md``."""
@@ -86,7 +87,7 @@ IGNORED_PARAMETERS: Final = (
     *("gossipedhistorylimit", "messagequeuelimit", "duplicatemessagelimit"),
     *("futuremessageslimit", "futuremessagesmaxdistance"),
 )
-"""The keys of Besu's ``qbft`` section for things that the model lacks."""
+"""The keys of Besu's ``qbft`` section for features that chainsim doesn't model."""
 BESU_PARAMETERS: Final = {
     "blockperiodseconds": "consensus.block_interval",
     "xblockperiodmilliseconds": "consensus.block_interval",
@@ -99,8 +100,8 @@ BESU_PARAMETERS: Final = {
 
 
 def has_besu_rules(rules: Qbft | None) -> bool:
-    """Whether a loaded scenario's rules are the preset's, apart from those that Besu's own options
-    can change."""
+    """Whether a loaded scenario's QBFT options imitate Besu, which they do if each boolean option
+    has the preset's value. ``early_round_change`` is exempt, because Besu lets users change it."""
     switches = {name: value for name, value in BESU_RULES.items() if isinstance(value, bool)}
     del switches["early_round_change"]
     return all(getattr(rules, name, None) == value for name, value in switches.items())

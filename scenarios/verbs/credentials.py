@@ -33,7 +33,12 @@ class Credentials:
         """(party, topic) -> the issuer in the latest ``certify``."""
 
     def issuer(self, verb: Verb) -> str:
-        """The party that sends a ``certify`` or a ``decertify``. Raises ``VerbError``."""
+        """The party that sends a ``certify`` or a ``decertify``. Raises ``VerbError``.
+
+        That is the party in ``by``, or for a ``decertify`` the one that gave the credential.
+        Otherwise it is a trusted issuer other than the credential's holder. Issuers that are
+        registered and licensed by then are preferred, and among them the holder's custodian.
+        """
         party, topic = self._governance.party(verb.subject, verb.kind), self._topic(verb)
         if verb.by is not None:
             return self._names.owner(verb.by, "by")
@@ -41,7 +46,7 @@ class Credentials:
             return self._given_by[party, topic]
         roles, trusted = self._names.roles, self._trusted[topic]
         candidates = [id_ for name in trusted for id_ in roles if name in (id_, roles[id_])]
-        # The sort is stable, so the others stay in the order of the policy.
+        # The sort is stable, so equally suitable issuers stay in the order of the policy.
         custodian = self._names.custodian(party)
         candidates.sort(key=lambda id_: (not self._governance.may_act(id_), id_ != custodian))
         for id_ in candidates:

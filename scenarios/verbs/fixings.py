@@ -1,8 +1,11 @@
-"""Predicts a commodity's latest *fixing*, the official price of a business day, at any time.
+"""Predicts, while a scenario is planned, which price a commodity will have at a given time.
 
-Scripts, the workload ``commodity`` and the verb ``issue`` fix prices. An issue or a sale that
-states no price uses the latest one, and its series' ``price`` only until the first. Names that end
-in ``_e4`` are in ten-thousandths.
+A *fixing* is a commodity's official price for one business day. Fixings come from workloads
+(scripts and ``commodity``), and from the *verb* (scenario action) ``issue``. An issue or a sale
+that states no price uses the latest fixing. Before the first fixing, it uses the ``price`` of the
+token's definition, its *series*.
+
+``metal`` is the name of any commodity. Names that end in ``_e4`` are in ten-thousandths.
 """
 
 from __future__ import annotations
@@ -32,12 +35,14 @@ class Fixings:
         self._names: Final = names
         self._of_verbs: Final[_ByDay] = {}
         self._foreseen: Final[_ByDay] = {}
+        """The fixings that verbs of later workloads will make; see ``foresee``."""
 
     @cached_property
     def _of_workloads(self) -> _ByDay:
         fixings: _ByDay = {}
         for at_us, sender, body, *_ in self._surroundings.price_fixings():
-            # The ledger takes a price only from the central bank, and only for the current day.
+            # The ledger takes a price only from the central bank (the role "sbp"), and only for the
+            # current day.
             if (
                 isinstance(body, tx.PriceFixing)
                 and self._names.roles.get(sender) == "sbp"
@@ -56,7 +61,11 @@ class Fixings:
         self._enter(self._of_verbs, metal, at_us, price_e4)
 
     def foresee(self, workloads: Iterable[Iterable[Verb]]) -> None:
-        """Record the prices of all issues in the workloads that are planned after the next one."""
+        """Record the prices that the ``issue`` verbs of ``workloads`` will fix.
+
+        Workloads are planned one after another, but run at the same time. So before a workload is
+        planned, the caller passes those that follow it, whose fixings it may need.
+        """
         self._foreseen.clear()
         references = set()
         for verbs in workloads:
@@ -76,7 +85,11 @@ class Fixings:
                         self._enter(self._foreseen, series.metal, due_us, price_e4)
 
     def usual_e4(self, series: Series, at_us: int) -> int | None:
-        """The price of a series for business that states none; None if a commodity has none."""
+        """The price of a series at ``at_us``, for a verb that states no price.
+
+        A commodity has its latest fixing, or else its series' price, or else None. Debt has its
+        series' price, or else its face value.
+        """
         if series.metal and self._surroundings.days.has_days:
             for day in range(self._surroundings.today(at_us), -1, -1):
                 key = series.metal, day

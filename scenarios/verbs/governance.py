@@ -48,7 +48,7 @@ class Governance:
         """The changes of the register that all workloads and faults plan, in order of time."""
         self._predicted = Register.of(surroundings.genesis)
         self._entered = 0
-        """The number of ``changes`` that ``_predicted`` has taken."""
+        """The number of leading ``changes`` that have been applied to ``_predicted``."""
         for change in sorted(surroundings.changes, key=attrgetter("at_us")):
             # Transactions that are sent at the same time may execute in any order. So a new party
             # counts as registered only a microsecond later.
@@ -103,7 +103,7 @@ class Governance:
 
     def _predict(self, at_us: int) -> Register:
         """The register at ``at_us``, if all changes that are planned until then succeed. The next
-        prediction goes on from this one if it can, so don't keep or change the result."""
+        call may update the same object, so don't keep or change the result."""
         count = self._count_until(at_us)
         if count < self._entered:
             self._restart_prediction()
@@ -241,7 +241,8 @@ class Governance:
         complete = self._surroundings.topology.settings_to_send
         register = self._predict(at_us)
         settings = complete(earlier, stated, register.members) if complete else stated
-        # A validator that is to lose the lead may be down or hostile, so a new leader proposes.
+        # A validator that is to lose the lead may be down or Byzantine. So by default, one of the
+        # new leaders sends the change.
         leaders = [id_ for id_ in settings.leaders or () if id_ in register.members]
         proposer = proposer or (leaders[0] if leaders else register.proposer(""))
         return Part(proposer, tx.SettingsUpdate(settings=settings), tuple(register.keys_used))

@@ -1,7 +1,8 @@
 """Finds the block that ``chainsim show --at WHEN`` means, and the chain that ends with it.
 
-A time or a date means the last block whose own, signed time is no later. The genesis counts as
-block 0. A moment outside the stored chain is refused, because the ledger's state then is unknown.
+A time or a date means the last block whose signed timestamp is not later than it. The genesis
+counts as block 0. A moment outside the stored chain is refused, because the ledger's state at that
+moment is unknown.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ _NO_DATES: Final = "it has no dates; expected a block like 12, or a time like 90
 def source_as_of(source: Source, when: When) -> Source:
     """The part of an open chain up to ``when``. Raises ``Refused``."""
     text = str(when).strip()
-    if isinstance(when, datetime.timedelta):  # its own text would be read as a clock time
+    if isinstance(when, datetime.timedelta):  # ``str`` gives "0:01:30", which reads as a clock time
         text = f"{when // when.resolution}us"
     try:
         height = _height_at(source, text)
@@ -67,7 +68,8 @@ def _height_at(source: Source, text: str) -> int:
         raise _outside_error(source)
     else:
         at_us = source.time_of(moment)
-    # Pages cut times to milliseconds, and a time that is copied from one must include its block.
+    # Block times are shown cut to milliseconds. Comparing in that unit ensures that a time copied
+    # from the output selects its own block.
     return _last_height(source, at_us // 1000, lambda at_us: at_us // 1000)
 
 

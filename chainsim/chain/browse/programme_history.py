@@ -1,8 +1,10 @@
-"""Derives the history of the *programme*, all issued tokens, by day from a stored chain.
+"""Derives the daily history of the *programme*, which is all issued tokens, from a stored chain.
 
-Nothing of it is stored: it is computed when a page, a chart or a table asks for it. The use of the
-*cap*, the limit in USD on all tokens, is read from the totals that the ledger noted in its
-receipts. A day's *peak* is the highest such total at the day's start or after any of its blocks.
+The history is not stored, but computed when a page, a chart or a table asks for it. A token is also
+called a *series*. The *cap* is the limit in USD on all tokens together, and its *use* is the total
+that counts towards that limit. The ledger notes this total in the receipt of each issue and
+redemption. A day's *peak* is the highest use at the day's start or after any of its blocks.
+
 Amounts are in minor units, and "ppm" is parts per million.
 """
 
@@ -65,8 +67,11 @@ class CapUse(NamedTuple):
 
 
 class ProgrammeHistory:
-    """The history of a chain without gaps, whose last block left this ``state``. Use it only while
-    the database is open. ``date_at`` gives the date of a block time, if there is one."""
+    """Computes the daily history of a chain that lacks no block, while its database is open.
+
+    ``state`` is the ledger's state after the last block, and ``end_us`` is the time at which the
+    history ends. ``date_at`` converts a block time to a date, or to None if the chain has no dates.
+    """
 
     def __init__(
         self,
@@ -94,6 +99,7 @@ class ProgrammeHistory:
 
     @cached_property
     def _opening(self) -> LedgerState:
+        """The ledger's state before the first block."""
         genesis = self._state.genesis
         # ``first_state`` also hashes all entries, which takes long in a large market.
         values = first_state(genesis).values if genesis.predecessor else opening_values(genesis)
@@ -160,7 +166,12 @@ class ProgrammeHistory:
         return rows
 
     def _row(self, series: str, held: Counter[str], cents: int, stock: int | None) -> TokenDay:
-        """A token's row without its day. ``held`` has the amounts by their owners' country."""
+        """A token's row, in which the caller must still set the date and the day's peak.
+
+        ``held`` maps each country to the amount that its owners hold. ``cents`` is the token's use
+        of the cap. ``stock`` is the quantity in the token's vault, or None if no vault has stated
+        one.
+        """
         terms, outstanding, use = self._series[series], held.total(), self.cap_use
         home, abroad_ppm = self._country(terms.issuer_account), None
         if outstanding and home != UNKNOWN_COUNTRY:
@@ -178,13 +189,14 @@ class ProgrammeHistory:
         )
 
     def _country(self, account: str) -> str:
-        """The country of an account's owner. Neither ever changes, so the last state knows it."""
+        """The country of an account's owner. The last state serves for all days, because an account
+        keeps its owner, and an owner its country."""
         record = self._state.get(kinds.ACCOUNT, account)
         owner = self._state.get(kinds.PARTY, record.owner) if record else None
         return owner.country if owner else UNKNOWN_COUNTRY
 
     def _moves_by_day(self) -> list[dict[str, Counter[str]]]:
-        """For each day and token, the change of what the owners of each country hold."""
+        """For each day: token -> country -> the change in the amount that its owners hold."""
         moves: list[dict[str, Counter[str]]] = [defaultdict(Counter) for _ in self._days]
         balances = self._opening.entries(kinds.BALANCE).items()
         opening = ((0, account, asset, held.total) for (_, account, asset), held in balances)
@@ -196,7 +208,7 @@ class ProgrammeHistory:
         return moves
 
     def _stocks_by_day(self) -> list[dict[str, int]]:
-        """For each day, the stock at its end of each commodity whose stock changed."""
+        """For each day: commodity token -> its vault's closing stock, if that stock changed."""
         attestations = self._opening.entries(kinds.ATTESTATION).items()
         stock = {series: attestation.fine_units for (_, series), attestation in attestations}
         stocks = [dict(stock) if day == 0 else {} for day in self._days]
@@ -206,7 +218,7 @@ class ProgrammeHistory:
 
 
 def history_in(source: Source) -> ProgrammeHistory | None:
-    """The history of a source that is being read; None if its state or any block is missing."""
+    """The history of an open stored chain; None if its state or any block is missing."""
     if source.state is None or source.missing_blocks:
         return None
     return ProgrammeHistory(source.database, source.state, source.date, source.end_us)

@@ -1,8 +1,11 @@
 """Works out how far a commodity token is backed by its vault, and describes any shortfall.
 
-A vault reports its stock to the ledger in *statements*; the ledger keeps the last accepted one as
-its *attestation*. The *backing* compares that stock with the tokens outstanding. Quantities are in
-minor units, which the ``amount`` parameters turn into an ``Amount``. "ppm" is parts per million.
+A vault reports its stock to the ledger in *statements*, and the ledger keeps the last accepted one
+as its *attestation*. The *backing* compares that stock with the tokens outstanding. A *series* is
+one token, such as GOLD.
+
+Quantities are in minor units. A parameter ``amount`` is a function that converts such a quantity to
+the caller's type, such as ``Amount``. "ppm" is parts per million.
 """
 
 from __future__ import annotations
@@ -28,12 +31,12 @@ LastStatements = Mapping[str, StockStatement]
 
 
 def last_statements(statements: Iterable[StockStatement]) -> LastStatements:
-    """Keeps the last of these ``statements``, which are in their order, for each series."""
+    """Keeps the last statement of each series. ``statements`` must be in the chain's order."""
     return {statement.series: statement for statement in statements}
 
 
 def stored_statements(database: Database) -> LastStatements:
-    """Reads the statements of all vaults in a stored chain, so call it once for all series."""
+    """Reads each series' last statement from a stored chain. One call serves all series."""
     rows = [row for type_ in STATEMENT_TYPES for row in lookup.receipts(database, type=type_)]
     rows.sort(key=lambda row: row.order)
     statements = (statement_of(row.body, row.code, row.detail, row.data) for row in rows)
@@ -41,8 +44,11 @@ def stored_statements(database: Database) -> LastStatements:
 
 
 def stock_changes(database: Database, opening: Mapping[str, int]) -> Iterator[tuple[int, str, int]]:
-    """Yields (height, series, stock) for each change of a vault's last stated stock, less later
-    redemptions. A statement counts even if the ledger refused it as too small."""
+    """Yields (height, series, stock) each time that a vault's stock changes.
+
+    The stock is the quantity that the vault last stated, less later redemptions. A statement counts
+    even if the ledger refused it as too small. ``opening`` has the stocks before the first block.
+    """
     stock, types = dict(opening), (*STATEMENT_TYPES, "COMMODITY_REDEEM")
     receipts = [row for type_ in types for row in lookup.receipts(database, type=type_)]
     for row in sorted(receipts, key=lambda row: row.order):
@@ -52,7 +58,8 @@ def stock_changes(database: Database, opening: Mapping[str, int]) -> Iterator[tu
 
 
 def _new_stock(row: lookup.ReceiptRow, stock: dict[str, int]) -> tuple[str, int] | None:
-    """The token whose ``stock`` a vault's statement or a redemption changes, with its new stock."""
+    """(series, new stock) after the statement or redemption in ``row``; None if the receipt changes
+    no stock. ``stock`` has each series' stock before the receipt."""
     if isinstance(row.body, CommodityRedeem):
         series = row.body.series
         return (series, max(0, stock.get(series, 0) - row.body.amount)) if row.code == OK else None
@@ -98,8 +105,11 @@ def refused_backing(
 
 
 def overdrawn_quantity(statements: LastStatements, series: str, redeemed: int) -> int:
-    """The quantity that holders redeemed beyond the vault's stock at its last count. ``redeemed``
-    is the total so far. In that case, the ledger's state shows only an empty vault."""
+    """The quantity that holders have redeemed beyond the vault's stock at its last count.
+
+    ``redeemed`` is the total redeemed so far. The ledger's state doesn't show such an excess, but
+    only an empty vault.
+    """
     last = statements.get(series)
     if last is None or last.redeemed is None:
         return 0
@@ -115,7 +125,7 @@ def uncovered_shares(
     currency: str,
 ) -> tuple[Uncovered, ...]:
     """Each holding's share of the ``missing`` quantity, and its value at ``price``, which is in
-    ``currency``. Both are rounded so that they add up to the whole."""
+    ``currency``. Rounding preserves both the total quantity and the total value."""
     shares = _apportion(missing.minor, [holding.balance.minor for holding in holders])
     values: list[Amount | None] = [None] * len(shares)
     if price:

@@ -84,10 +84,13 @@ class Source:
         present: Present | None = None,
         as_of: LedgerState | None = None,
     ) -> None:
-        """``path`` is the database, and ``old_genesis`` is called if that has no genesis. For a
-        deployment, ``began_us`` is the block time 0 in microseconds since 1970, and ``damage``
-        describes the damaged files of its validator. With ``as_of``, the state after some block,
-        the chain ends at that block."""
+        """``path`` is the database. ``old_genesis`` supplies the genesis if the database has none.
+
+        For a deployment, ``began_us`` is the block time 0 in microseconds since 1970, and
+        ``damage`` describes the validator's damaged files. ``present`` is given for a simulation
+        that is still running. ``as_of`` is the ledger's state after some block, and makes the chain
+        end there.
+        """
         self.as_of: Final = as_of
         self._damage: Final = damage
         self.name: Final = name
@@ -95,7 +98,7 @@ class Source:
         self.present: Final = present
         self.trace: Final = path.with_name(run_folder.TRACE)
         self.is_collected: Final = path.with_name(run_folder.GENESIS).is_file()
-        """Whether this is a collected run. Its trace and its blocks have different times 0."""
+        """Whether this is a collected run. Its trace and its blocks count from different times."""
         self.is_deployed: Final = self.is_collected or began_us is not None
         """Whether real validators made the chain."""
         self._path: Final = path
@@ -111,7 +114,7 @@ class Source:
 
     @contextmanager
     def reading(self) -> Iterator[None]:
-        """Keeps ``database`` open; inner blocks share the connection. Raises ``Unreadable``."""
+        """Keeps ``database`` open. Nested uses share the connection. Raises ``Unreadable``."""
         with self._lock:
             if self._is_open:
                 yield
@@ -233,7 +236,7 @@ class Source:
 
     @cached_property
     def _definitions(self) -> list[ReceiptRow]:
-        """The accepted transactions that create a party, an account, a series, a trade or such."""
+        """The accepted transactions that create something, such as a party, account or trade."""
         return lookup.accepted(self.database, {*DEFINING, "DVP_PROPOSE", "PARTY_REGISTER"})
 
     @property
@@ -265,7 +268,7 @@ class Source:
 
     @cached_property
     def parties(self) -> dict[str, str]:
-        """The full name of every party, or an empty string."""
+        """Party id -> its full name, or "" if it has none."""
         names = {validator.id: "" for validator in self.genesis.validators}
         names |= {party.id: party.name for party in self._registered_parties}
         # A validator without a name gets its label from the scenario. Labels aren't signed, so one

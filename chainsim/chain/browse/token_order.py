@@ -1,8 +1,8 @@
-"""The order of every table of tokens, so that a table which is cut short keeps what matters.
+"""Sorts the tokens (*series*) for every table, so that a shortened table keeps the important ones.
 
-Tokens that are short of backing or halted come first, and repaid ones last. Within each of these
-groups the largest leads, by its value at the ledger's latest prices and exchange rates. A token
-that the ledger can't value follows those that it can.
+Tokens that are halted, or whose vault holds too little to back them, come first. Repaid tokens come
+last. Within each group, the token with the highest outstanding value comes first, at the ledger's
+latest prices and exchange rates. A token that the ledger can't value follows those that it can.
 """
 
 from __future__ import annotations

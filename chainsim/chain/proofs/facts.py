@@ -5,8 +5,9 @@ has already verified them, and this module interprets them. A *deal* is a queued
 (``Instruction``) or a bid. A *line* is a sentence on what a transaction does. A sender can write
 anything into a request, so the *proven* line uses only names that the ledger has checked.
 
-A proof carries exactly the state entries that this module looks up. A new required lookup would
-therefore invalidate existing proofs, so it needs a new version of the file, or ``optional``.
+A proof carries exactly the state entries that this module looks up. A new call of ``lookup`` would
+therefore invalidate existing proofs. It needs a new version of the file format, or else must use
+``optional``, the lookup that tolerates a missing entry.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ class Unproven(Exception):
 
 
 class Executed(NamedTuple):
-    """A verified receipt with its request; None if the ledger acted by itself."""
+    """A verified receipt with its request. The request is None if the ledger acted by itself."""
 
     receipt: Receipt
     request: Request | None
@@ -145,6 +146,7 @@ class Fact(msgspec.Struct, frozen=True):
 
 
 def _decode_transaction(executed: Executed) -> tx.Transaction | None:
+    """The transaction in a receipt's request; None if there is none, or it is unreadable."""
     transaction = tx.decode(executed.request.operation) if executed.request else None
     # The chain's rules may have been too old to read the operation.
     return transaction if transaction and transaction.type == executed.receipt.type else None
@@ -263,6 +265,7 @@ def _assets_of(transaction: ProvenTransaction) -> set[str]:
 
 
 def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup) -> AccountAmount:
+    """Reads an account's balance of an asset, and whether it is frozen or its owner is barred."""
     subjects.add_account(account)
     subjects.add_asset(asset)
     # A proof of absence exists for any invented name, and would show that name with a zero balance.
@@ -278,8 +281,8 @@ def _holding(account: str, asset: str, subjects: _ProvenSubjects, lookup: Lookup
 
 
 def _token_status(token: str, lookup: Lookup) -> TokenStatus:
-    """Reads a token's halt and backing. Each entry is required even if the state lacks it, so that
-    only a proof of absence can show that there is no halt, or no vault."""
+    """Reads a token's halt and backing. The proof must cover each entry that is looked up, if need
+    be by proving its absence. So a prover can't hide a halt or a vault by omitting its entry."""
     halt, pause, backing = lookup((kinds.HALTED, token)), lookup(kinds.PAUSED), None
     if report := lookup((kinds.ATTESTATION, token)):
         supply = lookup((kinds.SUPPLY, token)) or Supply()

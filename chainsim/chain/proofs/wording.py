@@ -86,8 +86,9 @@ def _escape_line_breaks(text: str) -> str:
 
 
 def _token_sentences(fact: Fact) -> Iterator[str]:
-    """Yields a sentence on each token that is halted or has a vault, then one on all others. Unlike
-    the list of holdings, these are never cut short."""
+    """Yields a sentence on each token that is halted or has a vault, then one on the other tokens,
+    and one on those whose status the proof doesn't show. Unlike the list of holdings, these
+    sentences are never cut short."""
     if is_paused := any(status and status.is_paused for status in fact.tokens.values()):
         yield "The whole ledger was paused, and with it every token."
     others, silent = [], []
@@ -106,6 +107,7 @@ def _token_sentences(fact: Fact) -> Iterator[str]:
 
 
 def _status_text(id_: str, status: TokenStatus, units: Units) -> str:
+    """Says whether a token was halted and, if it has a vault, how far it was backed."""
     text = f"{named(id_)} was {'halted' if status.is_halted else 'not halted'}"
     if status.is_paused:
         text += " separately"

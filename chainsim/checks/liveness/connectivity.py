@@ -1,8 +1,11 @@
 """Tracks which validators form a live quorum, and since when. Liveness deadlines count from then.
 
-``Reach`` judges each state; this module adds the times. A quorum is *live* while its members are
-honest and running, and no fault impairs their machines or the links between them. An *impaired*
-link is unreliable, and a *cut* one carries nothing. An *entry node* relays a client's requests.
+A quorum is *live* while its members are honest and running, and no fault impairs their machines or
+the links between them. An *impaired* link is unreliable, and a *cut* one carries nothing. The class
+``Reach`` says who can decide blocks in one state of the network; this module adds since when.
+
+The *committee* is the validator set. An *entry node* relays a client's requests. With *gossip*,
+validators relay each other's messages.
 """
 
 from __future__ import annotations
@@ -137,7 +140,7 @@ class Connectivity:
         self._changed(at_us)
 
     def turned(self, _node: NodeId) -> None:
-        """Finds the live quorums again, because a validator is no longer honest."""
+        """Notes that a validator has turned Byzantine, and so recomputes the live quorums."""
         self._quorums, self.reach = None, self._current_reach()
 
     def _changed(self, at_us: int) -> None:
@@ -215,10 +218,11 @@ class Connectivity:
         )
 
     def withholds(self, one: NodeId, other: NodeId, types: frozenset[str]) -> bool:
-        """Whether a rule drops or holds all messages of one of these types between two nodes, in
-        either direction."""
+        """Whether a fault drops or holds back all messages of one of these types between two nodes,
+        in either direction."""
         for link in (one, other), (other, one):
-            # On an ordered link, a hold impairs all types, as they wait behind the held message.
+            # On a link that keeps messages in order, holding back one type impairs all types,
+            # because they wait behind the held message.
             impairs_all = self._unreliable.get(link, ()) is None
             for lost, links in self._links.dropped:
                 if link in links and (impairs_all or not lost or not types.isdisjoint(lost)):

@@ -1,12 +1,14 @@
 """Checks that each validator follows the settings and the leaders of its epoch.
 
-A validator that has missed or forgotten a change can go unnoticed for long: the others decide
-without it, and a wrong time-out or order of leaders shows only when a leader fails. So this part of
-the liveness check compares the replica with the chain whenever it enters an epoch or restarts, and
-at the end. That needs a simulated replica.
+An *epoch* is a period with fixed validators and settings. A validator that has missed or forgotten
+a change can go unnoticed for long: the others decide without it, and a wrong time-out or order of
+leaders shows only when a leader fails. So this part of the liveness check compares each validator's
+*replica* (its protocol state) with the chain: when it enters an epoch, when it restarts, and at the
+end of the run. Only simulated replicas can be inspected in this way.
 
-The last batch of an epoch decides who leads first in the next. A PBFT primary must name itself in
-that batch (rule 27); under QBFT, ``safety/round_proposals.py`` requires that of every batch.
+The proposer named in an epoch's last batch decides who leads first in the next epoch. So this
+module also checks that a PBFT primary names itself in that batch (PBFT rule 27). Under QBFT,
+``safety/round_proposals.py`` checks the proposer of every batch.
 """
 
 from __future__ import annotations
@@ -48,7 +50,8 @@ class FollowsSettings(LivenessRules):
         self._compare(record.at_us, record.node)
 
     def _on_block(self, record: Executed) -> None:
-        """Check the name in the last batch of an epoch, if an honest primary has made it."""
+        """Check that an epoch's last batch names its proposer, if only honest primaries can have
+        made that batch."""
         cluster, genesis, block = self._cluster, self._context.genesis, record.block
         if block is None or not any(item.type == EPOCH_END for item in block.system_receipts):
             return
@@ -66,16 +69,18 @@ class FollowsSettings(LivenessRules):
             self._first.setdefault(finding.node, finding)
 
     def _compare(self, now_us: int, node: NodeId) -> None:
+        """Record a finding if an honest node's settings or leaders are not those of its epoch."""
         validator: Any = self._context.node_of(node) if node in self._context.honest else None
         core = getattr(getattr(validator, "replica", None), "core", None)
         if core is None or not core.committee.epoch:
             return
         committee = self._cluster.epochs.of(core.committee.epoch)
-        # The trace shows a block only once it is durable, so the replica may be further.
+        # The trace shows a block only once it is durable, so the replica may be in an epoch that
+        # the check doesn't know yet.
         if committee.epoch != core.committee.epoch:
             return
         expected = committee.settings.stated
-        expected.pop("first_leader", None)  # the order of ``leaders`` shows it
+        expected.pop("first_leader", None)  # Comparing the order of ``leaders`` covers it.
         expected["leaders"] = self._context.leaders_of(committee)
         for name, value in expected.items():
             holder = core.committee if name == "leaders" else core.parameters

@@ -1,11 +1,13 @@
-"""Tracks the consensus settings on which deadlines depend, as they change from epoch to epoch.
+"""Tracks the consensus settings from which the liveness check computes its deadlines.
 
-A wait is judged by the least favourable settings that could act during it. So a wait across a
-change gets the longer time-out, and one that begins after the change gets only the new one.
+The settings may change from one *epoch* to the next. A wait is judged by the *least favourable*
+settings that could act during it, which are those that give the latest deadline. So a wait that
+spans a change gets the longer of the two time-outs, and a later wait gets only the new one.
 
 - An epoch's settings can act until the next epoch has decided a block. Before that, validators may
   still be entering the new epoch, or waiting for a timer of the old one.
-- A client may miss the announcement of a change, so its old interval counts until its next result.
+- A client may miss the announcement of a change, so its old retransmission interval counts until it
+  gets a result in the new epoch.
 """
 
 from __future__ import annotations
@@ -43,7 +45,7 @@ class Timing(NamedTuple):
 
 
 class Timings:
-    """The history of a chain's settings, and the part of it that each client may not know yet."""
+    """The ``Timing`` of each epoch that changed the settings, and which one each client knows."""
 
     def __init__(self, context: CheckContext) -> None:
         self._context: Final = context
@@ -54,12 +56,12 @@ class Timings:
         self._began_us: Final = [-1]
         """The time at which each of ``_timings`` came into force."""
         self._over_us: Final[list[int]] = []
-        """The time from which each replaced one of ``_timings`` can no longer act."""
+        """For each of ``_timings`` that has been replaced: the time from which it can't act."""
         self._learnt: Final[dict[NodeId, list[tuple[int, int]]]] = {}
         """For each client: (time, index of the oldest timing that it may follow from then on)."""
 
     def block_decided(self, at_us: int, following: Parameters) -> None:
-        """Note a new block; ``following`` are the parameters of the next one."""
+        """Note a decided block. ``following`` has the parameters that apply to the next block."""
         if len(self._over_us) < len(self._timings) - 1:
             self._over_us.append(at_us)
         if following != self.parameters:
@@ -69,8 +71,11 @@ class Timings:
             self._began_us.append(at_us)
 
     def client_answered(self, client: NodeId, sent_us: int, at_us: int, *, is_idle: bool) -> None:
-        """Note a result from the validators, which proves the epoch in which the request was sent.
-        Unless the client ``is_idle``, its other requests keep their old timers once more."""
+        """Note that a client got a result at ``at_us`` for a request that it sent at ``sent_us``.
+
+        The client then knows the settings that were in force at ``sent_us``. If it has other open
+        requests (``is_idle`` is false), their timers still run out once with the old interval.
+        """
         index, known = bisect_right(self._began_us, sent_us) - 1, self._learnt.get(client, [])
         if index > (known[-1][1] if known else 0):
             from_us = at_us if is_idle else at_us + self.since(at_us, client).retry_us
@@ -81,8 +86,11 @@ class Timings:
         self._learnt.pop(client, None)
 
     def since(self, since_us: int, *nodes: NodeId) -> Timing:
-        """The least favourable settings since ``since_us``. The retransmission intervals also cover
-        those of ``nodes`` that are clients."""
+        """The least favourable settings that could act at any time from ``since_us`` on.
+
+        A client among ``nodes`` may still follow older settings, so the retransmission intervals
+        take those into account too.
+        """
         if len(self._timings) == 1:
             return self.newest
         first = oldest = bisect_right(self._over_us, since_us)

@@ -1,13 +1,14 @@
 """The PBFT specification's rules for view changes (rules 12 to 20 of consensus/pbft/README.md).
 
-Each ``…_violation`` function judges a step or a message against ``Facts``, the known state
-of the run. It returns the reason why that is forbidden, or "" if it is allowed. Most yield each
-reason, and ``first_unwaived`` picks one.
+Each ``…_violation`` function judges a validator's step or message against ``Facts``, the known
+state of the run. It returns the reason why the step or message is forbidden, or "" if it is
+allowed. Most are written as generators of all reasons. The decorator ``first_unwaived`` makes them
+return the first reason whose rule the protocol under test has not *waived* (opted out of).
 
-Q is the size of a quorum, and an ``era`` describes one epoch's validator set. ``facts.real`` says
-whether a node can have signed a statement. A validator's ``place`` is the tuple (epoch, view,
-whether the view is active). It is None after a restart, and then every epoch is tried.
-``node.wanted`` holds the view that each peer has asked for, by epoch.
+Q is the size of a quorum. An *epoch* is a period with one validator set, which an ``era``
+describes. ``facts.real`` says whether a node can have signed a statement. A validator's ``place``
+is the tuple (epoch, view, whether the view is active). The place is None after a restart, and then
+every epoch is tried. ``node.wanted`` holds the view that each peer has asked for, by epoch.
 """
 
 from __future__ import annotations
@@ -103,7 +104,7 @@ def _stable_proof_faults(facts: Facts, message: ViewChange) -> Iterator[str]:
         if message.proof:
             yield "rule 13: a CHECKPOINT is listed for the genesis"
         return
-    # The checkpoint that began this epoch was signed by the committee before (rule 27).
+    # The checkpoint that began this epoch was signed by the previous epoch's validators (rule 27).
     era = facts.era_at(message.stable)
     signers = {
         signer
@@ -203,7 +204,8 @@ class ViewEntry(NamedTuple):
 def check_view_entry(facts: Facts, node: Validator, view: int) -> tuple[str, list[ViewEntry]]:
     """Rule 15: entering a view needs a valid NEW-VIEW, and no own VIEW-CHANGE for a higher view.
 
-    Returns the reason or "", and a ``ViewEntry`` for each NEW-VIEW that allows the step.
+    Returns the reason why the step is forbidden, or "", and a ``ViewEntry`` for each NEW-VIEW that
+    allows the step.
     """
     place = node.place
     entered = place is not None and view == place[1] and place[2] and not node.resuming

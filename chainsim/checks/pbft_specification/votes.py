@@ -1,15 +1,15 @@
 """The PBFT specification's rules for accepting, preparing, committing and buffering messages.
 
 Each ``…_violation`` function judges one step of an honest validator against ``Facts``, the known
-state of the run. It yields each reason why the step is forbidden, and ``first_unwaived`` makes it
-return the first, or "" if the step is allowed. The rule numbers refer to consensus/pbft/README.md.
+state of the run. It yields each reason why the step is forbidden. The decorator ``first_unwaived``
+makes it return the first reason whose rule the protocol under test has not opted out of, or "" if
+there is none. The rule numbers refer to consensus/pbft/README.md.
 
 Q is the size of a quorum, h the last stable checkpoint, and L the window of sequence numbers above
-it. An *epoch* lasts until the validator set changes, and an ``era`` describes its validators. A
-validator's ``place`` is (epoch, view, whether the view is active), or None while it is unknown
-after a restart; ``left`` is the highest (epoch, view) for which it has sent a VIEW-CHANGE. A
-*statement* is a vote's content, and is ``justified`` once the validator has taken the step that
-permits it.
+it. An *epoch* is a period with one validator set, which an ``era`` describes. A validator's
+``place`` is (epoch, view, whether the view is active), or None while it is unknown after a restart.
+Its ``left`` is the highest (epoch, view) for which it has sent a VIEW-CHANGE. A *statement* is a
+vote's content, and is ``justified`` once the validator has taken the step that permits it.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ _BUFFERS: Final[dict[str, tuple[str, Callable[[int], int]]]] = {
     "slots": ("sequence numbers in its log, above h", lambda window: window),
     "future": (
         "votes and proposals of one sender for later",
-        # One window of a later view, and the window after it.
+        # There is room for two windows: one of a later view, and the next L sequence numbers.
         lambda window: MESSAGES_PER_SLOT * 2 * window,
     ),
     "early": (
@@ -163,6 +163,8 @@ def signing_slot(kind: str, epoch: int, view: int, sequence: int) -> tuple[str, 
 def _send_checkpoint_faults(
     facts: Facts, node: Validator, sequence: int, digest: bytes
 ) -> Iterator[str]:
+    """Rule 9: a CHECKPOINT must be at a multiple of the checkpoint interval, for an executed block,
+    and must agree with those of other honest validators."""
     if sequence % facts.interval:
         yield f"rule 9: signed a CHECKPOINT at {sequence}, not a multiple of {facts.interval}"
     if sequence > node.max_executed:

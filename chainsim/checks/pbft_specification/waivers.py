@@ -1,10 +1,11 @@
-"""Lets a variant of PBFT leave single rules, while all other rules still bind it.
+"""Exempts a user's variant of PBFT from chosen rules of the specification, but checks all others.
 
-A variant *waives* a rule by its number in consensus/pbft/README.md. A step that breaks only waived
-rules is recorded like an allowed one, so later steps can build on it.
+A variant *waives* a rule by its number in consensus/pbft/README.md. A validator's step that breaks
+only waived rules is recorded like an allowed one, so later steps can build on it.
 
-A *fault* is the text of a broken rule. It begins with the rule's name, such as "rule 3: ". A step
-that any of several rules could allow has a fault that names them all, such as "rules 18 to 20: ".
+In this module, a *fault* is the message that reports a broken rule. It begins with the rule's name,
+such as "rule 3: ". If any one of several rules could have allowed the step, the fault names them
+all, as in "rules 18 to 20: ".
 """
 
 from __future__ import annotations

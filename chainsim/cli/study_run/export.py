@@ -101,7 +101,7 @@ def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
     from chainsim.chain.token_days import HISTORY_TABLE
     from chainsim.results.storage.inputs import is_input_of
 
-    if format_ == "goaml":  # Only the chain tells which files there will be.
+    if format_ == "goaml":  # The reports' file names are unknown until the chain has been read.
         return
     place = target or folder / "export" / _DEFAULT_NAMES[format_]
     if format_ == "csv":
@@ -116,13 +116,14 @@ def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
 
 
 def _export_genesis(run: str, target: Path | None) -> int:
+    """Writes the genesis of a run or a validator as JSON, and returns the exit code."""
     from chainsim.api.chains import genesis_of_run, read_genesis
     from chainsim.chain.later_genesis import hint_for_files
     from chainsim.chain.proofs.wording import DISCLOSURE
     from chainsim.chain.source import Damage
 
     folder = Path(run)
-    if is_node_folder(folder):  # it has a genesis before it has any block
+    if is_node_folder(folder):  # A node's folder has a genesis even before it has any block.
         genesis = read_genesis(folder / run_folder.GENESIS)
         hint = hint_for_files(folder / run_folder.GENESIS)
     else:
@@ -141,7 +142,8 @@ def _export_genesis(run: str, target: Path | None) -> int:
         if has_chain and real.name == run_folder.GENESIS:
             raise Refused(f"{path} would change the run or node in that folder; write it elsewhere")
         path.parent.mkdir(parents=True, exist_ok=True)
-        # It is ASCII, because a shell that garbles one accented name would change the chain's id.
+        # The file is pure ASCII, because a shell that garbled one accented name would change the
+        # chain's id.
         write_output(
             path, GENESIS, json.dumps(msgspec.to_builtins(genesis), indent=2).encode("ascii")
         )
@@ -262,7 +264,8 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
 
 
 def _programme_history(origin: _Source) -> list[TokenDay]:
-    """The rows of the programme's history; none if the chain's state or any block is missing."""
+    """The daily history of all issued tokens (the *programme*), as rows of a table. It is empty if
+    the chain's state or any block is missing."""
     from chainsim.api.chains import stored_summary
     from chainsim.chain.browse.programme_history import history_in
     from chainsim.chain.browse.source import Source

@@ -51,7 +51,8 @@ _VERB_KEYS: Final = ("at", "via", *(field.rstrip("_") for field in OWN_FIELDS))
 SETTINGS: Final = Configure.__struct_fields__
 """The words that begin a setting of the verb ``configure``."""
 _COMMON_WORDS: Final = ("amount", "order", "queue")
-"""The keys that are ordinary words for a verb without such a field, as in ``reference order 7``."""
+"""Keys that begin a field only if the verb has that field. Otherwise they are ordinary words, like
+"order" in ``pay … reference order 7``."""
 
 
 def split_commands(line: str) -> list[str]:
@@ -108,7 +109,7 @@ def read_verb(
         if field == "configure":
             continue
         if not (value or placeholder_of(FIELD_OF_KEY[field])):
-            table[field] = True
+            table[field] = True  # A field with an empty placeholder, such as ``queue``, is a flag.
         elif not value:
             raise Refused(f"expected one value after `{field}`")
         elif not is_text(FIELD_OF_KEY[field]):

@@ -3,6 +3,11 @@
 An example is "No quorum: v1 and v2 are down." The sentence consists of clauses on the validators'
 *troubles* (being down, cut off and so on) and on the service to clients. It comes in several
 wordings, of which the panel shows the longest that fits.
+
+A ``Scene`` is the state of the run that the current frame shows, and its ``margin`` says how close
+the validators are to losing their quorum. *Members* are the validators of the current set. An
+*impairment* is a fault that slows a machine, falsifies its clock or disturbs messages. The
+*history* is the dashboard's list of past events.
 """
 
 from __future__ import annotations
@@ -53,8 +58,11 @@ BRIEF: Final = (Detail.NUMBERS, Detail.LABELS)
 
 
 def causes(scene: Scene) -> Iterator[str]:
-    """Yields ever shorter wordings of the reason for the network's health. First, counts replace
-    names; then labels replace clauses, and finally the later ones are left to the history."""
+    """Yields ever shorter wordings of the reason for the network's health.
+
+    First, counts replace the validators' names. Then labels replace the clauses on impairments.
+    Finally, the last clauses are dropped one by one, and "see history" takes their place.
+    """
     if scene.fork:
         yield from _fork_wordings(scene, scene.fork)
         return
@@ -79,7 +87,8 @@ def causes(scene: Scene) -> Iterator[str]:
         text = lead + ("; ".join(clauses) or "the leader is being replaced")
         return f"{text}." if text.startswith(names) else sentences([text])
 
-    # In the other views, a longer sentence would take rows from the list of what is due.
+    # Only the first tab names absent clients. In the other tabs, a longer sentence would take rows
+    # from the list of what is due.
     if health is Health.DEGRADED and scene.tab == scene.info.tabs[0]:
         for level, clause in zip(Detail, absent, strict=False):
             yield sentence([*_validators(scene, level), *_service_clauses(scene, level), clause])
@@ -141,9 +150,11 @@ def _leader_clause(scene: Scene) -> str:
 
 
 def _while_healthy(scene: Scene, absent: list[str], stall: str) -> Iterator[str]:
-    """Yields the wordings for a healthy network. ``absent`` has the wordings of
-    ``_absent_client_clauses``, and ``stall`` says for how long nothing became final; it is ""
-    unless the network is stalled."""
+    """Yields ever shorter wordings for a healthy network.
+
+    ``absent`` has the results of ``_absent_client_clauses``. ``stall`` is a clause such as "nothing
+    final for 5 s", or "" if the network is not stalled.
+    """
     margin = scene.margin
     who = f"all {margin.n} validators take" if margin.n > 1 else "the only validator takes"
     if stall:
@@ -171,7 +182,8 @@ def _fork_wordings(scene: Scene, fork: Fork) -> Iterator[str]:
 
 
 def _validators(scene: Scene, level: Detail) -> Iterator[str]:
-    """Yields a clause for each state of members that are not well, the worst first."""
+    """Yields the clauses on members in trouble: one on a split of the network, then one for each
+    state such as "down" (the worst first), and then one for each impairment."""
     sides = scene.margin.sides
     # ``sides`` are the connected groups, largest first. One validator apart from a larger group is
     # described as "cut off", not as a split.
@@ -213,8 +225,9 @@ def _validators(scene: Scene, level: Detail) -> Iterator[str]:
 
 
 def _impairments(scene: Scene) -> dict[int, dict[NodeId, Stretch]]:
-    """Maps the index of each active fault with stated effects to the members that it impairs.
-    Members in worse trouble, such as being down or cut off, are left out."""
+    """Maps the index of each active fault to the members that it impairs, each with its current
+    period of impairment. A fault whose ``effects()`` are empty is left out, and so are members in
+    worse trouble, such as being down or cut off."""
     impairments: dict[int, dict[NodeId, Stretch]] = {}
     for node, worst in scene.troubles.items():
         for stretch in scene.present(node) if worst.mark.state < LaneState.UNLINKED else ():

@@ -1,11 +1,12 @@
 """Draws changes of the consensus settings on a running chain (the verb ``configure``).
 
-A change comes into force at the end of an epoch, a few blocks after it is sent. Independent faults
-would seldom hit that moment, so each change is sent near one of the run's faults, and brings some
-of its own: a view change, an admission, an absence that ends with a state transfer, or a restart.
+A change comes into force a few blocks after it is sent, when the *epoch* (a period with fixed
+validators and settings) ends. Faults drawn independently would seldom hit that moment. So the first
+change is sent near one of the run's faults, and further faults are added around it: a view change,
+an isolation that ends with a state transfer, a restart, a leader's crash or an admission.
 
-A ``Draw`` holds the random stream, the validators (``cast``) and the fault model. Probabilities are
-in parts per million (ppm).
+A ``Draw`` holds the random stream, the validators (``cast``) and the fault ``model``, which says
+what ``explore`` may draw. Probabilities are in parts per million (ppm).
 """
 
 from __future__ import annotations
@@ -37,25 +38,26 @@ from scenarios.workload.verbs import Verbs
 CHANCE: Final = 80_000
 """Probability (ppm) that a run changes settings, unless ``explore.configure`` gives another."""
 QUARTERS: Final = (1, 2, 3, 8, 16)
-"""The lengths of a new time-out or block interval, in quarters of the first one."""
+"""The choices for a new time-out or block interval, in quarters of the scenario's own value."""
 ALL_LEAD_CHANCE: Final = PPM // 4
-"""Probability (ppm) that a change of leaders lifts the list."""
+"""Probability (ppm) that a change of ``leaders`` lets every validator lead."""
 
 
 def with_settings_changes(draw: Draw, scenario: Scenario) -> Scenario:
-    """Sometimes add one or two changes of settings, and faults that meet the first."""
+    """Sometimes add one or two changes of settings, and faults that coincide with the first."""
     stream, timeout_us = draw.stream, draw.cast.timeout_us
     if not stream.chance(_chance(draw, scenario)) or not Usage(scenario).keeps_progress:
         return scenario
     starts_us = [fault.at for fault in scenario.faults if fault.at and fault.at < draw.begin_us]
     first_us = max(1, stream.pick((draw.moment_us(), *starts_us)) - stream.below(timeout_us))
-    # A second change may overlap with the first, or come once that is in force.
+    # A second change may overlap with the first, or come after the first is in force.
     times_us = (first_us, first_us + stream.below(8 * timeout_us))[: stream.between(1, 2)]
     verb = Verb(wait=False, expect_code=ANY_CODE, origin="drawn by explore")
     steps = tuple(replace(verb, at=at, configure=_draw_change(draw, scenario)) for at in times_us)
     changed = replace(scenario, workload=(*scenario.workload, Verbs(steps=steps)))
     faults = _faults_around(draw, scenario, first_us)
-    # A validator fetches a state only if it lags by more than the window.
+    # The isolated validator needs a state transfer only if it lags by more than the *window*, the
+    # range of heights that a replica accepts. So the window is made short.
     if any(isinstance(fault, Isolate) for fault in faults) and may_shrink_windows(scenario):
         changed = with_short_window(changed, draw.model)
     return with_faults(changed, faults, with_joiner)
@@ -113,7 +115,7 @@ def _draw_leaders(draw: Draw, scenario: Scenario) -> tuple[str, ...] | str:
 
 
 def _faults_around(draw: Draw, scenario: Scenario, at_us: int) -> list[Fault]:
-    """Draw some of the faults that meet a change which is sent at ``at_us``."""
+    """Draw faults that coincide with a change of settings that is sent at ``at_us``."""
     stream, cast = draw.stream, draw.cast
     absent, restarting = stream.pick(cast.ids), stream.pick(cast.ids)
     entered = When(event="epoch-entered", node=restarting)

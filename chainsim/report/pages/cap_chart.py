@@ -1,4 +1,8 @@
-"""Draws the HTML report's chart of the programme's use of its *cap*, the limit on all tokens."""
+"""Draws the HTML report's chart of how much of the *cap* the tokens use, day by day.
+
+The cap is the limit in USD on all issued tokens together. Each token, or class of tokens, is one
+*layer* of a stacked area. Lines mark each day's peak and the cap itself.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ DAY_MS: Final = 86_400_000
 
 
 def plot_cap_use(use: CapUse) -> Any:
-    """Stacks the tokens' shares of the cap at each day's end, below each day's peak and the cap."""
+    """Returns the chart as a Bokeh figure. The layers show the use at the end of each day."""
     peak, days = use.peak, len(use.changes)
     edges = [_ms(peak.first_date) + day * DAY_MS for day in range(days + 1)]
     drawn = style.empty_plot(
@@ -36,7 +40,7 @@ def plot_cap_use(use: CapUse) -> Any:
     )
     drawn.xaxis.formatter = DatetimeTickFormatter(days="%Y-%m-%d", months="%Y-%m")
     drawn.xaxis.ticker.desired_num_ticks = 5
-    if days <= 5:  # Bokeh would mark the hours.
+    if days <= 5:  # On so short an axis, Bokeh would put ticks at hours instead of days.
         drawn.xaxis.ticker = [edge + DAY_MS // 2 for edge in edges[:-1]]
         drawn.xaxis.major_label_overrides = {
             edge + DAY_MS // 2: str(peak.first_date + datetime.timedelta(day))
@@ -66,7 +70,7 @@ def plot_cap_use(use: CapUse) -> Any:
 
 def _layers(use: CapUse, edges: list[int]) -> dict[str, list[tuple[int, int, float, float, str]]]:
     """For each layer, its boxes as (left, right, bottom, top, tooltip). A box lasts until the next
-    day on which the use of the cap changes."""
+    day on which the use of the cap changes. ``edges`` has the days' boundaries in milliseconds."""
     counted = {token for changes in use.changes for token, cents in changes.items() if cents}
     layer_of = {
         token: token if len(counted) <= MAX_TOKENS else asset_class_of(use.series[token])

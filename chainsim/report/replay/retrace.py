@@ -1,4 +1,8 @@
-"""Repeats a recorded run only for its trace, without the checks and figures that are stored."""
+"""Simulates a recorded run again, only to produce its *trace* (the log of its events).
+
+The run's folder already has the verdicts and figures, so this skips the work that a full ``replay``
+spends on them.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,8 @@ def retrace(
     """Publishes the records of the run in ``folder`` to the subscribers of ``recorder``.
 
     Returns the planned transactions with their clients. Returns None if the run needs a full
-    ``replay``, because a check failed in it or it may not repeat its recording.
+    ``replay``: for example, a check failed in it, another version of chainsim recorded it, or the
+    new trace differs from the recorded one. In that last case, the records were published anyway.
     """
     recorded = read_recorded_summary(folder)
     if recorded is None or recorded.by_another or recorded.ended == "interrupted":
@@ -43,7 +48,7 @@ def retrace(
         memoise=True,
         legacy=legacy_of(recorded),
         has_checks=False,
-        further=(Liveness.name,),  # it has a say in when the run stops
+        further=(Liveness.name,),  # This check prolongs a run while requests are unanswered.
     )
     comparison, world = subscribe_comparison(folder, recorded, recorder), simulation.world
     simulation.enable_shortcuts()

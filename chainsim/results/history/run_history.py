@@ -177,8 +177,8 @@ class History:
     # Queries
 
     def has_caught_up(self, node: NodeId, admitted: int) -> bool:
-        """Whether a node that was admitted as a validator in epoch ``admitted`` has since entered
-        an epoch itself. Only the epochs before it left the validator set count."""
+        """Whether a node that joined the validator set in the epoch ``admitted`` has caught up,
+        that is, has itself entered that epoch or a later one before leaving the set again."""
         later = (committee for committee in self.epochs.all() if committee.epoch >= admitted)
         tenure = takewhile(lambda committee: node in committee, later)
         return any((node, committee.epoch) in self._entries for committee in tenure)
@@ -207,8 +207,11 @@ class History:
         )
 
     def at_site(self, fault: FaultLine, node: NodeId, *, hits_both: bool) -> Spans:
-        """The part of a fault's period in which one of its nodes was at the site that the fault
-        hit. A node can move between its main and its standby site; ``hits_both`` covers both."""
+        """The part of a fault's period in which ``node`` was at the site that the fault hit.
+
+        A node can move between its main and its standby site. ``hits_both`` says that the fault
+        affects the node at either site.
+        """
         until_us = fault.until_us or NEVER_US
         if hits_both:
             return Spans([(fault.from_us, until_us)])
@@ -251,8 +254,8 @@ class History:
         return leader
 
     def called_round(self, callers: int) -> ViewChange | None:
-        """The next block's latest round for which at least so many validators have called. None if
-        there is none, or if the protocol has views instead of rounds."""
+        """The latest round for the next block that at least ``callers`` validators have requested.
+        None if there is no such round, or if the protocol has views instead of rounds."""
         if self.protocol.rounds:
             for (_, decided, _), change in reversed(self.view_changes.items()):
                 if decided < self.height:
@@ -266,8 +269,11 @@ class History:
         return self.view_changes.get(self._place_of(record))
 
     def replaces_leader(self, record: Reached) -> bool:
-        """Whether the view of a record takes the place of one whose leader was waited for. Round 0
-        follows a block instead, and QBFT passes over the turn of a proposer known to be absent."""
+        """Whether the view in ``record`` replaces a leader for which the validators have waited.
+
+        That is not so for round 0, which simply follows a block, nor for a round with which QBFT
+        skips a proposer that is known to be absent.
+        """
         if change := self.change_of(record):
             return parse_cause(change.cause) is not Cause.ABSENT_PROPOSER
         return not self.protocol.rounds
@@ -363,6 +369,7 @@ class History:
         return self.view_changes[place]
 
     def _on_view(self, record: Reached) -> None:
+        """Record that a validator has asked for a view or entered it, and any new leader."""
         node, is_entered = record.node, record.event == "new-view-entered"
         self.views.setdefault(node, []).append((record.at_us, record.view, is_entered))
         if record.view <= 0:
@@ -371,8 +378,8 @@ class History:
         (change.entered if is_entered else change.callers).add(node)
         if is_entered and change.entered_us is None:
             change.entered_us = record.at_us
-        # A round is entered only with its proposal, which a censor withholds. But its leader may
-        # propose as soon as a quorum has called for it.
+        # Validators enter a round only on its proposal, which a censoring leader withholds. So a
+        # leader is recorded as soon as it may propose: when a quorum has asked for its round.
         is_called = self.protocol.rounds and len(change.callers) >= change.committee.quorum
         if is_called or (is_entered and self.is_honest(node)):
             self._lead(record.at_us, change.committee, record.sequence, record.view)

@@ -1,4 +1,8 @@
-"""Records the consensus settings of a run over time, and the changes that its ledger accepted."""
+"""Records the consensus settings of a run over time, and the changes that its ledger accepted.
+
+An *epoch* is a period with one ``Committee`` (validator set) and fixed settings. ``Settings`` holds
+only the values that were changed, and ``Parameters`` all values that are in force.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +36,7 @@ class AcceptedSettings(NamedTuple):
 
 
 class SettingsLog:
-    """The epochs of a run by time. ``History`` feeds it."""
+    """The start and parameters of each epoch of a run. ``History`` reports each block to it."""
 
     def __init__(self, committee: Committee, parameters: Parameters) -> None:
         self.first: Final = parameters
@@ -46,6 +50,7 @@ class SettingsLog:
         return self.epochs[-1].parameters
 
     def at(self, at_us: int) -> Parameters:
+        """The parameters that were in force at ``at_us``."""
         later = bisect_right(self.epochs, at_us, lo=1, key=attrgetter("at_us"))
         return self.epochs[later - 1].parameters
 

@@ -1,4 +1,7 @@
-"""Keeps copies of a scenario's data files in its run folder, and remembers where they came from."""
+"""Keeps copies of a scenario's data files in its run folder, and records where they came from.
+
+With that record, a command such as ``export`` can refuse to overwrite one of the run's inputs.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from chainsim.results.storage.run_folder import INPUTS
 from chainsim.support.output_files import write_file
 
 _ORIGINS: Final = ".origins"
-"""The file in ``INPUTS`` that has one ``_origin`` on each line."""
+"""The name of the file, in the folder ``INPUTS``, that has the ``_origin`` of each input."""
 
 
 def keep_inputs(folder: Path, files: Sequence[Path]) -> None:
@@ -41,8 +44,11 @@ def is_input_of(folder: Path, file: Path) -> bool:
 
 
 def _origin(folder: Path, file: Path) -> str:
-    """Identifies where a file is, as seen from the folder of all runs, so that a project can be
-    moved as a whole. It is a hash, because a run folder is shared and must not disclose paths."""
+    """A hash that identifies the location of ``file``.
+
+    The path is taken relative to the folder of all runs, so that a project can be moved as a whole.
+    It is hashed because users share run folders, which must not disclose their paths.
+    """
     path = os.path.realpath(file)
     with suppress(ValueError):  # On Windows, no relative path leads to another drive.
         path = os.path.relpath(path, folder.resolve().parent)

@@ -1,4 +1,7 @@
-"""A run's changes of the consensus settings, with the waits and stops on both sides of each."""
+"""The values that describe a run's changes of the consensus settings, and the service around each.
+
+A *wait* is the time that a request took to become final, and a *stop* is an outage.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,7 @@ import msgspec
 from chainsim.results.values.work import Wait
 
 SettingValue = int | tuple[str, ...] | None
-"""A setting's value. An empty list of leaders lets all lead, and None is no limit."""
+"""A setting's value. An empty tuple of leaders lets every validator lead; None means no limit."""
 
 
 class ChangedSetting(msgspec.Struct, frozen=True):

@@ -1,13 +1,16 @@
-"""Lets the plan go on without a client that doesn't respond, and takes it back on its return.
+"""Lets the other clients go on while one doesn't respond, and resumes that client on its return.
 
-Otherwise one crashed bank would stop the market. A client that gets no result while the network
-serves others is *absent* (``patience``). Its *steps* (planned transactions) are *deferred*: they
-hold up no others, except that no business is done on a day that is not open, and that the later
-steps of a deal are deferred with them.
+Clients send their *steps* (planned transactions) in order: a step is *held* until the earlier steps
+on which it depends have results. So one crashed bank could stop the whole market. To prevent that,
+a client that gets no result while the network serves others is declared *absent* (see
+``Patience``), and its steps are *deferred*: later steps may overtake them. There are two
+exceptions. Business still waits for the step that opens its day, and the later steps of a deal,
+such as a trade, are deferred along with the earlier ones.
 
-The client is back when it is online again, or gets a result. Its steps then count again, and so go
-out in their order, ahead of all that are still held. A client that is offline, or only just back,
-overtakes no deferred step, so clients that return together don't race.
+A client is back once it is online again or gets a result. Its steps are then no longer deferred, so
+they are sent in their planned order, before any later step that is still held. A client that is
+offline, or has only just returned, overtakes no deferred step. Thus clients that return together
+don't race.
 """
 
 from __future__ import annotations
@@ -38,7 +41,8 @@ class Absences:
         self._waiting: Final = waiting
         self._effects: Final = effects
         self._withheld: Final[list[DispatchStep]] = []
-        """The steps that ``wait_for_return`` holds back until their clients are properly online."""
+        """The steps that ``wait_for_return`` holds back while their clients are offline, or have
+        only just returned."""
         self._will_check = False
         """Whether an alarm is already set for ``mark_absent_clients``."""
 
@@ -46,7 +50,8 @@ class Absences:
         """Ask to be woken when the next client may count as absent."""
         if not self._will_check and (first := self._patience.first(now_us)):
             _, left_us = first  # the client whose patience runs out first
-            # Patience doesn't run out during an outage, so an alarm would only repeat in vain.
+            # Only time in which the network serves counts towards an absence. During an outage, an
+            # alarm would find nothing changed.
             if left_us <= 0 or self._patience.is_running:
                 self._will_check = True
                 self._effects.append(Alarm(now_us + max(0, left_us), "patience"))
@@ -58,8 +63,9 @@ class Absences:
             self.set_absent(now_us, first[0], is_absent=True)
 
     def note_if_overdue(self, now_us: int, client: NodeId) -> None:
-        """Record in the trace that a returning client was absent. No alarm notices an absence while
-        no step is held, so it may be found only now."""
+        """Record in the trace that a returning client was absent, if it has waited too long. While
+        no step is held, no alarm looks for absences, so this one may have gone unnoticed until
+        now."""
         if self._patience.is_overdue(now_us, client):
             steps = self._senders[client].steps
             self._effects.extend(Awaited(now_us, client, step.index) for step in steps)
@@ -112,5 +118,6 @@ class Absences:
         return True
 
     def review_withheld(self) -> None:
+        """Queue the steps that ``wait_for_return`` has held back, to be examined again."""
         self._waiting.unexamined.extend(self._withheld)
         self._withheld.clear()

@@ -3,8 +3,11 @@
 ::
 
     planned ──> held ──> sent ──> done
-                 ^         │ refused for lack of an absent party's step
+                 ^         │ refused because a deferred step is missing
                  └─ parked ┘
+
+The *dispatcher* hands each step to its client when the step's turn has come. Steps that must keep
+their order stand in the same *queue*.
 
 - ``planned``: the dispatcher has not queued the step yet.
 - ``held``: the step is due, and waits for others.
@@ -12,10 +15,11 @@
 - ``parked``: the ledger has refused it, and it is out of the queues until the cause may be gone.
 - ``done``: it has its last result, or was dropped. No transition leads out of this state.
 
-An *unordered* step (``wait = false``) stands in no queue, so it is never held or parked. While it
-waits for its verb, it keeps the state that it has.
+An *unordered* step (``wait = false``) stands in no queue, so it is never held or parked. It may
+still wait because of its *verb*, the scenario's action that it belongs to, but then keeps its
+state.
 
-Being *deferred* is no state, but a mark (``DispatchStep.absent``) on an unfinished step: later
+Being *deferred* is not a state, but a mark (``DispatchStep.absent``) on an unfinished step: later
 steps go on without it, because it depends on an unresponsive client.
 
 A state changes only through ``DispatchStep.become``, which asserts that ``TRANSITIONS`` allows it.

@@ -4,9 +4,11 @@ In a VAULT_REPORT or VAULT_ATTEST, a vault states how much of a commodity, such 
 tokens. Holders *redeem* tokens for the commodity, which lowers the stock. If a statement is
 delayed, the ledger must subtract whatever was redeemed after the vault counted its stock. So the
 field ``redeemed`` has the total that had been redeemed at the count. That total can't be planned
-before the run, because a redemption may fail or be late. The field ``counted_us`` keeps a delayed
-statement from replacing a later one. Before rules version 12 an attestation has neither field, and
-only a report's ``redeemed`` is filled in. What a script states itself is kept.
+before the run, because a redemption may fail or be late. The field ``counted_us``, the time of the
+count, keeps a delayed statement from replacing a later one.
+
+Before version 12 of the ledger's rules, a VAULT_ATTEST has neither field, and only the ``redeemed``
+of a VAULT_REPORT is filled in. Values that a scenario's script states are never overwritten.
 
 The vault counts when the statement is due, even if its client is down. If the statement then waits
 for an earlier redemption to finish, that redemption is included in the total.
@@ -52,7 +54,8 @@ class StockCounts:
         self._counts: Final[dict[DispatchStep, _Count]] = {}
         """The count for each statement that has become due."""
         self._sent: Final[dict[tuple[str, bytes], bytes]] = {}
-        """(vault, planned statement) -> how it was first completed, if it has a reference."""
+        """(vault, planned statement) -> the statement as it was first completed. Only statements
+        with a reference (idempotency key) are kept."""
 
     def __contains__(self, step: DispatchStep) -> bool:
         return step in self._counts
@@ -69,6 +72,7 @@ class StockCounts:
                 self._counts[step] = _Count(step.plan.at_us, self._redeemed[body.series], under_way)
 
     def on_block(self, block: Block) -> None:
+        """Update the totals from a block's redemptions, which are then no longer under way."""
         for request, receipt in zip(block.batch.requests, block.receipts, strict=False):
             body = tx.decode_body(request.operation) if receipt.type == "COMMODITY_REDEEM" else None
             if not isinstance(body, tx.CommodityRedeem):
@@ -86,7 +90,7 @@ class StockCounts:
         """Return the encoded statement of ``step``, completed as of now."""
         planned = tx.decode(step.plan.operation)
         assert planned is not None
-        if planned.approvals:  # They were signed for the body as it is.
+        if planned.approvals:  # Changing the body would invalidate these co-signatures.
             return step.plan.operation
         operation = replace(planned, body=self._completed(step, planned.body)).encode()
         if planned.reference:
@@ -95,6 +99,7 @@ class StockCounts:
         return operation
 
     def _completed(self, step: DispatchStep, body: tx.Body) -> tx.Body:
+        """Return ``body`` with ``redeemed`` and ``counted_us`` set, where the rules have them."""
         is_dated = RuleSet(self._register.rules_version).dated_attestations
         counted_us = self._counts[step].at_us
         if isinstance(body, tx.VaultAttest) and is_dated:
@@ -105,17 +110,20 @@ class StockCounts:
         elif isinstance(body, tx.VaultReport) and body.amount is not None:
             if step.plan.verb:
                 body = replace(body, redeemed=self._redeemed_at_count(step))
-            # An undated report counts as of its arrival, and so could shut out a later attestation.
+            # Without ``counted_us``, the ledger dates a report by its arrival. It could then refuse
+            # an attestation that was counted later as out of date.
             if is_dated and body.counted_us is None:
                 body = replace(body, counted_us=counted_us)
         return body
 
     def _redeemed_at_count(self, step: DispatchStep) -> int:
+        """The total redeemed when the statement ``step`` was due, plus the successful redemptions
+        that were under way then, and for which the statement has waited."""
         _, redeemed, under_way = self._counts[step]
         for redemption, amount in under_way.items():
             # A statement normally doesn't wait for a holder whose client was down
-            # (``last_absent``), so that redemption comes after the count. With ``wait = true``
-            # ("round"), it does wait.
+            # (``last_absent``), so that redemption comes after the count. A statement with
+            # ``wait = true``, whose ``ordering`` is "round", does wait.
             was_awaited = step.plan.ordering == "round" or not redemption.last_absent
             if was_awaited and redemption.code == OK:
                 redeemed += amount

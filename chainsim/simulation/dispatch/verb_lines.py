@@ -1,9 +1,10 @@
-"""Keeps unfinished *verbs* (a scenario's actions) in the order in which they became due.
+"""Queues of unfinished *verbs* (a scenario's actions), in the order in which they became due.
 
-A verb may have to wait for all earlier ones of some sort, such as the halts of its series. If it
-followed each of them, every result would wake the rest of the plan. So verbs of one sort form a
-``Line``, and a waiting verb follows only the nearest one that still blocks it. When that has ended,
-it looks again, because a verb that is past its deadline may end before earlier ones.
+A verb may have to wait for all earlier verbs of some sort, such as all halts of one security. If it
+were woken whenever any of them ended, each result would wake the whole rest of the plan. So the
+verbs of one sort form a queue, a ``Line``, and a waiting verb watches only the nearest one that
+still blocks it. When that one ends, the waiting verb looks further ahead in the line, because verbs
+can end out of order: one that is past its deadline may end before earlier ones.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ class Line(Generic[T]):
         return Position(self, self._joined)
 
     def join(self, member: T) -> Position[T]:
+        """Add a member at the end of the line, and return its position."""
         position = self.end()
         self.members.append((position.number, member))
         self._joined += 1

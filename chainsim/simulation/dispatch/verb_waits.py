@@ -1,15 +1,19 @@
-"""Says what a *verb*, a scenario's action such as a sale, waits for.
+"""Decides when the transactions of a *verb*, a scenario's action such as a sale, may be sent.
 
-A verb's *steps* are its transactions. A verb without ``at``, or with ``wait = true``, is *strict*.
-One that only has ``at`` is *timed*, and one with ``wait = false`` is *unordered*. The steps of
-strict and timed verbs stand in the plan's queues (``scenarios.plan.order``), but those let a step
-pass one that is *deferred* because its party is unresponsive. The waits below hold even then, and
-``VerbWaits._awaited`` has them in the same order.
+A verb's *steps* are its transactions. There are three kinds of verb:
+
+- A *strict* verb has ``wait = true``, or has neither ``wait`` nor ``at``.
+- A *timed* verb has ``at``, but no ``wait``. Strict and timed verbs are both *ordered*.
+- An *unordered* verb has ``wait = false``.
+
+The steps of ordered verbs have a ``place`` in the plan's queues (``scenarios.plan.order``). But the
+queues let a step overtake one that is *deferred* because its party is unresponsive. The waits below
+apply even then. ``VerbWaits._awaited`` implements 1 to 5, in that order.
 
 1. A step waits for the success of its verb's previous step.
-2. An unordered issue, ``attest`` or dated sale waits for the opening of its day, and such an
-   ``attest`` for a workload's earlier statements of the stock.
-3. An ``expel`` waits for the end of the admissions that it has withdrawn (``admissions``).
+2. An unordered ``issue``, ``attest`` or sale with a settlement date waits until its business day
+   is open. Such an ``attest`` also waits for a workload's earlier statements of the vault's stock.
+3. An ``expel`` waits for the end of the admissions that it has cancelled (``admissions``).
 4. A step waits for earlier verbs (``verb_order``):
 
    - Two ordered verbs keep their order if either is strict, and they share a party, or one
@@ -21,19 +25,20 @@ pass one that is *deferred* because its party is unresponsive. The waits below h
 
 5. A first step waits for earlier *governance* verbs (``governance_order``):
 
-   - A verb waits for the onboarding and licensing of its parties, and for an imminent vote on
-     their seats. Unless it freezes a whole party or account, it waits for their moves too.
+   - A verb waits for the onboarding and licensing of its parties, and for an imminent vote that
+     admits one of them as a validator. Unless it freezes a whole party or account, it also waits
+     for their *moves* (changes of custodian).
    - The changes of one licence keep their order. A ``revoke`` waits for its firm's ``admit`` if
      either is strict, until the new node counts as unresponsive.
    - ``admit``, ``expel`` and ``configure`` keep their order, because each affects whether the next
      leaves a quorum and a leader. A ``configure``, or an ``expel`` that leaves enough validators,
      may however overtake an ``admit`` that is stuck.
 
-After 24 hours, a verb is *overdue* (``verb_deadlines``), and of 4 and 5 only the wait for an
-onboarding remains. Three waits depend on the ledger instead of other verbs:
+After 24 hours, a verb is *overdue* (``verb_deadlines``). It then skips the waits 4 and 5, but still
+waits for an onboarding. Three further waits depend on the ledger instead of other verbs:
 
 6. A vote of the validators waits until the previous change is in force (``seat_changes``), and
-   that of an ``admit`` until its node has caught up (``wait``).
+   a vote on an ``admit`` also until the new node has caught up (``wait``).
 7. A step with only one attempt waits for a deferred step that brings its funds
    (``wait_for_provider``), and a purchase until its cash account can be chosen (``purchases``).
 8. A step waits for the move that opens its account, and a forced move for a freeze (``moves``).

@@ -1,7 +1,8 @@
-"""Tells a subtotal from a holding that equals the sum of the rows above it by chance.
+"""Decides whether a row that equals the sum of the rows above it is a subtotal or a coincidence.
 
-Small investors buy round amounts, so holdings of 1,000, 1,000 and 2,000 often follow each other.
-Such a sum is no reason to refuse a register, unless something else marks its row as a total.
+A user's data file may list holdings, and a subtotal among them would be counted twice. But small
+investors buy round amounts, so holdings of 1,000, 1,000 and 2,000 often follow each other. Such a
+sum is no reason to refuse the file, unless something else marks its row as a total.
 """
 
 from __future__ import annotations
@@ -16,28 +17,36 @@ from scenarios.files.decoding.sheets import words
 from scenarios.files.records import Record
 
 Value = Callable[[Record], Decimal | None]
+"""Reads the amount of a row; None if it has none."""
 
 _TOTAL_WORD: Final = re.compile(
     r"\b(\w*(total\w*|summ?[ae]?|gesamt\w*|totaal|toplam)|all[e]?|tous|tod[oa]s|tutti|som[am]e?"
     r"|razem|ogółem|łącznie|yhteensä|kokku|i ?alt|celkem|spolu|összesen|ukupno|skupaj|jumlah?"
     r"|tổng|итого|всего|разом|усього|общо|σύνολο|المجموع|الإجمالي|รวม)\b|[合小总總][计計]|[합소총]계"
 )
-"""Matches a word for "total" or "all". Other names may be labels too, so it is only evidence."""
+"""Matches a word for "total" or "all". A total may have another label, so the lack of a match
+proves nothing."""
 _DETAILS: Final = ("id", "role", "city", "country", "custodian")
 """The fields that describe one holder."""
 _FEW: Final = 3
-"""The maximum number of equal holdings whose sum is taken for chance, if no other row has it."""
+"""The sum of up to this many equal holdings may be chance, even if no other row has that amount."""
 
 
 def are_coincidences(
     groups: Sequence[tuple[Record, Sequence[Record]]], rows: Sequence[Record], value: Value
 ) -> bool:
-    """Whether chance explains all ``groups``: pairs of a row, and the rows whose sum it equals.
-    ``rows`` are all rows of the table, and ``value`` reads their amounts."""
+    """Whether chance explains all ``groups``, each of which is a row and the rows whose sum it is.
+
+    A row with a word for "total", or with an empty cell that the summed rows fill, is never a
+    coincidence. Any other row is one if it has a detail of its own, such as an id, or if the summed
+    amounts are round and their sum is a common amount.
+
+    ``rows`` are all rows of the table, and ``value`` reads their amounts.
+    """
     if not groups:
         return True
     lines = {row.line for row, _ in groups}
-    # Several different sums, of which one ends the table, are the layout of subtotals.
+    # If the sums differ and one of them is the table's last row, they are probably subtotals.
     if rows[-1].line in lines and len({value(row) for row, _ in groups}) > 1:
         return False
     held = Counter(value(row) for row in rows if row.line not in lines)
@@ -63,8 +72,8 @@ def _has_gap(row: Record, summed: Sequence[Record]) -> bool:
 
 
 def _has_own_detail(row: Record, summed: Sequence[Record]) -> bool:
-    """Whether a row describes its holder otherwise than the ``summed`` rows do. A subtotal has
-    at most the value that its rows share, such as their custodian."""
+    """Whether a row has a detail, such as a city, that differs from that of a ``summed`` row. A
+    subtotal has no such detail: it repeats at most what its rows share, such as their custodian."""
     for key in _DETAILS:
         if key in row.cells and any(map(str.isalnum, row.cells[key].text)):
             others = (other.cells[key] for other in summed if key in other.cells)

@@ -1,9 +1,12 @@
-"""Doubts the rows in a data file that may be counted twice.
+"""Finds the rows in a user's data file that may be counted twice, and asks the user about them.
 
 ``totals.py`` removes the rows with a label such as "Total". This module looks at amounts and layout
 instead. It finds subtotals in any language, and rows that may be a part of another row, such as an
 indented "of which: banks". The user settles each case in the scenario: the option
 ``lines`` declares a line of the file to be a "total" or a "record", and ``skip`` leaves it out.
+
+To *doubt* a row is to refuse the file with such a question or, under an old version of the scenario
+format, to warn of it (see ``Reading.doubt``).
 """
 
 from __future__ import annotations
@@ -93,8 +96,11 @@ def check_double_counting(
 
 
 def _indented_parts(table: Table, indented: dict[int, tuple[int, int]]) -> Iterator[int]:
-    """Yield the lines that may be a part of their parent. ``indented`` maps each line to that
-    parent and the spaces between them. One space before a lone row with its own amount is a slip.
+    """Yield the indented lines that may be a part of their *parent*, the row that they are under.
+
+    ``indented`` maps each line to (its parent's line, the number of spaces by which it is indented
+    further). A single space is taken for a typing slip if the row is its parent's only child, and
+    their amounts differ.
     """
     if not indented:
         return
@@ -106,8 +112,9 @@ def _indented_parts(table: Table, indented: dict[int, tuple[int, int]]) -> Itera
 
 
 def _check_heading_sums(table: Table, parents: dict[int, int], options: Reading) -> None:
-    """Doubt rows that equal the sum of the rows indented under them, if the user has confirmed
-    those as records. ``parents`` maps each indented line to the line that it belongs to."""
+    """Doubt each row that equals the sum of the rows indented under it, if the user has confirmed
+    the indented rows as records. ``parents`` maps each indented line to the line that it is
+    under."""
     sums = defaultdict[int, Decimal](Decimal)
     confirmed = parents.keys() - options.unconfirmed(parents)
     for row in table.records:

@@ -1,7 +1,7 @@
 """Validates the changes of consensus settings that a scenario plans (its *retunings*).
 
 The settings after a change must pass the rules of ``[consensus]``. They must also let a healthy
-network decide a block, because only a block could undo them.
+network decide a block, because only a further block could change them back.
 """
 
 from __future__ import annotations
@@ -38,10 +38,11 @@ def retuning_problems(scenario: Scenario) -> Iterator[ScenarioError]:
 def change_problems(
     before: Scenario, change: Settings, sent: Settings, known: Collection[str] = ()
 ) -> Iterator[ScenarioError]:
-    """Yield the errors in one change, each with the setting at fault as its path, if there is one.
+    """Yield the errors in one change. An error's path is the setting at fault, or empty.
 
-    ``before`` has the settings in force in its ``[consensus]``. ``sent`` is the change with its
-    selectors resolved. ``known`` are validators that the scenario doesn't name.
+    ``before`` is the scenario with the settings that are in force before the change. ``change`` is
+    as the user wrote it. In ``sent``, selectors of leaders, such as ``role:bank``, are replaced by
+    ids. ``known`` has the ids of further validators, which the scenario doesn't name.
     """
     protocol = before.consensus.protocol
     if not (protocol_declaration(before).follows_settings or is_variant(protocol)):
@@ -55,13 +56,15 @@ def change_problems(
         yield ScenarioError("leaders", NO_LEADERS)
         return
     after = with_changes(before, change)
-    # A stored chain may have begun with a value that is refused today.
+    # A stored chain may have begun with a value that is refused today. Only errors that the change
+    # introduces are reported.
     old_errors = set(timing_problems(before))
     errors = [error for error in timing_problems(after) if error not in old_errors]
     for field, value in change.stated.items():
         if field.endswith("_us") and value > LONGEST_US:
             errors.append(ScenarioError(field.removesuffix("_us"), "expected at most 30 years"))
-    # With a value out of range, the transaction is unreadable, and ``sent`` is not resolved.
+    # A value out of range makes the planned transaction unreadable. The leaders in ``sent`` are
+    # then unresolved, and can't be checked.
     if change.leaders and not errors:
         errors += leader_problems(after, known, sent.leaders)
     yield from map(_restated, errors) if errors else _lock_problems(after)

@@ -1,7 +1,8 @@
-"""Guesses the length of a business day for a file of schemas 1 to 5 that states none.
+"""Guesses the length of a business day for an old scenario file that doesn't state it.
 
-Those versions of the format took it from the rest of the file. The guess must never change, or old
-files would give other results. ``migration`` states the outcome as ``calendar.day``.
+Versions 1 to 5 of the file format (*schemas*) infer that length from the rest of the file. The
+guess must never change, or old files would give other results. The module ``migration`` writes the
+outcome into ``calendar.day``.
 
 - By default, a day is *short*: it lasts 20 virtual seconds.
 - If the file needs business days only for its *verbs* (actions such as ``issue``), the loader first
@@ -39,15 +40,19 @@ class DayGuess:
     def __init__(self, *, may_be_real: bool) -> None:
         self._may_be_real = may_be_real
         self._is_trial = False
+        """Whether this attempt uses real days, but may still have to give them up."""
 
     def day_for_verbs(self, calendar: Raw) -> str:
-        """The length of the days that only verbs need: 24 hours, so that a short outage makes
-        nothing late, unless the table ``calendar`` states more than their first date."""
+        """The length of a day for a file that needs business days only for its verbs.
+
+        Real days are preferred, because a short outage then makes no business late. Days are short
+        in the second attempt, and if the table ``calendar`` states anything but ``start``.
+        """
         self._is_trial = self._may_be_real and calendar.keys() <= {"start"}
         return "24h" if self._is_trial else SHORT_DAY
 
     def keep_if_long(self, scenario: Scenario) -> None:
-        """Keep real days for good if the run lasts a day or more."""
+        """End the trial in favour of real days, if the run lasts a day or more."""
         if (
             self._is_trial
             and is_fully_converted(scenario.duration)

@@ -1,8 +1,10 @@
-"""Works out the ``duration`` of a file with top-level ``parties`` that states none: a minute after
-its last step or fault.
+"""Works out the ``duration`` of a scenario that has a top-level ``parties`` list, but no duration.
 
-The scenario has been converted, but not checked yet. Steps that can't be planned are therefore
-skipped here, and reported later.
+Such a run ends a minute after its last step or fault. A step is a scripted transaction or a *verb*
+(an action such as ``pay``), whose time the planner chooses if the file gives none.
+
+At this point, the scenario's fields are converted, but the rules that span several fields have not
+been checked. Steps that can't be planned are therefore skipped here, and reported later.
 """
 
 from __future__ import annotations
@@ -21,15 +23,16 @@ from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs, planner_after
 
 _LOOK_AHEAD_US: Final = 31 * CLOCK_DAY_US
-"""The time after the last stated one in which verbs are planned. A verb may have to wait for the
+"""How far beyond the last stated time the planner may place verbs. A verb may have to wait for the
 market's opening after a long holiday."""
 
 
 def implied_duration_us(scenario: Scenario, added_faults: Collection[str]) -> int:
     """The duration of a scenario whose fields have no errors.
 
-    ``added_faults`` are the paths of the faults from ``--fault``. They don't count, because they
-    lengthen this run as they do any other, without raising its uptime.
+    ``added_faults`` are the paths, such as ``faults[2]``, of the faults from the option
+    ``--fault``. They are ignored here, because a later stage lengthens any run for them, in a way
+    that doesn't raise its uptime.
     """
     faults = [f for n, f in enumerate(scenario.faults) if f"faults[{n}]" not in added_faults]
     last_us = max(_stated_step_times(scenario), default=0)
@@ -47,7 +50,8 @@ def implied_duration_us(scenario: Scenario, added_faults: Collection[str]) -> in
         else:
             last_us = max(last_us, fault.until or fault.when.since or 0)
             triggered_us += length_us
-    # The time of a triggering event is unknown. At worst, such faults follow everything else.
+    # A fault with ``when`` begins on an event whose time is unknown. At worst, such faults come one
+    # after another, after everything else.
     return last_us + triggered_us + MINUTE_US
 
 

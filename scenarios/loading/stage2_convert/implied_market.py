@@ -1,11 +1,14 @@
 """Expands a file's top-level ``parties = ["alice", "bob"]`` into the smallest market.
 
-The names are investors. They imply an empty genesis with a central bank, a bank that keeps the
-investors' accounts, the currencies that the steps issue, and any authority that the steps or series
-need. They also imply a ``duration`` (see ``implied_end``). Whatever the file states itself stays.
+The listed names become investors. The *genesis* (the ledger's initial state) then includes no
+shipped market. It gets a central bank, a bank that keeps the investors' accounts, the currencies
+that the file's *steps* (actions such as ``pay``) issue, and any authority that the steps or
+securities need. The list also implies a ``duration`` (see ``implied_end``). Values that the file
+states are kept.
 
-This happens after bases and overrides are merged, so a variant or ``--set`` that changes the steps
-also changes the currencies and the end. A saved run has the long form, without ``parties``.
+A *variant* is a file that ``extends`` another, its *base*. The list is expanded after the bases and
+the ``--set`` overrides have been merged, so a variant that changes the steps also changes the
+currencies and the duration. A saved run has the expanded form, without ``parties``.
 """
 
 from __future__ import annotations
@@ -31,7 +34,7 @@ CENTRAL_BANK: Final = "central-bank"
 BANK: Final = "bank"
 """The ids of the two implied parties, which are also the names of their roles."""
 _INSTITUTIONS: Final = {*PARTY_ROLES, "regulator"} - {CENTRAL_BANK, BANK, "investor", "client"}
-"""The names whose bearers a user would not expect to be investors."""
+"""Names that suggest an institution. ``parties`` refuses them, as they would become investors."""
 _REGULATORS_VERBS: Final = ("seize", "halt", "resume", "license", "suspend", "revoke")
 """The verbs that need the signature of a party with the role ``licensor``."""
 _STEP_KINDS: Final = ("verbs", "script", "days")
@@ -47,11 +50,14 @@ _WHOLE_MARKET: Final = (
 
 
 class ImpliedMarket:
-    """Replaces the ``parties`` of one document, if it has that field, by what it implies."""
+    """Expands the field ``parties`` of a parsed file in place, if the file has that field."""
 
     def __init__(self, read: Read) -> None:
-        """The ``steps`` must have become workloads already. Raises ``ScenarioErrors`` if
-        ``parties`` itself is wrong, since every step would then report unknown parties too."""
+        """The file's top-level ``steps`` must already have been turned into workloads.
+
+        Raises ``ScenarioErrors`` at once if ``parties`` itself is wrong, since every step would
+        otherwise report unknown parties too. Other errors are collected in ``errors``.
+        """
         self.errors: Final[list[ScenarioError]] = []
         self.implies_end = False
         """Whether the loader must still work out the ``duration``."""
@@ -89,8 +95,11 @@ class ImpliedMarket:
 
 
 def _conflicts(read: Read) -> Iterator[ScenarioError]:
-    """Report the fields beside which ``parties`` can't stand. A variant of a file with ``parties``
-    may add to ``genesis.parties``, as the variant of any other file may."""
+    """Yield an error if ``parties`` conflicts with another field, a base or the file's schema.
+
+    Only the root of a chain of ``extends`` may have ``parties``. Its variants may still add entries
+    to ``genesis.parties``.
+    """
     *variants, root = (read.source, *read.source.bases())
     genesis = read.document.get("genesis", {})
     if "parties" in table_at(root.document, "genesis") and not variants:
@@ -108,6 +117,7 @@ def _conflicts(read: Read) -> Iterator[ScenarioError]:
 
 
 def _name_problems(names: Any) -> Iterator[ScenarioError]:
+    """Yield the errors in the value of ``parties``, which must list distinct ids of investors."""
     if not isinstance(names, list) or any(isinstance(name, dict) for name in names):
         remedy = "tables and data files belong in genesis.parties"
         yield ScenarioError("parties", f'expected names, like ["alice", "bob"]; {remedy}')
@@ -131,7 +141,8 @@ def _with_line(read: Read, error: ScenarioError) -> ScenarioError:
 
 
 def _needed_authorities(document: Raw) -> dict[str, str]:
-    """The id and role of each institution that steps or series need, unless a variant has one."""
+    """Id -> role of each authority that the steps or the securities (*series*) need. A role that a
+    party in ``genesis.parties`` already has is left out."""
     needed = {}
     steps = (step for _, step in steps_with_paths(document))
     if any(step.get("by") == "regulator" or step.keys() & _REGULATORS_VERBS for step in steps):
@@ -146,8 +157,11 @@ def _needed_authorities(document: Raw) -> dict[str, str]:
 
 
 def _add_parties(genesis: Raw, names: list[str], authorities: dict[str, str]) -> None:
-    """Add the implied parties and the investors. A variant's entries keep their places, so that
-    errors in them have the right paths."""
+    """Add the implied parties and the investors to ``genesis.parties``.
+
+    A party that a variant already lists there only gets its missing fields. It keeps its index, so
+    that an error about it has the path that the user wrote.
+    """
     stated = {party["id"]: party for party in named_tables(genesis, "parties")}
     roles = {CENTRAL_BANK: CENTRAL_BANK, BANK: BANK} | authorities
     implied = {id_: {"id": id_, "role": role} for id_, role in roles.items()}
@@ -161,7 +175,7 @@ def _add_parties(genesis: Raw, names: list[str], authorities: dict[str, str]) ->
 
 
 def _currencies_in_verbs(document: Raw) -> Iterator[tuple[str, str]]:
-    """Yield the path and the ISO currency of each amount in a verb that names one."""
+    """Yield (path, currency) for each amount in a step that is written with an ISO currency."""
     amounts = amounts_of(document)
     for path, step in steps_with_paths(document):
         for key in amount_keys(step):

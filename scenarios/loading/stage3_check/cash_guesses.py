@@ -5,7 +5,8 @@ Suppose that a bank buys a bond into its account at another custodian. The scena
 transactions, must guess between the *named* account and the party's *usual* cash account (see
 ``scenarios.verbs.cash_accounts``). The same goes for a seller's proceeds.
 
-The guess is accepted only if it is the usual account, and the named one holds only securities.
+A scenario is refused unless the planner chose the usual account, and no other step uses the named
+account for cash in a way that could change that choice. A *deal* is a sale or an issue.
 """
 
 from __future__ import annotations
@@ -42,12 +43,12 @@ def cash_problems(scenario: Scenario) -> Iterator[ScenarioError]:
         if not isinstance(workload, Verbs):
             continue
         for step in workload.expand(planner)[0]:
-            if step.is_typed:  # It came after the file's own verbs were planned.
+            if step.is_typed:  # A user added it to a running network, after the file was planned.
                 continue
             steps.append(step)
             if step.verb and _is_deal(step.verb.spec):
                 paths.setdefault(step.verb.spec, f"workload[{index}].{step.path}")
-    # A verb that was typed into a running network was judged then.
+    # A verb that a user typed into a running network has passed ``require_independent`` already.
     guesses = [guess for guess in planner.cash_accounts.guesses if not guess.verb.typed]
     if not guesses:
         return
@@ -73,8 +74,8 @@ def _is_deal(verb: Verb) -> bool:
 
 
 def _may_name_account(scenario: Scenario) -> bool:
-    """Whether a deal names anything but a party of the file. If none does, there is no guess, and
-    the verbs need not be planned once more."""
+    """Whether any deal's ``from`` or ``to`` is not a party's id, and so may name an account.
+    Otherwise the planner has nothing to guess, and the cost of planning the verbs is saved."""
     parties = {None, *(party.id for party in scenario.genesis.parties)}
     for workload in scenario.workload:
         if isinstance(workload, Verbs):
@@ -101,6 +102,7 @@ class _CashUses:
                 self._record_cash_use(step.at_us, body)
 
     def _record_cash_use(self, at_us: int, body: tx.Body) -> None:
+        """Record the accounts that one transaction, sent at ``at_us``, credits and debits."""
         if isinstance(body, tx.CouponPay | tx.Redeem):
             self._record_holder_credits(at_us, body.series)
         elif isinstance(body, tx.Subscribe):
@@ -129,7 +131,8 @@ def _depends_on_steps(guess: CashGuess, uses: _CashUses) -> bool:
     credit_us = uses.first_credit_us.get(holding)
     if guess.side == "from":  # the seller
         return credit_us is not None or holding in uses.debited
-    # The named account is only a buyer's fallback (`reserve`), and matters if it has cash by then.
+    # A buyer pays from the named account only as a fallback (``reserve``). So that account matters
+    # only if it has received cash by the time of the deal.
     return bool(guess.choice.reserve) and credit_us is not None and credit_us <= guess.at_us
 
 

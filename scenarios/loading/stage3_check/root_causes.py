@@ -1,8 +1,9 @@
-"""Finds the one mistake behind many errors, where a file lacks the market that its author meant.
+"""Replaces many confusing errors by their one cause, if a scenario file fails to state its market.
 
-A file without ``extends``, ``parties`` or a genesis gets a small built-in market. If the author
-forgot or misspelt one of those fields, each step would report that market's parties and currency,
-which the author has never heard of. The *document* is the file's parsed TOML.
+The *market* is the scenario's parties and assets. A file without ``extends``, ``parties`` or
+``genesis`` gets a small built-in market. If the author forgot or misspelt one of those fields, each
+step would get an error about that market's parties and currency, which the author has never heard
+of. The *document* is the file's parsed TOML.
 """
 
 from __future__ import annotations
@@ -19,11 +20,12 @@ from scenarios.syntax.toml_writer import to_inline_toml
 
 _MARKET_FIELDS: Final = ("extends", "parties", "genesis")
 _SYMPTOMS: Final = ("workload", "duration")
-"""The fields whose errors may only follow from the missing market."""
+"""The fields whose errors may be mere consequences of the missing market."""
 
 
 def with_root_cause(errors: Sequence[ScenarioError], document: Raw) -> list[ScenarioError]:
-    """The errors of a refused file. If it lacks its market, that replaces the symptoms."""
+    """Return the errors to report. If the file lacks its market, an error that says so comes first,
+    and replaces the errors in the ``_SYMPTOMS`` fields."""
     cause = _misspelt_field(errors, document) or _missing_parties(document)
     if cause is None:
         return list(errors)
@@ -31,13 +33,13 @@ def with_root_cause(errors: Sequence[ScenarioError], document: Raw) -> list[Scen
 
 
 def _misspelt_field(errors: Sequence[ScenarioError], document: Raw) -> ScenarioError | None:
-    """The error about a top-level key that misspells a field which states the market."""
+    """The error about a top-level key that is a misspelling of one of the ``_MARKET_FIELDS``."""
     misspelt = [key for key in document.keys() - _MARKET_FIELDS if typo_hint(key, _MARKET_FIELDS)]
     return next((error for error in errors if error.path in misspelt), None)
 
 
 def _missing_parties(document: Raw) -> ScenarioError | None:
-    """An error if a file without a genesis has verbs that name only parties which don't exist."""
+    """An error if the file has no genesis, and none of the parties in its steps exists."""
     if "genesis" in document:
         return None
     known = {*RawGenesis(document).merged("parties"), *map(str, node_ids(document))}

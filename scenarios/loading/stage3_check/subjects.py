@@ -1,7 +1,10 @@
-"""Finds scripted prices, rates and claims that nothing in the scenario could use.
+"""Finds script steps that set a price, an exchange rate or a claim for an unknown subject.
 
-The ledger refuses them only from rules version 12 on. Under earlier rules they succeed without
-effect, and it is a later transaction that fails, for lack of a price or a claim.
+A step's *subject* is the commodity (``metal``), currency or *series* (security) that it is about. A
+*claim* is a trusted party's statement about a trader, such as an approval to hold a series.
+
+The ledger refuses an unknown subject only from version 12 of its rules on. Under earlier rules the
+step succeeds without effect, and a later transaction fails for lack of the price or claim.
 """
 
 from __future__ import annotations
@@ -23,8 +26,8 @@ _SUBJECT_FIELDS: Final = frozenset({"metal", "currency", "topic"})
 
 
 def subject_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report the steps of an otherwise valid scenario that name no commodity, currency or series
-    of it. A step that expects a refusal may do so."""
+    """Report the script steps of an otherwise valid scenario whose subject is unknown. A step that
+    expects to be refused is exempt."""
     for index, script in enumerate(scenario.workload):
         if not isinstance(script, Script):
             continue
@@ -55,6 +58,7 @@ def _problems(path: str, body: tx.Body, at_us: int, context: Context) -> Iterato
 
 
 def _price_problems(path: str, metal: str, at_us: int, context: Context) -> Iterator[ScenarioError]:
+    """Report a price for an unknown commodity, or one that names a series instead of its metal."""
     first_of_metal: dict[str, Definition] = {}
     for definition in context.definitions().values():
         if definition.series.metal:
@@ -70,7 +74,7 @@ def _price_problems(path: str, metal: str, at_us: int, context: Context) -> Iter
 def _unknown_by(
     path: str, noun: str, name: str, known: Mapping[str, Definition], at_us: int, context: Context
 ) -> Iterator[ScenarioError]:
-    """Report a name that no series has, or that the ledger would not know yet at ``at_us``."""
+    """Report a name that is not in ``known``, or whose series is defined only after ``at_us``."""
     if name not in known:
         yield from unknown(path, noun, name, known)
     elif context.genesis.rules.known_subjects:

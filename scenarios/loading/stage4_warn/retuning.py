@@ -1,6 +1,10 @@
-"""Gives a change of consensus settings (a *retuning*) the warnings of ``[consensus]``.
+"""Warns of risky consensus settings, in ``[consensus]`` and after each planned change.
 
-``prepare_change`` also validates and completes a change for a network of real nodes.
+A *retuning* is a change of the settings on a running chain, which a scenario plans with the verb
+``configure``. The changed settings get the same warnings as the initial ones.
+
+``prepare_change`` serves networks of real nodes, where a change is not planned in advance. It
+validates the change, completes it and returns its warnings.
 """
 
 from __future__ import annotations
@@ -64,6 +68,7 @@ def _short_timeout_warnings(scenario: Scenario) -> Iterator[str]:
 
 
 def _new_timeout_warnings(before: Scenario, after: Scenario) -> Iterator[str]:
+    """Yield the warnings about short time-outs that apply after a change, but not before it."""
     known = set(_short_timeout_warnings(before))
     return (text for text in _short_timeout_warnings(after) if text not in known)
 
@@ -74,7 +79,8 @@ def prepare_change(
     """Return the settings to send for a ``change``, and the warnings about them.
 
     ``scenario`` is the one with which the chain began, and ``committee`` that of its latest epoch.
-    ``change.leaders`` may contain selectors. Raises ``ScenarioErrors``, whose paths are settings.
+    ``change.leaders`` may contain selectors, such as ``role:bank``. Raises ``ScenarioErrors``, in
+    which each error's path is the name of a setting.
     """
     earlier = [_stated_part(scenario, committee.settings)]
     sent = settings_to_send(scenario, earlier, change, committee.ids)
@@ -88,8 +94,9 @@ def prepare_change(
 
 
 def _stated_part(scenario: Scenario, settings: Settings) -> Settings:
-    """The settings of an epoch without the time-outs that have only followed its block interval.
-    The ledger doesn't record that, so they are recognised by their value."""
+    """The settings of an epoch, without the time-outs that are merely the default for its block
+    interval. The ledger doesn't record whether a user stated a time-out, so a value that equals the
+    default is taken to be unstated."""
     interval_us, cap_us = settings.block_interval_us, timeout_cap_us(scenario.consensus)
     for name in TIMEOUTS:
         value_us = getattr(settings, f"{name}_us")

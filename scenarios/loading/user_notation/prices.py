@@ -1,7 +1,9 @@
-"""Finds the prices of debt in a scenario's *document* (its parsed TOML), to judge or write them.
+"""Finds bond and bill prices in a scenario's *document* (its parsed TOML) that look mistaken.
 
-The same fields also take the price of one unit of a commodity, which may have any size. So each
-function here asks what the enclosing tables are about.
+Debt is priced per 100 of face value. A very low price, such as 0.98, is probably a fraction, and is
+an error unless a percent sign confirms it. A very high one is probably per 1,000, and gets a
+warning. The same fields also take the price of one unit of a commodity, which may have any size, so
+prices of commodities are skipped.
 """
 
 from __future__ import annotations
@@ -56,7 +58,7 @@ def confirm_low_prices(document: Raw) -> None:
 def _doubtful_prices(
     document: Raw, imported: Sequence[str], judge: Callable[[object], str]
 ) -> Iterator[_Doubtful]:
-    """Yield the prices of debt about which ``judge`` has something to say."""
+    """Yield the prices of debt for which ``judge`` returns a message instead of ""."""
     amounts = None
     for path, table, keys in _priced_tables(document, imported):
         for key in filter(table.__contains__, keys):
@@ -89,6 +91,7 @@ def _priced_tables(
 
 
 def _body_keys(type_name: str) -> list[str]:
-    """The keys that may hold a price in the body of a transaction, in both of their spellings."""
+    """The keys that may hold a price in a transaction's body. Each is listed with and without the
+    suffix ``_e4``, which means ten-thousandths."""
     names = [name for name in PRICE_FIELDS if is_price_field(type_name, name)]
     return [*names, *(name.removesuffix("_e4") for name in names)]

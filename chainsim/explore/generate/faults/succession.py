@@ -1,11 +1,13 @@
 """Draws a *succession*: changes of the validator set that build on each other, for ``explore``.
 
-Changes at independent times mostly overlap, so that the ledger refuses all but the first. A
-succession leaves each one time to take effect. It admits several validators, admits a removed one
-again, or removes all listed leaders. Then it tests the last set with crashes and more requests.
+Changes drawn at independent times mostly overlap, and the ledger then refuses all but the first. A
+succession leaves each change time to take effect. It admits several validators, readmits a removed
+one, or removes all *listed leaders*, which are the validators that the scenario allows to lead.
+Afterwards, crashes and further requests test the final validator set.
 
-A ``Draw`` holds the random stream, the validators (``cast``) and the ``changes`` drawn so far.
-Probabilities are in parts per million (ppm).
+A ``Draw`` holds the random stream, the initial validators (``cast``), the ``changes`` drawn so far,
+and the ``budget``: the number of validators that may still become Byzantine. Probabilities are in
+parts per million (ppm).
 """
 
 from __future__ import annotations
@@ -29,19 +31,20 @@ from scenarios.schema import Scenario
 ADD: Final = "add-validator"
 REMOVE: Final = "remove-validator"
 CHANCE: Final = 800_000
-"""Probability (ppm) that a succession replaces the single admissions and removals of a suitable
-run. Other runs get none, because each change of the set makes a run a dozen blocks longer."""
+"""Probability (ppm) that a succession replaces the admissions and removals drawn for a run. A run
+without such a fault gets no succession, because each change makes it a dozen blocks longer."""
 MAX_VALIDATORS: Final = 7
-"""Larger sets get no succession. They have many more messages, and no other cases."""
+"""Larger validator sets get no succession: they cost many more messages, and add no new cases."""
 LEADERS_CHANCE: Final = 400_000
 """Probability (ppm) that the validators that leave are the listed leaders, if that is possible."""
 RETURN_CHANCE: Final = 300_000
-"""Probability (ppm) that a removed leader is admitted again. Any other validator always is."""
+"""Probability (ppm) that a removed listed leader is readmitted. Other validators always are."""
 VETERANS_CHANCE: Final = 750_000
-"""Probability (ppm) that only validators that never join, leave or crash may lead, if there is no
-other list. A newcomer whose votes are ignored could hide that bug by becoming the leader."""
+"""Probability (ppm) that only *veterans*, which never join, leave or crash, may lead, unless the
+scenario lists its own leaders. A bug that ignores a newcomer's votes could stay hidden if the
+newcomer led."""
 GAP: Final = (5, 8)
-"""Range of the time between two changes, in time-outs. A change takes up to five."""
+"""Range of the time between two changes, in time-outs. A change needs up to five to take effect."""
 LAST_TIMEOUTS: Final = 3
 """The number of time-outs for which clients send requests to the last validator set."""
 
@@ -63,7 +66,8 @@ def with_succession(
         return scenario, faults
     if len(draw.cast.ids) > MAX_VALIDATORS or is_slow(scenario):
         return scenario, faults
-    # Departures are tried first more often, because they test both returns and lists of leaders.
+    # ``_departures`` is tried first more often, because it covers two cases: readmission, and the
+    # removal of the listed leaders.
     for pattern in (stream.pick((_admissions, _departures, _departures)), _departures, _admissions):
         changed, changes = pattern(draw, scenario)
         if all(kind in kinds for kind, _ in changes):
@@ -80,7 +84,7 @@ def with_succession(
 
 
 def _admissions(draw: Draw, scenario: Scenario) -> tuple[Scenario, list[Change]]:
-    """Admit two validators, or three. With three, f grows whatever the size of the set."""
+    """Admit two or three validators. Three raise f, the number of tolerated faults, in any set."""
     count = draw.stream.between(2, len(JOINERS))
     return scenario, [(ADD, joiner) for joiner in JOINERS[:count]]
 
@@ -128,8 +132,8 @@ def _schedule(
 def _crashing_and_veterans(draw: Draw, changes: list[Change]) -> tuple[list[str], list[str]]:
     """Split the validators that ``changes`` don't affect into those that crash, and the others.
 
-    The crashes leave a bare quorum of the last set, which so needs the vote of each validator that
-    has joined. The fault budget may later drop some of them.
+    The crashes leave exactly a quorum of the final set running, so every decision needs the vote of
+    each validator that has joined. The fault budget may later drop some of the crashes.
     """
     kinds = [kind for kind, _ in changes]
     n = len(draw.cast.ids) + kinds.count(ADD) - kinds.count(REMOVE)

@@ -1,7 +1,9 @@
-"""Words the typed effects of a fault, for the summary, the report and the dashboard.
+"""Describes what a fault does, in English, for the summary, the report and the dashboard.
 
-The same effect is a clause in the past or present ("25 % of messages were lost"), or a label
-without a verb ("25 % of messages lost"). Even the shortest wording covers every effect.
+``Fault.effects`` gives the effects as values. An effect either gives messages a *fate*, such as
+lost or delayed, or makes a machine slow or its clock wrong. It is worded as a clause ("25 % of
+messages were lost") or as a label without a verb ("25 % of messages lost"). Even a fault's shortest
+label covers all its effects.
 """
 
 from __future__ import annotations
@@ -17,12 +19,12 @@ from scenarios.faults.network import Mangle
 from scenarios.values.units import PPM, show_bandwidth
 
 _FATES: Final[dict[Fate, str]] = {"held": "held back"}
-"""The words for the fates whose names don't do."""
+"""Fate -> its wording, where the fate's own name would be unclear in a sentence."""
 
 
 def messages_clause(fault: Fault, messages: str, verb: str) -> str:
     """Says what a fault does to ``messages``, such as ``1 % of messages to v0 were lost, and all
-    delayed by 3 s``."""
+    delayed by 3 s``. ``verb`` is the auxiliary ("were" in the example), or empty for a label."""
     first, *others = (effect for effect in fault.effects() if isinstance(effect, OnMessages))
     of = "" if first.share_ppm in (None, PPM) else "of"
     clause = collapse_spaces(f"{_share(first)} {of} {messages} {verb} {_fate(first)}")
@@ -33,9 +35,12 @@ def messages_clause(fault: Fault, messages: str, verb: str) -> str:
 def hit_messages(
     fault: Fault, hit: Sequence[str], name: Callable[[Sequence[str]], str], *, is_all: bool = False
 ) -> str:
-    """Names the messages that a fault selects, such as ``COMMIT messages from the leader``. ``hit``
-    are the nodes that its selectors chose, and ``is_all`` says that every validator is among them.
-    ``name`` lists nodes."""
+    """Names the messages that a fault selects, such as ``COMMIT messages from the leader``.
+
+    A fault names its nodes with *selectors*, such as ``v0``, ``primary`` or ``city:dubai``. ``hit``
+    has the nodes that the selectors chose in the run, and ``is_all`` says that these include every
+    validator. ``name`` turns a list of nodes into a phrase.
+    """
     words = [_kind_of_messages(fault)]
     if not isinstance(fault, LineFault):
         words.append(f"to {name(hit)}")
@@ -47,7 +52,7 @@ def hit_messages(
             elif selectors and set(selectors) <= set(hit):
                 words.append(f"{side} {name(selectors)}")
             elif selectors:
-                # With two sides, the run doesn't record which nodes a selector chose for which.
+                # If a fault has both ``from`` and ``to``, ``hit`` mixes senders and receivers.
                 words.append(f"{side} {'some nodes' if fault.from_ and fault.to else name(hit)}")
     return " ".join(words)
 
@@ -68,8 +73,8 @@ def degree(effect: Slowdown | WrongClock) -> str:
 
 
 def labels(fault: Fault) -> tuple[str, ...]:
-    """Labels for a node that a fault hits, from the longest to the shortest; none if the fault
-    states no effects."""
+    """Alternative labels for a node that a fault hits, longest first, so that the caller can choose
+    one that fits. A fault that states no effects has no labels."""
     briefs, words = [], []
     for effect in fault.effects():
         if not isinstance(effect, OnMessages):
@@ -115,7 +120,7 @@ def _share(effect: OnMessages) -> str:
 
 
 def _percent(ppm: int) -> str:
-    """A stated share, without rounding: 0.1 % must not read as 0 %."""
+    """A share as a percentage. It is not rounded, because 0.1 % must not read as 0 %."""
     return f"{100 * ppm / PPM:.10g} %"
 
 

@@ -1,16 +1,19 @@
 """Chooses the sentences with which a run's short summary opens.
 
 The opening normally has two sentences, such as "Two payments failed. At 10:00, service stopped for
-5 min." The first is on the worst *concern* (a reason to warn the reader). The second is on another
-kind of loss, or else on the network's service. Without a loss, the opening says which parties were
-absent, and how many settlements were *delayed*: they waited, but unlike *late* ones missed no
-deadline. No sentence names a fault, because the timeline below them has a row for each.
+5 min." The first is about the worst *concern* (a reason to warn the reader). The second is about
+another kind of *loss* (see ``_loss_phrases``), or else about the network's service. If there is no
+loss, the opening says which parties had no service, and how many settlements were *delayed*. A
+delayed settlement had to wait, but unlike a *late* one it missed no deadline. No sentence names a
+fault, because the timeline below the opening has a row for each fault.
 
-It is longer only to report all *alarms* (failed checks, or an early end) and payment defaults, or
-to report both an outage and a *shortfall* (a vault holds less than its tokens represent).
+The opening is longer in two cases. It reports all *alarms* (failed checks, or an early end) and
+payment defaults, however many there are. And it reports an outage even after a *shortfall* (a vault
+holds less than its tokens represent).
 
-The ``Story`` has the facts of the run. A ``Phrase`` is a clause with its topic, and with the
-*setbacks* (groups of failed or late settlements) that it explains. An empty phrase is dropped.
+A ``Story`` has the facts of the run. A ``Phrase`` is a clause with its topic, and with the
+*setbacks* (groups of failed or late settlements) that it explains. The topic "unserved" is about
+parties that had no service while others did. A phrase with an empty text is dropped.
 """
 
 from __future__ import annotations
@@ -47,12 +50,12 @@ from chainsim.support.text.quantities import long_duration, plural
 
 MAX_SENTENCES: Final = 2
 _FAILURES: Final = ("escaped", "overtaken", "failed", "late", "blocked", "open", "unmet")
-"""The topics on which something failed, as opposed to mere warnings."""
+"""The topics that report a failure, as opposed to a mere warning."""
 
 
 def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
-    """Returns the opening's clauses, in order. The rest of the summary looks at their topics, so
-    that it doesn't repeat them."""
+    """Returns the opening's clauses, in order. The rest of the summary checks their topics, so as
+    not to repeat what the opening has said."""
     required = [Phrase("default", clause) for clause in cost.defaults(story)]
     if story.fork or story.is_cut_short or story.outcome.violated or not story.outcome.judged:
         required[:0] = [Phrase("alarm", clause) for clause in (*story.alarms, story.holdings)]
@@ -74,6 +77,8 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
 
 
 def _worst_concerns(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
+    """Returns the phrases for all losses or, if there is none, for the worst other concern. Blocked
+    payments, stranded holdings and unserved parties are added where the reader needs them."""
     losses = _loss_phrases(summary, story, names)
     candidates = [*losses, *_other_concerns(summary, story, names)]
     phrases = losses or candidates[:1]
@@ -94,8 +99,11 @@ def _worst_concerns(summary: RunSummary, story: Story, names: Names) -> list[Phr
 
 
 def _with_race(phrases: list[Phrase], race: Phrase, lost_races: int, story: Story) -> list[Phrase]:
-    """Puts the phrase on a race (see ``_race_phrase``) in place of the one on changed balances. It
-    also replaces the one on failures, unless there are more failures than lost races."""
+    """Inserts the phrase ``race`` (see ``_race_phrase``), and removes the phrases that it explains.
+
+    A race always explains the changed balances. It explains the failed settlements too, unless
+    these outnumber the ``lost_races``.
+    """
     failures = sum(setback.count for setback in cost.setbacks_in_column(story, "failed"))
     explained = ("changed", "failed") if failures <= lost_races else ("changed",)
     phrases = [phrase for phrase in phrases if phrase.topic not in explained]
@@ -104,12 +112,16 @@ def _with_race(phrases: list[Phrase], race: Phrase, lost_races: int, story: Stor
 
 
 def _with_delays(phrases: list[Phrase], clause: str, story: Story) -> list[Phrase]:
-    """Adds the clause on absences and delays, so that "the network kept serving" doesn't crowd it
-    out. Only a loss that the faults may have caused does."""
+    """Adds the ``clause`` on absences and delays, before ``_cut_to_size`` shortens the list.
+
+    If "the network kept serving" would crowd the clause out, the two are joined. But if the faults
+    may have caused a loss, the clause goes last, where it may be cut.
+    """
     topics = [phrase.topic for phrase in phrases]
     if story.money.has_harm_by_faults:
         return [*phrases, Phrase("money", clause)]
-    if "unserved" in topics:  # The clause names the same parties, and a row then has their wait.
+    # The clause names the unserved parties itself, and a later row of the summary has their wait.
+    if "unserved" in topics:
         position = topics.index("unserved")
         return [*phrases[:position], Phrase("money", clause), *phrases[position + 1 :]]
     is_full = len(phrases) == MAX_SENTENCES and topics[-1] == "outage"
@@ -119,6 +131,7 @@ def _with_delays(phrases: list[Phrase], clause: str, story: Story) -> list[Phras
 
 
 def _cut_to_size(required: list[Phrase], phrases: list[Phrase], story: Story) -> list[Phrase]:
+    """Returns all ``required`` phrases, and as many of the others as ``MAX_SENTENCES`` allows."""
     required = [phrase for phrase in required if phrase.text]
     room = max(0, MAX_SENTENCES - len(required))
     phrases = [phrase for phrase in phrases if phrase.text]
@@ -203,7 +216,7 @@ def _other_concerns(summary: RunSummary, story: Story, names: Names) -> Iterator
     """Yields the phrases that can open the summary if there is no loss, the worst first."""
     if summary.money.blocked and not summary.ok:  # blocked payments explain the failed actions
         yield Phrase("blocked", wording.blocked(summary.money))
-    if "open" in story.outcome.concerns:  # this has an amount, so it beats the next clause
+    if "open" in story.outcome.concerns:  # This clause states an amount, so it precedes the next.
         yield Phrase("open", wording.still_open(summary.money))
     for clause in step_clauses(summary, names):
         yield Phrase("unmet", clause)
@@ -305,8 +318,8 @@ def _delay_clause(summary: RunSummary) -> str:
 
 
 def _with_absence(summary: RunSummary, names: Names, clause: str) -> str:
-    """Puts before ``clause`` which parties were without service while the others had it. If the
-    business of some waited long, only those are named."""
+    """Prefixes ``clause`` with the parties that had no service while the others did. If some of
+    those parties had business that waited long (``summary.unserved``), only they are named."""
     lost_us = {line.party: line.absent_us for line in summary.unserved}
     if not lost_us:
         lost_us = {id_: us for id_, us in time_lost_alone_us(summary).items() if us >= BRIEF_US}
@@ -314,10 +327,10 @@ def _with_absence(summary: RunSummary, names: Names, clause: str) -> str:
         return clause
     lengths = set(map(long_duration, lost_us.values()))
     length = "up to " * (len(lengths) > 1) + long_duration(max(lost_us.values()))
-    if interruptions(summary):  # That time leaves out the outages.
+    if interruptions(summary):  # ``lost_us`` excludes the outages of the whole network.
         length = f"another {length}" if len(lengths) == 1 else f"{length} more"
     who = names.of(lost_us)
-    if len(lost_us) == MAX_CLIENTS:  # The summary may list no more clients.
+    if len(lost_us) == MAX_CLIENTS:  # The summary's list is full, so it may omit some clients.
         who = f"at least {MAX_CLIENTS} parties"
     return f"for {length}, {who} had no service; {clause}"
 

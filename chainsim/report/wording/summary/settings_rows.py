@@ -1,4 +1,8 @@
-"""Words the rows of a run's summary that compare the service around changes of the settings."""
+"""Words the rows of a run's summary on changes of the consensus settings.
+
+For each change, the rows "before", "across" and "after" give the *waits* (the times that requests
+took to become final). "before" and "after" also count the *stops* (outages).
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,8 @@ def comparison_rows(summary: RunSummary) -> Iterator[Row]:
         if change.before is None or change.after is None:
             continue
         when = format_moment(summary, change.after.from_us)
-        if change.before.from_us == 0:  # A later period is the one after the previous change.
+        # Only the first change needs this row. For a later one, it is the previous row "after".
+        if change.before.from_us == 0:
             yield Row("before", f"{when}: {_period_text(change.before)}", Topic.PERFORMANCE)
         if change.spanning:
             yield Row("across", f"{when}: {_waits_text(change.spanning)}", Topic.PERFORMANCE)

@@ -2,7 +2,7 @@
 
 A ``Row`` is a label and a text, such as "no quorum" and "2 of 4 could vote, 3 needed (v1, v2
 down)". A validator *censors* if it keeps requests out of blocks, and *diverges* if it miscalculates
-one.
+a block's result. Another part of the summary, the *timeline*, has a line for each fault.
 """
 
 from __future__ import annotations
@@ -31,7 +31,11 @@ from scenarios.schema import Scenario
 
 
 def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]:
-    """Yield the cause of the longest outage, unless that is an ordinary change of the leader."""
+    """Yield the cause of the longest outage, unless that is an ordinary change of the leader.
+
+    Further rows report an outage in which a new epoch gave the lead to a failed validator, and the
+    longest wait for a doubled time-out. An outage's ``origin`` is the period that best explains it.
+    """
     outages, violation = interruptions(summary), summary.first_violation
     # After a safety violation, validators halt. Such an outage is only a symptom, so skip it.
     if not outages or "safety" in outcome_of(summary).violated:
@@ -46,7 +50,7 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
         if first.cause != origin.cause:  # Other validators were missing at first.
             which += f"from {format_moment(summary, origin.from_us)}, "
         text = which + _quorum_shortage_text(summary, origin, scenario)
-        if not summary.faults:  # No fault's lane says when this was.
+        if not summary.faults:  # Without faults, no timeline says when this was.
             when = format_moment(summary, origin.from_us)
             text += f", for {long_duration(origin.length_us)} from {when}"
         yield Row("no quorum", text)
@@ -56,7 +60,7 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
         # Older releases recorded only the text of a cause.
         cause = origin.reason.worded("; ", is_over=outage.is_over) or origin.cause
         yield Row("stalled", which + (cut_off_cause(outage) or cause))
-    # Other changes of the leader need no row, because the fault's lane explains them.
+    # Other changes of the leader need no row, because the fault's line in the timeline has them.
     handovers = (outage.origin for outage in outages if outage.origin.state == "changing-leader")
     if period := next((period for period in handovers if period.reason.handed_by), None):
         cause = period.reason.worded("; ", is_over=True)
@@ -89,10 +93,13 @@ def _quorum_shortage_text(summary: RunSummary, period: Period, scenario: Scenari
 
 
 def leader_rows(summary: RunSummary) -> Iterator[Row]:
-    """Yield a row on who could lead when, if the scenario restricts that. While the validator set
-    has none of the listed leaders, all may lead. If only ``configure`` restricts it, the timeline
-    says enough, unless that list lapsed too."""
-    lists = {0: summary.leaders or ()}
+    """Yield a row that says which validators could lead at which times, if a list restricts that.
+
+    A list is *in force* unless the validator set contains none of its entries; then all may lead.
+    If the only lists come from the verb ``configure``, the timeline shows them already. In that
+    case, the row appears only if a list ceased to be in force.
+    """
+    lists = {0: summary.leaders or ()}  # time -> the list of leaders from then on
     for change in summary.settings_changes:
         for setting in change.settings:
             if change.at_us is not None and isinstance(setting.after, tuple):
@@ -174,10 +181,8 @@ def faulty_validators(summary: RunSummary, scenario: Scenario | None) -> Faulty:
     # If no check failed, count only simultaneous attacks: successive ones may each be tolerable.
     voters = voters_of(summary)
     nodes, at_us = worst_coalition(voters, faults, lasting=bool(violated), until_us=until_us)
-    validators, out = (
-        voters.set_at(at_us),
-        [id_ for id_ in voters.out_at(at_us) if id_ not in nodes],
-    )
+    validators = voters.set_at(at_us)
+    out = [id_ for id_ in voters.out_at(at_us) if id_ not in nodes]
     return Faulty(nodes, len(validators.members), validators.tolerated, out)
 
 

@@ -1,4 +1,8 @@
-"""Lists a run's changes of the consensus settings, and measures the service around them."""
+"""Lists a run's changes of the consensus settings, and measures the service before and after each.
+
+The changes cut the run into *periods*. For each period, this module measures the *waits*, which are
+the times that requests took to become final, and the *stops*, which are the outages.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +51,8 @@ def measured_settings_changes(requests: Requests) -> Iterator[SettingsChange]:
 def _measure(
     requests: Requests, times_us: Sequence[int]
 ) -> tuple[list[SettingsPeriod], list[Waits | None]]:
-    """Cut the run at ``times_us``. Return the periods, and the waits that span each cut."""
+    """Cut the run at ``times_us``. Return the periods, and for each cut the waits of the requests
+    that were open across it. An outage belongs to the period that contains its midpoint."""
     inside: list[list[RequestRow]] = [[] for _ in range(len(times_us) + 1)]
     spanning: list[list[RequestRow]] = [[] for _ in times_us]
     for row in requests.rows:
@@ -76,6 +81,7 @@ def _measure(
 
 
 def _waits(requests: Requests, rows: Sequence[RequestRow]) -> Waits | None:
+    """Summarise the waits of ``rows``, including those still open; None if no row has a wait."""
     times_us, still_open = [], 0
     for row in rows:
         if (time_us := requests.finality_us(row)) is not None:

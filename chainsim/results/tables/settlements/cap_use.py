@@ -1,7 +1,8 @@
-"""Follows the use of the programme's *cap*, the limit in USD on all outstanding tokens.
+"""Measures the peak use of the *cap*, the limit in USD on all outstanding tokens, during a run.
 
-The ledger values each issue at the rate and price of its day, and notes the new total in every
-receipt that changes it. Those notes are read here, so nothing is valued a second time.
+The ledger values each issue at the exchange rate and price of its day, and notes the new total in
+every receipt that changes it. This module reads those totals, so nothing is valued a second time.
+``Books`` is the checks' own copy of the ledger's state.
 """
 
 from __future__ import annotations
@@ -19,12 +20,13 @@ CAP_NOTE: Final = "programme_cents"
 
 
 def cap_share_ppm(cents: int, cap_cents: int) -> int:
-    """A share of the cap in millionths. It is rounded up, so that no excess passes a limit."""
+    """A share of the cap in millionths. It is rounded up, so that a use just above a limit never
+    appears to be within it."""
     return -(-PPM * cents // cap_cents)
 
 
 class CapMeter:
-    """The highest use of the cap at the start, or after any block."""
+    """Tracks the highest use of the cap, at the start or after any block."""
 
     def __init__(self, books: Books) -> None:
         self._books: Final = books
@@ -41,8 +43,10 @@ class CapMeter:
         self._cents, self._height = int(cents), record.sequence
 
     def peak_ppm(self, blocks: int) -> int | None:
-        """The peak in a chain of so many ``blocks``. None without a cap or a token, or if a gap in
-        the chain has hidden some blocks from this meter."""
+        """The peak as a share of the cap, in millionths. ``blocks`` is the length of the chain.
+
+        Returns None if there is no cap or no token, or if the checks have not seen all blocks.
+        """
         books = self._books
         cap_cents = books.policies.programme_cap_cents
         if not (cap_cents and books.securities) or books.counts["blocks"] < blocks:
