@@ -161,10 +161,6 @@ class SimHost(Processor):
         # ``owns``: an event of its own, such as a submission, is waiting for the CPU.
         return self.ingress.owns or bool(self.node.outstanding)  # type: ignore[attr-defined]
 
-    def is_barred_from_booting(self) -> bool:
-        """Whether this is a stopped validator that would halt at boot, having lost its vote log."""
-        return self.node is None and self._lacks_new_key() and bool(self.disk.peek().forgotten)
-
     def _lacks_new_key(self) -> bool:
         """Whether this is a validator with no new key, that is, none that it has yet to store on
         its disk."""

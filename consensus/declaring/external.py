@@ -28,7 +28,6 @@ from consensus.messages import NULL_DIGEST, Message, Reply, Request
 from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
-PREFIX: Final = "exec:"
 NOTE: Final = "note"
 """The milestone for a node's free-form note."""
 INVALID_DECISION: Final = "invalid-decision"

@@ -8,11 +8,6 @@ import pytest
 
 from chainsim.cli.entry import main
 
-FREQUENT_PROGRESS = (
-    "from chainsim.cli import main; from chainsim.cli.common import progress; "
-    "progress.LINE_NS = 2 * 10**9; main()"
-)
-
 pytestmark = pytest.mark.slow
 
 SCENARIO = """

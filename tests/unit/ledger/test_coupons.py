@@ -24,7 +24,6 @@ from tests.unit.ledger.support import (
 )
 
 UNIT = PIB.denomination
-HALF_COUPON_E4 = PIB.coupon_e4 // 2
 AFTER = date(2021, 8, 23)
 
 

@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from chainsim.report.wording.outcome.alarms import BROKEN, STALLS, holdings
-from chainsim.report.wording.outcome.plain_words import ASSUMED, LASTING, SUDDEN, longest_wait
+from chainsim.report.wording.outcome.plain_words import ASSUMED, longest_wait
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.results.values.summary import (
     CheckLine,
@@ -17,6 +17,7 @@ from chainsim.results.values.summary import (
     Finality,
     Transactions,
 )
+from scenarios.faults import FAULTS
 from scenarios.loader import load
 from tests.unit.cli.printed import told
 from tests.unit.report.summaries import FORKED, PASSED, QUIET, STUCK, check, outcome
@@ -224,7 +225,7 @@ def test_the_most_severe_failed_check_is_described_rather_than_the_first() -> No
 
 
 def test_phrases_of_faults_and_checks_are_free_of_jargon() -> None:
-    words = [*LASTING.values(), *SUDDEN.values(), *BROKEN.values(), *STALLS.values()]
+    words = [*(fault.PHRASE for fault in FAULTS.values()), *BROKEN.values(), *STALLS.values()]
     words += [overview_of(run).opening for run in (QUIET, STUCK, FORKED)]
     assert [text for text in words if JARGON.search(text)] == []
 

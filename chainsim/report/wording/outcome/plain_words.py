@@ -6,14 +6,7 @@ from typing import Final
 
 from chainsim.results.values.summary import RunSummary
 from chainsim.results.values.window import bound_note, describe_window
-from scenarios.faults import FAULTS
 from scenarios.tables.metrics import METRICS
-
-LASTING: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if not fault.SUDDEN}
-"""Phrases for the kinds of fault that last for a time."""
-SUDDEN: Final = {kind: fault.PHRASE for kind, fault in FAULTS.items() if fault.SUDDEN}
-"""Phrases for the fault kinds whose duration is irrelevant."""
-
 
 ASSUMED: Final = {
     "simulated": "The speeds of machines and connections are assumptions, and other random delays "

@@ -117,7 +117,7 @@ def impacts(
 
     # The simulator holds some steps back until a delayed order has arrived. Those had no chance to
     # escape, so the escaped value is only a lower bound.
-    for _, _, row in steps_held_for_orders(scenario, requests, table):
+    for _, _, row in steps_held_for_orders(requests, table):
         for account in row.blocked_by:
             for asset, _ in row.by_asset(account, row.value(account), valuation):
                 tallies[valuation.unit_of(asset)].escaped_at_least = True
