@@ -1,4 +1,4 @@
-"""Lists the issues of securities and metal that a scenario plans, with the rates known at each.
+"""Lists the issues of securities and metal that a scenario plans, with the fixings before each.
 
 It walks through the workloads' planned transactions in time order, as they would run without
 faults. This lets the loader check an issue before any run. A *fixing* is the day's official
@@ -25,16 +25,8 @@ from scenarios.workload.onboarding import Onboarding
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import Verbs
 
-FOLLOWED: Final = (
-    "DAY_OPEN",
-    "FX_FIX",
-    "PRICE_FIX",
-    "AUCTION_",
-    "OFFER_",
-    "COMMODITY_MINT",
-    "REDEEM",
-)
-"""The prefixes of the transaction types that decide what is outstanding, and at which rates."""
+FOLLOWED: Final = ("DAY_OPEN", "FX_FIX", "PRICE_FIX", "AUCTION_", "OFFER_", "COMMODITY_MINT")
+"""The prefixes of the transaction types that decide what is issued, and at which rates."""
 
 
 class Issue(NamedTuple):
@@ -42,13 +34,9 @@ class Issue(NamedTuple):
 
     workload: int
     series: str
-    amount: int
-    """The amount that is allotted, minted or on offer, in minor units."""
     day: date
-    fixings: dict[str, tuple[date, int]]
-    """The date and the value in 10^-4 of the latest fixing, by currency or metal."""
-    redeemed: frozenset[str]
-    """The series that are redeemed before this issue."""
+    fixed_on: dict[str, date]
+    """The date of the latest fixing, by currency or metal."""
 
 
 def outline(context: Context, types: tuple[str, ...] = FOLLOWED) -> Iterator[tuple[int, tx.Body]]:
@@ -71,39 +59,32 @@ def issues_in_plan(context: Context) -> Iterator[Issue]:
     """Yield the planned issues in time order."""
     home, today = context.genesis.currency, None
     fixes = sorted(context.genesis.fx_fixes, key=lambda fix: fix.date)
-    fixed = {fix.currency or home: (fix.date, fix.rate_e4) for fix in fixes}
-    auctions, offers = dict[str, tuple[str, int]](), dict[str, tuple[str, int]]()
-    redeemed = frozenset[str]()
+    fixed = {fix.currency or home: fix.date for fix in fixes}
+    auctions, offers = dict[str, str](), dict[str, str]()  # the series of each, by its id
     for index, body in outline(context):
         issued = None
         match body:
             case tx.DayOpen():
                 today = body.date
             case tx.FxFixing() if body.date == today:
-                fixed[body.currency or home] = body.date, body.rate_e4
+                fixed[body.currency or home] = body.date
             case tx.PriceFixing() if body.date == today:
-                fixed[body.metal] = body.date, body.price_e4
+                fixed[body.metal] = body.date
             case tx.AuctionOpen():
-                auctions[body.id] = body.series, 0
-            case tx.AuctionAllot() if body.auction in auctions:
-                allotted = sum(allotment.amount for allotment in body.allotments)
-                auctions[body.auction] = auctions[body.auction][0], allotted
+                auctions[body.id] = body.series
             case tx.OfferOpen(buyback=False):
-                offers[body.id] = body.amount.asset, body.amount.amount
+                offers[body.id] = body.amount.asset
             case tx.OfferClose(cancel=True):
                 offers.pop(body.offer, None)
-            case tx.Redeem():
-                redeemed |= {body.series}
             case tx.AuctionSettle():
                 issued = auctions.pop(body.auction, None)
-            case tx.OfferSettle() if issued := offers.get(body.offer):
-                # An offer may settle in several transactions. The first counts the whole amount,
-                # and the later ones are issues of 0, which still need a rate.
-                offers[body.offer] = issued[0], 0
+            case tx.OfferSettle():
+                # An offer may settle in several transactions, and each of them needs a rate.
+                issued = offers.get(body.offer)
             case tx.CommodityMint():
-                issued = body.series, body.amount
+                issued = body.series
         if issued and today:
-            yield Issue(index, *issued, today, dict(fixed), redeemed)
+            yield Issue(index, issued, today, dict(fixed))
 
 
 def _steps(workload: Workload, context: Context, types: tuple[str, ...]) -> Iterator[Submission]:
