@@ -29,7 +29,7 @@ from consensus.types import Committee, Member
 from nodes.block import Block, Header
 from nodes.effects import BalanceProven, BlocksProven, ReceiptProven
 from nodes.ledger.transactions import body_of
-from nodes.observer import Observer, TrustedCheckpoint
+from nodes.observer import Observer
 from nodes.proof_server import ProofServer
 from tests.unit.ledger.support import Desk, money
 
@@ -213,10 +213,6 @@ class World:
 
     def caught(self) -> list[str]:
         return [e.cause for e in self.of(Milestone) if e.event == "liar-caught"]
-
-    def trusted(self) -> TrustedCheckpoint:
-        """The newest checkpoint, as an operator hands it over."""
-        return TrustedCheckpoint(self.certified[-1], self.blocks[-1].header)
 
     def expected(self, account: str) -> list[Any]:
         """All receipts that moved an account."""

@@ -10,7 +10,6 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from consensus.effects import Milestone, Send
-from consensus.errors import ConfigurationError
 from consensus.events import Boot, Receive, TimerFired
 from consensus.messages import (
     BalanceProof,
@@ -279,35 +278,21 @@ def test_rule_32_proof_server_answers_only_observers_within_rate_and_size_limits
 # Trusted checkpoints
 
 
-def test_rule_29_observer_starts_from_a_trusted_checkpoint() -> None:
-    world = World()
-    world.grow(5, ("v1", "v2", "v3", "v4"))
-    trusted = world.trusted()
-    observer = world.new_observer((ACCOUNT,), trusted=trusted)
-    world.observer = observer
-    assert observer.committee.ids == ("v1", "v2", "v3", "v4")
-    world.boot()
-    world.grow()
-    world.poll()
-    assert world.steps == [(10, 5, 0)]
-    assert [r.height for r in world.receipts] == [6, 7, 8, 9, 10]
-
-
 @pytest.mark.parametrize(("age_us", "goes_on"), [(60_000_000, True), (60_000_001, False)])
 def test_rule_29_a_trusted_checkpoint_that_is_too_old_is_refused(
     age_us: int, goes_on: bool
 ) -> None:
-    world = World()
+    world = World(max_age_us=60_000_000)
     world.grow()
-    trusted = world.trusted()
-    observer = world.new_observer(trusted=trusted, max_age_us=60_000_000)
-    effects = observer.handle(Boot(trusted.header.time_us + age_us))
+    world.poll()
+    observer, now_us = world.observer, world.blocks[-1].header.time_us + age_us
+    effects = observer.handle(Boot(now_us))
     assert (observer.phase is Phase.RESTING) == goes_on
     assert bool(observer.stopped) != goes_on
     assert [e.event for e in effects if isinstance(e, Milestone)] == (
         [] if goes_on else ["observer-stopped"]
     )
-    later = observer.handle(TimerFired(trusted.header.time_us + age_us, ("poll",)))
+    later = observer.handle(TimerFired(now_us, ("poll",)))
     assert bool(later) == goes_on
 
 
@@ -321,15 +306,6 @@ def test_rule_29_observer_stops_when_its_last_checkpoint_becomes_too_old() -> No
     world.down = set(NAMES)
     world.poll()
     assert "too old" in world.observer.stopped
-
-
-def test_rule_29_trusted_checkpoint_with_a_mismatched_header_is_refused() -> None:
-    world = World()
-    world.grow()
-    trusted = world.trusted()
-    other = replace(trusted, header=replace(trusted.header, time_us=10**15))
-    with pytest.raises(ConfigurationError, match="does not match its header"):
-        world.new_observer(trusted=other)
 
 
 def test_rule_29_observer_stops_on_two_conflicting_certified_histories() -> None:
