@@ -27,14 +27,11 @@ import tomllib
 from collections.abc import Iterator
 from contextlib import suppress
 from difflib import SequenceMatcher
-from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
 from chainsim.cli import main
 from chainsim.runs.paired_runs.child_processes import Children
-from scenarios import loader
-from scenarios.schema import Scenario
 from tests.cases import sized
 
 ROOT = Path(__file__).parents[2]
@@ -90,12 +87,6 @@ class Step(NamedTuple):
 
     command: str
     output: str
-
-
-@cache
-def library() -> tuple[Scenario, ...]:
-    """Loads all shipped scenarios."""
-    return tuple(map(loader.load, loader.shipped()))
 
 
 def blocks(page: str) -> Iterator[Block]:

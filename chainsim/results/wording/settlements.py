@@ -33,10 +33,10 @@ def on_time(owed: Obligations) -> str:
     return "not late" if owed.count("late") else "settled"
 
 
-def counts(owed: Obligations, gap: str = ", ") -> str:
+def counts(owed: Obligations) -> str:
     """The number of obligations by outcome, worst first."""
     labels = LABELS | {"on-time": on_time(owed)}
-    words = gap.join(f"{count:,} {labels[outcome]}" for outcome, count in owed.counts.items())
+    words = ", ".join(f"{count:,} {labels[outcome]}" for outcome, count in owed.counts.items())
     return words + (f" ({owed.delayed:,} of them delayed)" if owed.delayed else "")
 
 

@@ -37,11 +37,11 @@ def combined(formula: Callable[[int, int], int], one: Work, other: Work) -> Work
 
 
 class Meter:
-    """Sums a simulation's CPU work and traffic from ``since_us`` on, from its trace records."""
+    """Sums a simulation's CPU work and traffic from its trace records."""
 
-    def __init__(self, scenario: Scenario, since_us: int = 0) -> None:
+    def __init__(self, scenario: Scenario) -> None:
         self._nodes: Final = [node.id for node in all_ledger_nodes(scenario)]
-        self.restart(since_us)
+        self.restart(0)
         self.recorder: Final = Recorder()
         self.recorder.subscribe(MessageMoved, self._on_moved, in_order=False)
         self.recorder.subscribe(Worked, self._on_worked, in_order=False)

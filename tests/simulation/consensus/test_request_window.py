@@ -10,7 +10,6 @@ from chainsim.runs.build import build
 from chainsim.runs.load_tests.bottleneck import by_trial
 from scenarios.loader import load_text
 
-SECOND = 1_000_000
 SLOW_MEMBER = """
 schema = 1
 name = "case"

@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 
 from consensus.messages import Batch, Message, Request, signed
-from consensus.qbft.messages import Commit, Prepare, Proposal, RoundChange
+from consensus.qbft.messages import Prepare, Proposal, RoundChange
 from consensus.qbft.replica import Replica
 from tests.unit.pbft import bench
 from tests.unit.pbft.bench import CHAIN, Host
@@ -84,10 +84,3 @@ def said(host: Host, message: Message, kind: type[Message] | None = None) -> lis
     """The messages, optionally of one type, that ``host`` broadcasts in response to ``message``."""
     answers = [e.message for e in host.receive(message) if isinstance(e, bench.Broadcast)]
     return [answer for answer in answers if kind is None or isinstance(answer, kind)]
-
-
-def committed(host: Host) -> list[Commit]:
-    """The host's own seals at its height."""
-    ballots = host.replica.core.agreement.current.commits.values()
-    me = host.replica.core.position
-    return [ballot.votes[me] for ballot in ballots if me in ballot.votes]

@@ -15,7 +15,7 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import FaultChanged, NodeChanged, Record
 from consensus.declaration import Declaration
 from consensus.effects import Area, Broadcast, Effect, SetTimer
-from consensus.events import Boot, Event, Receive, Submit, TimerFired
+from consensus.events import Boot, Event, Receive, TimerFired
 from consensus.messages import Message
 from nodes.durable import Format
 from scenarios.faults import Fault
@@ -185,15 +185,6 @@ def on_timer(reactions: dict[str, list[Effect]], boot: list[Effect]) -> Reaction
         if isinstance(event, TimerFired):
             return reactions.get(event.key[0], [])
         return []
-
-    return react
-
-
-def on_submit(effects: Callable[[Dummy, bytes], Iterable[Effect]]) -> Reaction:
-    """Does something whenever its user submits (any node can be told so at any time)."""
-
-    def react(node: Dummy, event: Event) -> Iterable[Effect]:
-        return effects(node, event.operation) if isinstance(event, Submit) else []
 
     return react
 
