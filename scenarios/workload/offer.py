@@ -44,8 +44,7 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
 
     To add a chosen order, send SUBSCRIBE (or TENDER in a buy-back) from a script while the offer is
     open. The offer of ``workload[2]`` has the id ``offer-2``. The investor needs cash, and must not
-    be among ``accounts``. Keep ``page`` above the total number of orders; otherwise scripted orders
-    may stay unsettled.
+    be among ``accounts``.
     """
 
     NEEDS_DAYS = True
@@ -85,8 +84,8 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
     settle_after: Duration = 2_000_000
     """The time from the beginning of the settlement day to the first OFFER_SETTLE."""
     page: Annotated[int, msgspec.Meta(ge=1, le=10**6)] = 500
-    """The number of orders that one OFFER_SETTLE settles. The workload repeats the transaction
-    until all its orders are covered."""
+    """The number of orders that one OFFER_SETTLE settles. The last one settles all that
+    remain."""
     page_interval: Duration = 200_000
     """The time from one OFFER_SETTLE to the next."""
 
@@ -140,8 +139,11 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
             custodian = account.custodian if self.sent_by == "custodian" else ""
             yield Submission.of(at_us, custodian or account.owner, order)
         yield Submission.of(self.close, sbp, tx.OfferClose(offer=opening.id))
-        paying = tx.OfferSettle(offer=opening.id, limit=self.page)
-        for at_us in self._page_times_us(settlement[0], len(accounts)):
+        pages_us = self._page_times_us(settlement[0], len(accounts))
+        for page, at_us in enumerate(pages_us, 1):
+            # Scripts can add orders, so the last page has no limit.
+            limit = self.page if page < len(pages_us) else None
+            paying = tx.OfferSettle(offer=opening.id, limit=limit)
             # If orders were refused, the last pages are needless; the ledger rejects them (E_DUP).
             yield Submission.of(at_us, sbp, paying, task=f"OFFER_SETTLE {opening.id}")
 

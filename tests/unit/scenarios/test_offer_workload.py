@@ -52,6 +52,18 @@ def test_a_wrong_offer_or_crowd_is_refused_at_loading(override: str, message: st
     assert any(message in it.message.replace(",", "") for it in raised.value.errors)
 
 
+@pytest.mark.slow
+def test_a_scripted_order_settles_although_the_workloads_own_orders_fill_the_last_page() -> None:
+    body = 'offer="offer-1", amount="1000 EUR BOND-2031", cash_account="bank/main"'
+    order = (
+        f'at="15s", from="bank", tx="SUBSCRIBE", body={{{body}, securities_account="bank/main"}}'
+    )
+    settings = [FAST, f"{SALE}.page=25", f"steps[1]={{{order}}}", "expect.balance=[]"]
+    cash = 'genesis.accounts[0].balance=["1m EUR BOND-2031", "5000 EUR"]'
+    result = build(loader.load(EURO, [*settings, cash])).run()
+    assert set(result.obligations.counts) == {"on-time"}
+
+
 def test_a_crowd_may_have_a_million_investors() -> None:
     converter = Converter({})
     converter.struct(CrowdSpec, {"id": "a", "investors": True, "count": 1_000_000})
