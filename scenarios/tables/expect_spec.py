@@ -148,10 +148,9 @@ class Expect(Table, frozen=True, kw_only=True):
     those of ``log``, ``transfers``, ``dvp`` and ``trades`` are only listed. ``report``: those of a
     ``script`` are only listed too. ``ignore``: all are allowed, and none is listed."""
     obligations: Literal["on-time", "paid"] | None = None
-    """``on-time``: no coupon, redemption, allotment, queued payment or planned trade may be unpaid,
-    failed or late. ``paid``: all that became binding on the ledger must settle, though perhaps
-    late. Left out: they are reported, and don't fail the run. Transfers are no obligations; the
-    metric ``final_by_value_date_ppm`` covers both."""
+    """``on-time``: no settlement, not even a plain transfer, may be unpaid, failed or late.
+    ``paid``: all obligations that became binding on the ledger must settle, though perhaps late.
+    Left out: they are reported, and don't fail the run."""
     changed_by_hand: bool | None = None
     """Written after an option such as ``--fault``, or a typed command. The scenario may then have
     more Byzantine validators than the protocol tolerates, or be saved while a step is open."""

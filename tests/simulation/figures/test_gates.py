@@ -380,13 +380,10 @@ def test_bound_on_a_figure_fails_for_the_reason_that_it_names(name: str) -> None
 
 
 @pytest.mark.slow
-def test_on_time_passes_a_late_transfer_but_counts_it_and_names_the_figure_that_fails() -> None:
+def test_on_time_fails_for_a_late_transfer_as_the_share_by_value_date_does() -> None:
     line = lines("late transfer")["obligations"]
-    assert (line.ok, line.covered) == (True, "2 obligations, but not 1 other settlement")
-    assert line.got == (
-        "2 on time; not covered: 1 late transfer or other row, for which there is the metric "
-        "final_by_value_date_ppm"
-    )
+    assert (line.ok, line.covered) == (False, "3 settlements, 1 late")
+    assert line.got == "2 on time; 1 late transfer or order"
     assert lines("late transfer")["metric final_by_value_date_ppm"].covered == (
         "3 settlements, 1 late"
     )
@@ -464,8 +461,8 @@ def test_downtime_of_a_network_in_which_nothing_can_fail_meets_no_bound() -> Non
 
 
 @pytest.mark.slow
-def test_on_time_does_not_count_a_losing_bid_among_the_other_settlements() -> None:
+def test_paid_does_not_count_a_losing_bid_among_the_other_settlements() -> None:
     sale = auction(("c", 90, 500), ("a", 80, 300))
-    result = market_day.run(sale, duration="40h", settings=["expect.obligations=on-time"])
+    result = market_day.run(sale, duration="40h", settings=["expect.obligations=paid"])
     covered = {line.name: line.covered for line in result.expectations}
     assert "other settlement" not in covered["obligations"]

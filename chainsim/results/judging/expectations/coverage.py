@@ -87,8 +87,8 @@ def other_breaches(facts: Facts) -> str:
     if not counts.total():
         return ""
     rows = " and ".join(f"{count:,} {outcome}" for outcome, count in sorted(counts.items()))
-    others = "transfer or other row" if counts.total() == 1 else "transfers or other rows"
-    return f"not covered: {rows} {others}, for which there is the metric {ALL_SETTLEMENTS}"
+    others = "transfer or order" if counts.total() == 1 else "transfers or orders"
+    return f"{rows} {others}"
 
 
 def _whole_run_scope(_scenario: Scenario, facts: Facts) -> str:

@@ -37,18 +37,21 @@ _HELD: Final = "was held for earlier steps; wait = false sends it at its time"
 
 
 def obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
-    """Judges ``expect.obligations``. The line also mentions other late or failed settlements."""
+    """Judges ``expect.obligations``. ``on-time`` also covers the settlements that are only
+    requested, such as transfers."""
     if wanted := scenario.expect.obligations:
         owed = facts.obligations
         missed, got = owed.count("unpaid", "failed"), wording.counts(owed) or "none due"
+        covered, others = coverage.of_obligations(scenario, facts), coverage.other_breaches(facts)
         if wanted == "on-time":
-            missed += owed.count("late")
+            missed += owed.count("late") + bool(others)
+            covered = coverage.of_figure(coverage.ALL_SETTLEMENTS, scenario, facts)
         elif lost := owed.never_binding:  # planned, but never agreed on the ledger
             missed -= lost
             got += f"; {lost:,} never became binding, which only on-time forbids"
-        if others := coverage.other_breaches(facts):
-            got += f"; {others}"
-        yield line("obligations", not missed, wanted, got, coverage.of_obligations(scenario, facts))
+        if others:
+            got += f"; {others}" + ("" if wanted == "on-time" else ", which only on-time forbids")
+        yield line("obligations", not missed, wanted, got, covered)
 
 
 def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
