@@ -133,7 +133,7 @@ def stress_test(seed: int) -> tuple[dict[str, Any], dict[str, list[str]]]:
 def measure(seed: int) -> dict[str, Any]:
     """The screened and the full value of each row that is harmed in either run."""
     scenario, varied = stress_test(seed)
-    scenario["calendar"]["held_up_after"] = "1m"  # as the guide recommends
+    scenario["calendar"]["held_up_after"] = "1m"  # as in a stress test
     screened = chainsim.vary(scenario, varied, screen=True).rows
     full_rows = chainsim.vary(scenario, varied).rows
     full = {row.point: row.money.impact("PKR").figure(FIGURE) for row in full_rows}

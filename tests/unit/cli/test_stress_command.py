@@ -90,7 +90,7 @@ def test_a_changed_data_file_starts_the_test_again_and_keeps_the_earlier_page(ch
     write_log("a.csv", "cedar")
     done = chainsim(*STRESS, "--targets", "birch", "--resume")
     assert "has changed, so the test starts again" in done.stderr
-    assert done.stdout.startswith("No tested outage holds up any EUR.")
+    assert done.stdout.startswith("No tested outage holds up any EUR for more than 60 s.")
     first, second = sorted(Path("runs").iterdir())
     assert "holds up 700.00 EUR, 100 %" in (first / "stress.html").read_text("utf-8")
     first.rename("elsewhere")

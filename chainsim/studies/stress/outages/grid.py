@@ -20,6 +20,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from chainsim.results.figures.harm.held_up import BRIEF_US
 from chainsim.results.values.window import has_real_days
 from chainsim.runs.baseline import WITH_BASELINE
 from chainsim.studies.planning.variation import MAX_GRID, Point, setting_combinations
@@ -106,6 +107,11 @@ class OutageGrid:
         self.has_pairs = False
         """Whether the user also asked for outages of two institutions at once; see ``pairs``."""
         scenarios = {case: _load_case(load, case) for case in _cases(varied)}
+        # Beside a long outage, the seconds of a leader change are no hold-up. They would make the
+        # day's largest payment the peak, and screening doesn't model them. A varied value wins.
+        is_stated = all(case.calendar.held_up_after is not None for case in scenarios.values())
+        if length_us > BRIEF_US and not is_stated:
+            self.overrides += (f"calendar.held_up_after={show_duration(BRIEF_US)}",)
 
         days: dict[Point, list[Scenario]] = {}
         for case, scenario in scenarios.items():

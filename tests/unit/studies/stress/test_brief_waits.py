@@ -12,6 +12,7 @@ SECOND_US, DAY_US = 1_000_000, 86_400_000_000
 LEADER = "alder"
 """The first leader, which is also the only validator in the north if ``ALONE`` is set."""
 ALONE = "validators[1].city=east"
+EVERY_WAIT = "calendar.held_up_after=0s"
 DAY = log(("10:11:00", "birch", "cedar", 1000), ("13:20:00", "cedar", "birch", 90))
 
 
@@ -39,7 +40,7 @@ def test_a_wait_adds_to_the_peak_only_once_it_has_lasted_for_the_setting():
 
 @pytest.mark.slow
 def test_a_change_of_the_leader_keeps_its_figure_but_ranks_below_a_smaller_long_wait(tmp_path):
-    [section] = stress([LEADER, "cedar"], tmp_path).findings.sections
+    [section] = stress([LEADER, "cedar"], tmp_path, *DAY, EVERY_WAIT).findings.sections
     held = [(outage.value, bool(outage.hold_up.is_brief)) for outage in section.targets]
     assert held == [(90_00, False), (1000_00, True)]
     assert (section.hold_up.outage.value, section.hold_up.equals) == (90_00, ())
@@ -47,7 +48,7 @@ def test_a_change_of_the_leader_keeps_its_figure_but_ranks_below_a_smaller_long_
 
 @pytest.mark.slow
 def test_a_test_with_only_brief_waits_has_no_finding_and_does_not_deny_them(tmp_path):
-    test = stress([LEADER], tmp_path)
+    test = stress([LEADER], tmp_path, *DAY, EVERY_WAIT)
     assert test.findings.sections[0].hold_up is None
     assert test.verdict == (
         "No tested outage holds up any EUR for as long as a minute. "
@@ -66,8 +67,14 @@ def test_a_hold_up_is_not_brief_if_a_smaller_amount_waits_long_after_its_peak():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("full", [False, True])
-def test_with_the_setting_at_a_minute_a_change_of_the_leader_holds_up_nothing(tmp_path, full):
-    test = stress([LEADER, "cedar"], tmp_path, *DAY, "calendar.held_up_after=1m", full=full)
+def test_by_default_a_change_of_the_leader_holds_up_nothing(tmp_path, full):
+    test = stress([LEADER, "cedar"], tmp_path, full=full)
     assert [outage.value for outage in test.findings.sections[0].targets] == [90_00, 0]
     assert test.findings.scope.held_up_after_us == 60 * SECOND_US
     assert "Value counts as held up once it has waited 60 s." in test.page.read_text("utf-8")
+
+
+@pytest.mark.slow
+def test_an_outage_of_under_a_minute_keeps_its_hold_up(tmp_path):
+    test = stress(["cedar"], tmp_path, for_="30s")
+    assert [outage.value for outage in test.findings.sections[0].targets] == [90_00]
