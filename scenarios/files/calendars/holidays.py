@@ -57,6 +57,14 @@ _FLAG: Final = re.compile(
     r".{0,2}|yes|true|nein|non|não|nee|nej|nie|open|closed|.*(work|trad|business|werk|ouvr).*"
 )
 """Matches a cell that says whether a day is a holiday."""
+OBSERVANCE: Final = re.compile(
+    r"(?im)(?:^|\()(?:observances?|(?:optional|restricted) holiday|not a public holiday|season"
+    r"|gedenktag|journée d.observance|célébration|celebración|ricorrenza|data comemorativa)"
+    r"(?:$|[).:]| in\b)|补班|補班"
+)
+"""Matches the label of a day that is marked, but is no public holiday."""
+HALF_DAY: Final = re.compile(r"(?i)half[- ]day|early clos(?:e|ing|ure)|clos(?:es?|ing) early")
+_OPEN: Final = re.compile(r"(?i)\bopen\b")
 
 
 def holidays(sheets: list[Sheet], options: Reading) -> Days:
@@ -91,6 +99,7 @@ def holidays(sheets: list[Sheet], options: Reading) -> Days:
         harmless.append(re.escape(words(naming[0])))
     for index in check_unused_columns(parsed, _COLUMNS, options, harmless="|".join(harmless)):
         _check_yes_no_column(parsed, index, options)
+        _check_open_days(parsed, index, options)
 
     days_of = partial(_days_of, parsed=parsed, options=options)
     entries = convert_records(parsed, days_of, options, records)[0]
@@ -163,6 +172,16 @@ def _check_yes_no_column(parsed: Table, index: int, options: Reading) -> None:
             f"select the holidays with where = {to_inline_toml({header: 'VALUE'})}; if all rows are"
         )
         options.doubt(cause, f"{question} holidays", parsed.records[0].line, ignore=[header])
+
+
+def _check_open_days(parsed: Table, index: int, options: Reading) -> None:
+    """Doubt the rows that an unused column labels as open, as a half day or as an observance."""
+    lines = []
+    for record in parsed.records:
+        if any(label.search(record.at(index)) for label in (_OPEN, HALF_DAY, OBSERVANCE)):
+            lines.append(record.line)
+    cause = f'every row closes the market, but "{parsed.unread[index]}" says that it may be open'
+    options.doubt_rows(cause, lines)
 
 
 def closed_weeks(days: Days, options: Reading) -> Iterator[tuple[int, str]]:

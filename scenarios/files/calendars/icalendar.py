@@ -27,7 +27,14 @@ from zoneinfo import ZoneInfo
 
 from scenarios.errors import WithRemedy, quoted
 from scenarios.files.calendars import regions
-from scenarios.files.calendars.holidays import Days, closed_weeks, days_in_span, extent
+from scenarios.files.calendars.holidays import (
+    HALF_DAY,
+    OBSERVANCE,
+    Days,
+    closed_weeks,
+    days_in_span,
+    extent,
+)
 from scenarios.files.calendars.recurrence import Timing, Zones, property_values
 from scenarios.files.decoding.sheets import FileError, Remedy
 from scenarios.files.options import FileTable, OptionNeeded, Reading
@@ -47,12 +54,6 @@ MAX_PROPERTIES: Final = 100
 BUSINESS_HOURS: Final = (time(9), time(16))
 """An event with start and end times closes the market only if it covers these hours."""
 
-_OBSERVANCE: Final = re.compile(
-    r"(?im)(?:^|\()(?:observances?|(?:optional|restricted) holiday|not a public holiday|season"
-    r"|gedenktag|journée d.observance|célébration|celebración|ricorrenza|data comemorativa)"
-    r"(?:$|[).:]| in\b)|补班|補班"
-)
-_HALF_DAY: Final = re.compile(r"(?i)half[- ]day|early clos(?:e|ing|ure)|clos(?:es?|ing) early")
 _REGIONAL: Final = re.compile(r"(?im)^(?:public )?holiday in:? |regional holiday|local holiday")
 _CODES_IN_TITLE: Final = re.compile(r"\(([A-Z][A-Z-]{1,5}(?:[,/] ?[A-Z][A-Z-]{1,5})*)\)")
 
@@ -340,9 +341,9 @@ class _Reader:
         if _mentions_any(event, self._options.open):
             return "events listed as open"
         text = _event_text(event)
-        if _OBSERVANCE.search(text):
+        if OBSERVANCE.search(text):
             return "observances"
-        if _HALF_DAY.search(_title(event)) or _HALF_DAY.match(text):
+        if HALF_DAY.search(_title(event)) or HALF_DAY.match(text):
             if is_selected and re.search(r"(?i)\bclosed\b", _title(event)):
                 raise _unclear(event, "is both a closed day and a half day", _title(event), line)
             return "half days"

@@ -75,6 +75,7 @@ class ClockTimes:
     """Reads the cells of a time column as local dates and times of the market.
 
     Without the option ``timezone``, all cells must be in one zone, and they are taken as written.
+    A log in UTC needs that option.
     """
 
     def __init__(self, table: Table, options: Reading) -> None:
@@ -152,7 +153,13 @@ class ClockTimes:
     def report_assumed_zones(self, *, has_dates: bool) -> None:
         """Tell the user which zone was assumed for bare cells, if the file hints at another one."""
         if self._market is None:
-            return  # all times are taken as written
+            # All times are taken as written. But many systems write UTC wherever they stand.
+            zone, line = self._first or (None, 0)
+            if zone and zone.utcoffset(None) == timedelta(0):
+                cause = "the times are in UTC, which may not be the market's clock"
+                question = 'state its time zone, such as "Europe/Berlin"; if it is UTC'
+                self._options.doubt(cause, question, line, timezone="UTC")
+            return
         if self._has_bare_times:
             check_unread_zone(self._table, "time", self._options, has_dates=has_dates)
         if self._market in self._bare_deadlines:

@@ -11,6 +11,7 @@ import pytest
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
+from tests.unit.scenarios.brief_market import text
 from tests.unit.scenarios.files.calendars import (
     DAYS,
     EVENT,
@@ -131,3 +132,21 @@ def test_column_of_holiday_names_needs_no_explanation(tmp_path: Path, text: str)
 def test_column_that_may_select_holidays_is_not_taken_for_names(tmp_path: Path, text: str) -> None:
     with pytest.raises(ScenarioErrors, match="nothing accounts for"):
         closed_in_march(tmp_path, text)
+
+
+@pytest.mark.parametrize("label", ["market open", "Early close at 13:00", "Observance"])
+def test_a_row_that_a_note_calls_open_is_refused_until_it_is_skipped(
+    tmp_path: Path, label: str
+) -> None:
+    rows = f"2021-03-23,parade\n2021-03-24,{label}\n2021-05-13,Eid\n2021-05-14,\n"
+    (tmp_path / "days.csv").write_text(f"Date,Notes\n{rows}")
+
+    def load(options: str) -> Any:
+        calendar = f'{{ file = "days.csv"{options} }}'
+        return load_text(
+            text(f"genesis.calendar = {calendar}").replace("2027", "2021"), folder=tmp_path
+        )
+
+    with pytest.raises(ScenarioErrors):
+        load("")
+    assert load(", skip = [3]").genesis.calendar == DAYS

@@ -11,6 +11,8 @@ import pytest
 import xlsxwriter
 
 from scenarios.loader import ScenarioErrors, load_text
+from scenarios.schema import Scenario
+from tests.unit.scenarios import brief_market
 from tests.unit.scenarios.files.answers import LOG, followed
 from tests.unit.scenarios.files.calendars import SPANS, calendar
 from tests.unit.scenarios.files.readings import file_summary
@@ -261,3 +263,15 @@ def test_all_unknown_currencies_are_listed_at_once(tmp_path: Path) -> None:
     assert "1 row; total 1.00 PKR" in followed(tmp_path, "log", text)[1]
     with pytest.raises(ScenarioErrors, match='uatom = "ISO CODE", uosmo = "ISO CODE"'):
         load_text(MARKET + LOG + 'rows = "t.csv"', folder=tmp_path)
+
+
+def test_a_log_in_utc_is_refused_until_the_markets_zone_is_stated(tmp_path: Path) -> None:
+    (tmp_path / "log.csv").write_text("time,from,to,amount\n2027-03-01T09:30:00Z,ash,elm,1\n")
+
+    def load(options: str) -> Scenario:
+        log = f'workload = [{{ kind = "log", rows = {{ file = "log.csv"{options} }} }}]'
+        return load_text(brief_market.text(log, duration="1d"), folder=tmp_path)
+
+    with pytest.raises(ScenarioErrors):
+        load("")
+    assert load(', timezone = "UTC"').workload[0].rows[0].time == "09:30:00"
