@@ -319,7 +319,7 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     ``terms``, and only Pakistan's instruments in PKR."""
     issue_date: datetime.date | None = None
     """The issue date, from which interest accrues. Left out, for a bond, bill, sukuk or commodity:
-    the first business day."""
+    the first business day; with opening holdings, the last coupon date up to that day."""
     maturity_date: datetime.date | None = None
     """The redemption date; a commodity has none."""
     denomination: Money | None = None

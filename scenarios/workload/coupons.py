@@ -36,11 +36,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     the series matures. The issuer's account must hold the money. A refused payment fails the run,
     and blocks the later coupons and the redemption of that series. Only ``attempts`` retries it.
 
-    With ``calendar.hours``, the default times count from the market's opening. To move them, set
-    all of ``declare_after``, ``pay_after`` and ``redeem_after``, which then count from midnight.
-
-    State the ``issue_date`` of debt that is held from the start; otherwise its first coupon covers
-    only the days since the run began.
+    With ``calendar.hours``, the default times count from the market's opening. A stated time
+    counts from midnight.
     """
 
     NEEDS_DAYS = True

@@ -15,7 +15,7 @@ import msgspec
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.syntax.raw import tables
-from scenarios.values.units import UnitError, parse_hours
+from scenarios.values.units import UnitError, parse_duration, parse_hours
 from scenarios.workload import WORKLOADS
 from scenarios.workload.steady import Steady
 
@@ -24,8 +24,8 @@ FROM_MIDNIGHT: Final = {
     "coupons": ("declare_after", "pay_after", "redeem_after"),
     "offer": ("settle_after",),
 }
-"""For each kind of workload, the time fields that count from the start of a day. Their defaults are
-shifted all together or not at all, which keeps their order."""
+"""For each kind of workload, the time fields that count from the start of a day. They are listed in
+the order of their transactions."""
 STARTS_LATER: Final = ("offer", "onboarding")
 """The kinds of workload whose default ``start`` counts from the market's opening."""
 DAILY: Final = ("days", "coupons", "commodity", "market")
@@ -78,5 +78,15 @@ def fill_default_times(document: dict[str, Any], hours: str, days: DayGrid) -> N
             table.setdefault("stop", document.get("duration"))
         if kind in STARTS_LATER:
             table.setdefault("start", after(opens_us, kind, "start"))
-        if kind in FROM_MIDNIGHT and table.keys().isdisjoint(FROM_MIDNIGHT[kind]):
-            table |= {name: after(offset_us, kind, name) for name in FROM_MIDNIGHT[kind]}
+        for name in reversed(FROM_MIDNIGHT.get(kind, ())):
+            if name not in table:
+                table[name] = after(offset_us, kind, name)
+            elif not _is_at_least(table[name], offset_us + SHORT_DAY_US):
+                break  # The earlier steps must precede this time, so they can't follow the opening.
+
+
+def _is_at_least(duration: Any, least_us: int) -> bool:
+    try:
+        return parse_duration(duration) >= least_us
+    except UnitError:  # a later stage of loading reports it
+        return False

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import date
+
 import pytest
 from msgspec.structs import replace
 
@@ -213,6 +215,51 @@ def test_a_validator_that_is_named_by_its_party_takes_its_role_and_city(variant)
 def test_a_validator_that_names_no_party_is_refused():
     with pytest.raises(ScenarioErrors, match=r'validators\[2\]: unknown party "burse".*bourse'):
         load_text(text(), overrides=[NAMED.replace("bourse", "burse")])
+
+
+@pytest.mark.parametrize("party", ["ash", "elm", "bourse"])
+def test_a_variant_changes_an_account_that_a_party_of_its_base_implies(variant, party):
+    change = f'genesis.accounts = [{{ id = "{party}/cash", balance = ["5 USD"] }}]'
+    base, changed = genesis_of(market()), genesis_of(variant(text(), change))
+    assert (changed.accounts, changed.parties) == (base.accounts, base.parties)
+    held = [(it.asset, it.amount) for it in changed.balances if it.account == f"{party}/cash"]
+    assert held == [("USD", 500)]
+
+
+def test_one_file_cannot_state_an_account_both_in_its_party_and_in_the_accounts():
+    with pytest.raises(ScenarioErrors) as raised:
+        market('genesis.accounts = [{ id = "ash/cash", owner = "ash", balance = ["5 USD"] }]')
+    assert [error.path for error in raised.value.errors] == ["genesis.parties[2].balance"]
+
+
+HELD = 'genesis.balances = [{ account = "elm/cash", amount = "1000 USD BOND" }]'
+
+
+@pytest.mark.parametrize(
+    ("holding", "terms", "issued"),
+    [
+        ("", "2030-03-05", date(2027, 3, 1)),
+        (HELD, "2030-03-05", date(2026, 9, 5)),
+        (HELD, "2030-03-01", date(2027, 3, 1)),
+        (HELD, "2030-06-30, terms = { frequency = 4, month_end = true }", date(2026, 12, 31)),
+    ],
+)
+def test_debt_that_is_held_from_the_start_accrues_from_its_last_coupon_date(holding, terms, issued):
+    scenario = load_text(text(holding).replace("2030-03-01", terms))
+    assert scenario.genesis.series[0].issue_date == issued
+
+
+def test_held_debt_with_a_first_coupon_date_must_state_its_issue_date():
+    with pytest.raises(ScenarioErrors) as raised:
+        load_text(text(HELD).replace("2030-03-01", "2030-03-01, first_coupon_date = 2027-09-01"))
+    assert [error.path for error in raised.value.errors] == ["genesis.series[0].issue_date"]
+
+
+@pytest.mark.parametrize(("redeem_after", "pays_s"), [("16h", 9 * 3600 + 4), ("1m", 4)])
+def test_coupons_are_paid_at_the_opening_unless_the_redemption_is_earlier(redeem_after, pays_s):
+    coupons = f'workload = [{{ kind = "coupons", redeem_after = "{redeem_after}" }}]'
+    scenario = market(coupons, 'calendar.hours = "09:00-17:00"', duration="200d")
+    assert scenario.workload[0].pay_after == pays_s * SECOND
 
 
 def test_a_sukuk_has_the_defaults_of_a_bond():
