@@ -214,7 +214,7 @@ def e_evidence() -> str:
 
 
 def e_free_bal() -> str:
-    """sending more securities than the account's free balance"""
+    """too little of any asset for a `TRANSFER`; too little of a series for other business"""
     return _pay(Desk(), 110 * MILLION, "pib-51-3y")
 
 
@@ -227,7 +227,7 @@ def e_frozen() -> str:
 
 
 def e_funds() -> str:
-    """an issuer without the money for a coupon"""
+    """too little cash for anything but a `TRANSFER`, such as a trade or a coupon"""
     desk = Desk(replace(GENESIS, first_business_day=RECORD_DAY))
     for day in (RECORD_DAY, COUPON_DAY):
         desk.open_day(day)
