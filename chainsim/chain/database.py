@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final, Literal
 from weakref import WeakSet
 
-from chainsim.chain.schema import EMPTY_SCHEMA, RUN_TABLES, SCHEMA, Row
+from chainsim.chain.schema import EMPTY_SCHEMA, Row
 from chainsim.support.exit_codes import Refused
 from chainsim.support.output_files import crashed_run_note
 
@@ -69,16 +69,6 @@ class Database:
         stored = self.columns(table)
         wanted = ", ".join(name if name in stored else "NULL" for name in columns)
         return self.select(f"SELECT {wanted or '*'} FROM {table} NOT INDEXED")
-
-
-@contextmanager
-def empty_database() -> Iterator[Database]:
-    """A database without rows, which has every table that this release may store."""
-    with closing(sqlite3.connect(":memory:")) as connection:
-        connection.executescript(SCHEMA)
-        for name, columns in RUN_TABLES.items():
-            connection.execute(f"CREATE TABLE {name} ({columns})")
-        yield Database(connection)
 
 
 @contextmanager

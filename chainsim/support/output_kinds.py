@@ -89,8 +89,6 @@ CHART: Final = OutputKind(
     ),
 )  # fmt: skip
 GENESIS: Final = OutputKind("genesis", matching(rb'\{\s*"chain": "[^\n]*\s*"validators": \['))
-BEANCOUNT: Final = OutputKind("journal", matching(rb'option "title" .*?\n[-\d]+ \* "genesis"\r?\n'))
-GOAML: Final = OutputKind("goAML report", matching(rb"(<\?xml[^>]*>)?\s*<report>\s*<rentity_id>"))
 DUE_STEPS: Final = OutputKind(
     "list of due steps", matching(rb'(\[\]\s*|(\{"reference": "due/[^\n]*\n)++)\Z')
 )

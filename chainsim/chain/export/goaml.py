@@ -25,8 +25,9 @@ import msgspec
 from chainsim.chain.entries import ChainEntry, ReceiptChain
 from chainsim.chain.export.goaml_settings import Settings, decimals
 from chainsim.support.exit_codes import Refused
+from chainsim.support.export_record import ExportRecord
 from chainsim.support.output_files import write_private
-from chainsim.support.output_kinds import GOAML, refuse_replacing
+from chainsim.support.output_kinds import refuse_replacing
 from nodes.ledger.conventions.calendar import ONE_DAY
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.records import UNKNOWN_COUNTRY
@@ -185,9 +186,11 @@ def write_reports(due: list[Report], folder: Path, as_xml: Callable[[Report], by
     ``Refused``."""
     # A firm's name is quoted, because it may be "a/../b".
     paths = [folder / quote(report.client.firm, safe="") / report.name for report in due]
+    record = ExportRecord(folder, "goAML report")
     for path in paths:
-        refuse_replacing(path, GOAML)
+        refuse_replacing(path, record.kind)
     for report, path in zip(due, paths, strict=True):
         path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         write_private(path, as_xml(report))
+    record.add(paths)
     return paths

@@ -8,12 +8,11 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
-from chainsim.chain.database import Database, empty_database, open_database
+from chainsim.chain.database import Database, open_database
 from chainsim.chain.freezes import balances_with_freezes
 from chainsim.chain.schema import RUN_TABLES, Row
 from chainsim.chain.token_days import HISTORY_TABLE, TokenDay
 from chainsim.support.output_files import replace_atomically
-from chainsim.support.output_kinds import OutputKind
 from chainsim.support.text.foreign import sanitise_cell
 
 TABLES: Final = (
@@ -32,9 +31,6 @@ TABLES: Final = (
     "credit",
     "party_names",
 )
-_MAX_HEADER_BYTES: Final = 10_000
-_MIN_COLUMNS: Final = 5
-"""A user's own table may share a few names with an exported one, but hardly this many."""
 
 
 def tables(
@@ -50,22 +46,6 @@ def tables(
             yield name, header, database.rows(name)
     if history:
         yield HISTORY_TABLE, TokenDay._fields, iter(history)
-
-
-def kind_of(table: str) -> OutputKind:
-    """The kind of a table's CSV file, which its header shows."""
-
-    def has_header(path: Path) -> bool:
-        with path.open("rb") as file:
-            line = file.readline(_MAX_HEADER_BYTES).decode("utf-8-sig", "replace")
-        names = line.rstrip("\r\n").split(",")
-        with empty_database() as database:
-            headers = {name: header for name, header, _ in tables(database)}
-        columns = TokenDay._fields if table == HISTORY_TABLE else headers[table]
-        # The tables of earlier releases lack some of the columns.
-        return set(names) <= set(columns) and len(names) >= min(len(columns), _MIN_COLUMNS)
-
-    return OutputKind("exported table", has_header)
 
 
 def write_tables(chain: Path | None, folder: Path, history: Sequence[TokenDay] = ()) -> list[Path]:

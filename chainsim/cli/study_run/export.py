@@ -21,7 +21,9 @@ from chainsim.cli.common.scenario_argument import load_recorded
 from chainsim.results.storage import run_folder
 from chainsim.results.storage.run_folder import is_node_folder
 from chainsim.support.exit_codes import ExitCode, Refused
-from chainsim.support.output_kinds import BEANCOUNT, GENESIS, refuse_replacing, write_output
+from chainsim.support.export_record import ExportRecord
+from chainsim.support.output_files import write_file
+from chainsim.support.output_kinds import GENESIS, refuse_replacing, write_output
 from chainsim.support.system.files import require_valid_name
 
 if TYPE_CHECKING:
@@ -104,15 +106,20 @@ def _refuse_replacing(format_: str, folder: Path, target: Path | None) -> None:
     if format_ == "goaml":  # The reports' file names are unknown until the chain has been read.
         return
     place = target or folder / "export" / _DEFAULT_NAMES[format_]
+    files = [place]
     if format_ == "csv":
-        kinds = {
-            place / f"{name}.csv": tables.kind_of(name) for name in (*tables.TABLES, HISTORY_TABLE)
-        }
-    else:
-        kinds = {place: workbook.KIND if format_ == "xlsx" else BEANCOUNT}
-    inputs = [file for file in kinds if is_input_of(folder, file)]
-    for file, kind in kinds.items():
+        files = [place / f"{name}.csv" for name in (*tables.TABLES, HISTORY_TABLE)]
+    kind = workbook.KIND if format_ == "xlsx" else _record_of(format_, place).kind
+    inputs = [file for file in files if is_input_of(folder, file)]
+    for file in files:
         refuse_replacing(file, kind, inputs)
+
+
+def _record_of(format_: str, place: Path) -> ExportRecord:
+    """The record of the folder of CSV tables, or of the Beancount journal, at ``place``."""
+    if format_ == "csv":
+        return ExportRecord(place, "table")
+    return ExportRecord(place.parent, "journal")
 
 
 def _export_genesis(run: str, target: Path | None) -> int:
@@ -246,7 +253,9 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
     folder, source = origin.folder, origin.database
     path = target or folder / "export" / _DEFAULT_NAMES.get(format_, "")
     if format_ == "csv":
-        return tables.write_tables(source, path, _programme_history(origin))
+        written = tables.write_tables(source, path, _programme_history(origin))
+        _record_of(format_, path).add(written)
+        return written
     if format_ == "xlsx":
         return workbook.write_workbook(source, path, _programme_history(origin))
     chain = read_chain(source)
@@ -259,7 +268,8 @@ def _write(format_: str, origin: _Source, target: Path | None, settings: Path | 
     start, decimals = genesis.first_business_day, dict(genesis.decimals)
     text = beancount.journal(chain, folder.name, start, genesis.currencies, decimals)
     path.parent.mkdir(parents=True, exist_ok=True)
-    write_output(path, BEANCOUNT, text)
+    write_file(path, text)
+    _record_of(format_, path).add([path])
     return [path]
 
 

@@ -53,6 +53,33 @@ def test_output_replaces_an_empty_file_and_itself_but_not_the_users(chainsim, ru
     assert file.stat().st_size > 0
 
 
+BANKNOTES = """
+[[workload]]
+kind = "script"
+[[workload.steps]]
+at = "0s"
+from = "sbp"
+tx = "CASH_MINT"
+body = { account = "dealer-a/cash", amount = "3000000.00 PKR", physical = true }
+"""
+
+
+@pytest.mark.parametrize(
+    ("format_", "files"), [("csv", "balances.csv"), ("beancount", ""), ("goaml", "*/*.xml")]
+)
+def test_export_keeps_a_file_that_the_user_has_added_to(chainsim, run, format_, files):
+    if format_ == "goaml":
+        run = api.run(SMALL + BANKNOTES, out="runs").folder
+    arguments = ("export", str(run), "--format", format_, "-o", "out")
+    assert [chainsim(*arguments).returncode for _ in range(2)] == [0, 0]
+    file = min(Path("out").glob(files)) if files else Path("out")
+    edited = file.read_bytes() + b"my own line\n"
+    file.write_bytes(edited)
+    assert (chainsim(*arguments).returncode, file.read_bytes()) == (2, edited)
+    file.unlink()
+    assert chainsim(*arguments).returncode == 0
+
+
 def test_output_of_another_kind_is_not_replaced(chainsim, run):
     chainsim("export", run, "--format", "genesis", "-o", "a.json")
     done = chainsim("report", run, "-o", "a.json")
