@@ -55,8 +55,8 @@ DEFAULT: Final = "pbft"
 """The default protocol; its messages also apply to protocols without a declaration."""
 
 
-_WITHHELD: Final = ContextVar[Container[str] | None]("withholds", default=())
-"""The ``module:Name`` strings that must not be imported at present; None forbids all of them."""
+_ALLOWED: Final = ContextVar[Container[str] | None]("allowed", default=None)
+"""The ``module:Name`` strings that may be imported at present; None allows all of them."""
 _import_guard: Callable[..., Any] = operator.call
 
 
@@ -72,23 +72,23 @@ def guard_imports(guard: Callable[..., Any]) -> None:
 
 
 @contextmanager
-def without_users_code(only: Container[str] | None = None) -> Iterator[None]:
+def without_users_code(allowed: Container[str] = ()) -> Iterator[None]:
     """Forbid importing users' code, within a ``with`` block or a decorated function.
 
     Readers of a stored run use this, because the run's files could name any module, and importing
-    it would execute it. With ``only``, just those ``module:Name`` strings are forbidden.
+    it would execute it. Only the ``module:Name`` strings in ``allowed`` may still be imported.
     """
-    token = _WITHHELD.set(only)
+    token = _ALLOWED.set(allowed)
     try:
         yield
     finally:
-        _WITHHELD.reset(token)
+        _ALLOWED.reset(token)
 
 
 def is_withheld(name: str) -> bool:
     """Whether ``without_users_code`` keeps ``name`` from being imported."""
-    names = _WITHHELD.get()
-    return (names is None or name in names) and ":" in name and command_of(name) is None
+    allowed = _ALLOWED.get()
+    return allowed is not None and name not in allowed and ":" in name and command_of(name) is None
 
 
 def declaration_of(name: str) -> Declaration:

@@ -72,12 +72,23 @@ junit: Final[Decorator] = click.option(
 jobs: Final[Decorator] = click.option(
     "--jobs", type=click.IntRange(1, 1024), default=1, help="Worker processes.  [default: 1]"
 )
-external: Final[Decorator] = click.option(
-    "--exec",
-    metavar="COMMAND",
-    expose_value=False,
-    callback=lambda _context, _option, command: own_protocol.COMMAND.set(command),
-    help="Start this command as the consensus protocol (docs/guides/any-language.md).",
+
+
+def _exec_option(metavar: str, help_text: str) -> Decorator:
+    return click.option(
+        "--exec",
+        metavar=metavar,
+        expose_value=False,
+        callback=lambda _context, _option, command: own_protocol.COMMAND.set(command),
+        help=help_text,
+    )
+
+
+external: Final = _exec_option(
+    "COMMAND", "Start this command as the consensus protocol (docs/guides/any-language.md)."
+)
+trusted_code: Final = _exec_option(
+    "CODE", "The run's own code, if you trust it: a command, or module:Class names with commas."
 )
 
 

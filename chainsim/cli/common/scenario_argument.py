@@ -7,17 +7,19 @@ depend on Python's hash seed, so a command may restart itself under the seed tha
 from __future__ import annotations
 
 import os
+import re
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import rich_click as click
 
 from chainsim.cli.common import output, own_protocol
 from chainsim.results.storage import run_folder
 from chainsim.results.storage.run_folder import as_path_argument as as_path_argument  # noqa: PLC0414
+from scenarios.support import shell
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -25,6 +27,8 @@ if TYPE_CHECKING:
     from scenarios.files.summary import FileSummary
     from scenarios.loader import OnMigration
     from scenarios.schema import Scenario
+
+_CLASS_NAME: Final = re.compile(r"[\w.]+:[\w.]+")
 
 
 def load(
@@ -133,26 +137,46 @@ def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
 
 @contextmanager
 def open_recorded_scenario(folder: Path) -> Iterator[tuple[Scenario, str]]:
-    """Yields a recorded run's scenario, and a text that lists the user's code that is missing or
-    has changed since the run. Such code prevents a replay, and isn't imported inside the block."""
+    """Yields a recorded run's scenario, and a text that says which of the user's code prevents a
+    replay, if any. Such code isn't imported inside the block.
+
+    A run's folder may come from anybody, and importing a module executes it. So only the classes
+    that the user has named with ``--exec`` are imported.
+    """
     from chainsim.runs.replay import read_recorded_summary
     from chainsim.runs.users_code.recorded_code import compare_code
-    from consensus.declaring.lookup import without_users_code
+    from consensus.declaring.lookup import is_withheld, without_users_code
+    from scenarios.user_code.users_code import users_code
 
+    named = _take_named_classes()
     with without_users_code():
         scenario = load_recorded(folder)
+        classes = [name for name in users_code(scenario) if is_withheld(name)]
+        if not set(classes) <= set(named):
+            flag = f"--exec {shell.quote(','.join(classes))}"
+            yield scenario, f"the run names Python code, which is imported only with {flag}"
+            return
     recorded = read_recorded_summary(folder)
     compared = compare_code(scenario, recorded.code if recorded else {})
     lost = [code for code in compared if code.state in ("changed", "missing")]
     # A changed protocol is imported all the same: it describes the run's messages and leaders
     # better than the generic stand-in would.
     withheld = [code.name for code in lost if (code.kind, code.state) != ("protocol", "changed")]
-    with without_users_code(withheld):
+    with without_users_code([name for name in classes if name not in withheld]):
         if compared and not lost:
             # All code is intact. Load again with it, so that its classes are validated for a
             # replay.
             scenario = load_recorded(folder)
         yield scenario, "; ".join(map(str, lost))
+
+
+def _take_named_classes() -> list[str]:
+    """The ``module:Class`` names in ``--exec``, which is then no longer read as a command."""
+    names = (own_protocol.COMMAND.get() or "").split(",")
+    if not all(map(_CLASS_NAME.fullmatch, names)):
+        return []
+    own_protocol.COMMAND.set(None)
+    return names
 
 
 def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:

@@ -11,12 +11,13 @@ from pathlib import Path
 from typing import Final
 
 from chainsim.cli.common import output
-from chainsim.cli.common.scenario_argument import load_recorded
+from chainsim.cli.common.scenario_argument import open_recorded_scenario
 from chainsim.results.history.evidence import EvidenceFile, judge, read_evidence
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from consensus.accountability.evidence import Verdict
 from consensus.crypto import SCHEMES, Scheme
+from consensus.declaring.lookup import is_withheld
 from consensus.types import Member
 from scenarios.market.genesis import make_genesis
 from scenarios.schema import Scenario
@@ -28,11 +29,17 @@ MAX_ROTATIONS: Final = 64
 
 def verify_evidence(evidence: Path, run: str | None, *, as_json: bool) -> int:
     """Prints whether an evidence file proves misbehaviour, and returns the exit code."""
-    scenario = _scenario_for_evidence(evidence, run)
-    protocol = [scenario.consensus.protocol] if scenario is not None else []
-    content = read_evidence(evidence, *protocol)
-    verdict, key_source = judged(content, scenario)
-    _print_verdict(evidence, content, verdict, key_source, as_json=as_json)
+    folder = _run_of(evidence, run)
+    if folder is None:
+        content = read_evidence(evidence)
+        verdict, keys_used = judged(content, None)
+    else:
+        with open_recorded_scenario(folder) as (scenario, lost_code):
+            if is_withheld(scenario.consensus.protocol):
+                raise Refused(f"the evidence can't be verified without its protocol: {lost_code}")
+            content = read_evidence(evidence, scenario.consensus.protocol)
+            verdict, keys_used = judged(content, key_source(folder, scenario))
+    _print_verdict(evidence, content, verdict, keys_used, as_json=as_json)
     if run is not None and not as_json:
         output.print_resolved_run(run_folder.find(run), run)
     return ExitCode.OK if verdict.holds else ExitCode.EXPECTATION
@@ -40,26 +47,24 @@ def verify_evidence(evidence: Path, run: str | None, *, as_json: bool) -> int:
 
 def judged(content: EvidenceFile, scenario: Scenario | None) -> tuple[Verdict, str]:
     """Verifies evidence, against ``scenario`` if given; returns (verdict, origin of the keys)."""
-    scheme, key_source = _signature_scheme(content, scenario)
+    scheme, keys_used = _signature_scheme(content, scenario)
     verdict = _run_mismatch(content, scenario) if scenario is not None else None
-    return verdict or judge(content, scheme), key_source
+    return verdict or judge(content, scheme), keys_used
 
 
-def _scenario_for_evidence(evidence: Path, run: str | None) -> Scenario | None:
-    """The scenario of ``run``, or else of the run folder that holds the evidence file, if any."""
+def _run_of(evidence: Path, run: str | None) -> Path | None:
+    """The folder of ``run``, or else the run folder that holds the evidence file, if any."""
     if run is not None:
-        return key_source_scenario(run_folder.find(run))
+        return run_folder.find(run)
     place = evidence.absolute().parent
     if place.name == run_folder.EVIDENCE and (place.parent / run_folder.SCENARIO).is_file():
-        return key_source_scenario(place.parent)
+        return place.parent
     return None
 
 
-def key_source_scenario(folder: Path) -> Scenario | None:
-    """The scenario whose seed generates a run's keys; None for a deployed network."""
-    if (folder / run_folder.GENESIS).exists():
-        return None
-    return load_recorded(folder)
+def key_source(folder: Path, scenario: Scenario) -> Scenario | None:
+    """A run's scenario if its seed generates the run's keys; None for a deployed network."""
+    return None if (folder / run_folder.GENESIS).exists() else scenario
 
 
 def _signature_scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple[Scheme, str]:
@@ -75,18 +80,19 @@ def _signature_scheme(content: EvidenceFile, scenario: Scenario | None) -> tuple
                 f"this evidence can't be verified alone. {content.who_can_check}\nTo check it "
                 "with its run: --run RUN"
             )
-        key_source = "those in the file; compare them with keys that you trust"
+        keys_used = "those in the file; compare them with keys that you trust"
         if content.leaders:  # under a false list, an honest validator's message could look bogus
-            key_source += (
+            keys_used += (
                 f", and its list of leaders ({', '.join(content.leaders)}) with the genesis"
             )
         if content.epoch and not content.beginning:
-            key_source += f". Nothing in the file proves who leads in epoch {content.epoch}"
-        return SCHEMES[content.signatures](), key_source
+            keys_used += f". Nothing in the file proves who leads in epoch {content.epoch}"
+        return SCHEMES[content.signatures](), keys_used
     keys = Keys(scenario.seed, content.signatures)
     for member in (*content.committee, *content.committee_before):
         _has_run_key(member, keys)  # derives the keys, which "fast" signatures need
-    return keys.scheme, f"those of {scenario.name}, seed {scenario.seed}"
+    forgeable = "simulated keys derive from the seed, so anyone could have forged this"
+    return keys.scheme, f"those of {scenario.name}, seed {scenario.seed}; {forgeable}"
 
 
 def _has_run_key(member: Member, keys: Keys) -> bool:
@@ -123,7 +129,7 @@ def _run_mismatch(content: EvidenceFile, scenario: Scenario) -> Verdict | None:
 
 
 def _print_verdict(
-    path: Path, content: EvidenceFile, verdict: Verdict, key_source: str, *, as_json: bool
+    path: Path, content: EvidenceFile, verdict: Verdict, keys_used: str, *, as_json: bool
 ) -> None:
     if as_json:
         result = {
@@ -133,6 +139,8 @@ def _print_verdict(
             "kind": content.kind,
             "why": verdict.why,
             "signatures": content.signatures,
+            "chain": content.chain.hex(),
+            "keys_used": keys_used,
             "exit_code": int(ExitCode.OK if verdict.holds else ExitCode.EXPECTATION),
         }
         output.write_json(result)
@@ -145,7 +153,7 @@ def _print_verdict(
         f"Proven: {content.culprit}, {content.kind}",
         f"  {verdict.why}.",
         f"  Who can check it: {content.who_can_check}",
-        f"  Keys used: {key_source}",
+        f"  Keys used: {keys_used}",
         f"  chain {content.chain.hex()}",
         f"  epoch {content.epoch}, key of {content.culprit} {keys[content.culprit].hex()}",
     )

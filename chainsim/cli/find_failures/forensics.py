@@ -34,6 +34,7 @@ AFTER_DIVERGENCE: Final = (
 
 @click.command("forensics")
 @options.recorded_run
+@options.trusted_code
 @options.as_json
 def command(run: str, as_json: bool) -> int:
     """Identify the validators that provably caused a fork, and write evidence files.
@@ -54,7 +55,7 @@ def command(run: str, as_json: bool) -> int:
 
 def _investigate_forks(folder: Path, scenario: Scenario, lost_code: str, *, as_json: bool) -> int:
     """Finds the forks and proofs, saves and prints them, and returns the exit code. ``lost_code``
-    describes user code that is missing or has changed since the run; usually it is empty."""
+    describes user code that is untrusted, missing or changed; usually it is empty."""
     from chainsim.cli.common.progress import run_progress_callback
     from chainsim.results.history.evidence import write_found
     from chainsim.runs.forensics import NotReproducible, investigate_run
@@ -86,7 +87,7 @@ def _investigate_forks(folder: Path, scenario: Scenario, lost_code: str, *, as_j
 
 def _print_recorded_evidence(folder: Path, scenario: Scenario, *, as_json: bool) -> ExitCode:
     """Verifies and prints the run folder's evidence, for a run whose logs can't be reproduced."""
-    from chainsim.cli.find_failures.evidence import judged, key_source_scenario
+    from chainsim.cli.find_failures.evidence import judged, key_source
     from chainsim.results.history.evidence import Malformed, read_evidence
     from consensus.declaring.lookup import DEFAULT, is_withheld
 
@@ -98,7 +99,7 @@ def _print_recorded_evidence(folder: Path, scenario: Scenario, *, as_json: bool)
         except Malformed as error:
             output.note(str(error))
             continue
-        if judged(content, key_source_scenario(folder))[0].holds:
+        if judged(content, key_source(folder, scenario))[0].holds:
             proofs.append(
                 {"node": content.culprit, "kind": content.kind, "evidence": path.as_posix()}
             )

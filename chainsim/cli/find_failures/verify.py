@@ -27,6 +27,7 @@ from chainsim.support.exit_codes import ExitCode, Refused
     metavar="RUN",
     help="Evidence: compare chain and keys with this run.  [default: the run that contains it]",
 )
+@options.trusted_code
 @options.as_json
 def command(evidence: str, genesis: Path | None, run: str | None, as_json: bool) -> int:
     """Verify a stored chain, a proof, or evidence of a validator's misbehaviour.

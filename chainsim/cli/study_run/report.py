@@ -19,6 +19,7 @@ from chainsim.cli.common.scenario_argument import open_recorded_scenario
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_kinds import CHART, PERFETTO, REPORT, write_output
+from consensus.declaring.lookup import without_users_code
 from scenarios.support import shell
 
 if TYPE_CHECKING:
@@ -50,7 +51,7 @@ def require_report_extra(purpose: str, library: str = "Bokeh") -> None:
     help="A page that opens offline, a trace for ui.perfetto.dev, or charts for slides.  "
     "[default: by the extension of -o, or html]",
 )
-@options.external
+@options.trusted_code
 def command(run: str, target: Path | None, format_: str | None) -> None:
     """Render a recorded run as an offline HTML page, a Perfetto trace, or charts.
 
@@ -107,6 +108,7 @@ def _is_protocol_alone(folder: Path) -> bool:
     return recorded is not None and recorded.schedule is not None
 
 
+@without_users_code()
 def _write_account_page(folder: Path, target: Path) -> None:
     """Write the page of a run of the protocol alone, from its recorded account."""
     from chainsim.report.pages.account_page import account_page
@@ -118,6 +120,7 @@ def _write_account_page(folder: Path, target: Path) -> None:
     output.write(f"{target}\n")
 
 
+@without_users_code()
 def _write_charts(folder: Path, target: Path) -> None:
     from chainsim.chain.schema import NO_LEDGER
     from chainsim.report.exports.slides import files_of, read_run, write
@@ -134,7 +137,7 @@ def _write_charts(folder: Path, target: Path) -> None:
 
 def _observed(scenario: Scenario, folder: Path, lost_code: str, *, slices: bool) -> Observed:
     """Replays a run to collect the data for its report. ``lost_code`` says which of the user's code
-    is missing or has changed, and ``slices`` asks for the spans of a Perfetto trace."""
+    prevents that, and ``slices`` asks for the spans of a Perfetto trace."""
     from chainsim.cli.common.progress import run_progress_callback
     from chainsim.report.replay.observed import Diverged, Stopped, observe
 

@@ -172,9 +172,9 @@ def test_a_replay_compares_the_verdict_and_the_code_of_a_check(chainsim: Chainsi
 )
 def test_readers_use_the_recording_if_the_code_is_changed_or_missing(chainsim, kind, forensics):
     def read(reason: str) -> int:
-        done = chainsim("report", "@last", "--format", "perfetto")
+        done = chainsim("report", "@last", "--format", "perfetto", "--exec", "u_own:Own")
         assert (done.returncode, reason in done.stderr) == (0, True), done.stderr
-        return chainsim("forensics", "@last").returncode
+        return chainsim("forensics", "@last", "--exec", "u_own:Own").returncode
 
     write(kind, "pass")
     chainsim("run", "own.toml")
@@ -183,6 +183,46 @@ def test_readers_use_the_recording_if_the_code_is_changed_or_missing(chainsim, k
     Path("u_own.py").unlink()
     del sys.modules["u_own"]
     assert (changed, read("can't be imported")) == forensics
+
+
+READERS = (
+    "show @last",
+    "verify @last",
+    "verify a.json --run @last",
+    "report @last",
+    "report @last --format perfetto",
+    "report @last --format pdf",
+    "report @last --exec other:Own",
+    "forensics @last",
+    "compare @last @last",
+    "export @last --format csv",
+)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_readers_import_a_runs_code_only_if_the_user_names_it(chainsim, kind) -> None:
+    write(kind, "pass", "open('imported', 'w').close()")
+    chainsim("run", "own.toml")
+    marker = Path("imported")
+    marker.unlink()
+    del sys.modules["u_own"]
+    for command in READERS:
+        done = chainsim(*command.split())
+        assert not marker.exists(), command
+        assert done.returncode == 0 or command.startswith(("verify a", "forensics")), done.stderr
+    done = chainsim("report", "@last", "--format", "perfetto", "--exec", "u_own:Own")
+    assert (done.returncode, marker.exists()) == (0, True)
+    assert "Drawn from the recording" not in done.stderr
+
+
+def test_report_imports_no_protocol_that_only_the_summary_names(chainsim) -> None:
+    write("variant", "pass", "open('imported', 'w').close()")
+    Path("own.toml").write_text(SCENARIO)
+    chainsim("run", "own.toml")
+    (file,) = Path("runs").glob("*/summary.json")
+    file.write_text(json.dumps(json.loads(file.read_text()) | {"protocol": "u_own:Own"}))
+    chainsim("report", "@last", "--format", "perfetto")
+    assert not Path("imported").exists()
 
 
 @pytest.mark.parametrize("command", [("run",), ("explore", "--seeds", "1", "--no-shrink")])

@@ -86,6 +86,8 @@ def test_evidence_in_a_run_folder_verifies_against_the_runs_keys(
         "conflicting-commit",
         "ed25519",
     )
+    assert found["chain"] == read_evidence(public).chain.hex()
+    assert "anyone could have forged" in found["keys_used"]
 
 
 @pytest.mark.slow
