@@ -18,12 +18,13 @@ from chainsim.results.figures.measures import Measures
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.run_history import History
 from chainsim.results.judging.expectations import Facts, exit_code, properties
+from chainsim.results.judging.expectations.facts import line
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.obligations import ValueDate
 from chainsim.results.values.schedule import ScheduleRun
-from chainsim.results.wording.schedule_notes import warning, with_blocks
+from chainsim.results.wording.schedule_notes import describe_unknown, with_blocks
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import ExitCode
 from chainsim.trace.recorder import Recorder
@@ -61,8 +62,11 @@ class ScheduledRun:
             committees=(),
             balance=lambda *_: 0,
         )
-        lines = properties.safety(scenario, facts)
-        self._expectations: Final = tuple(replace(line, subject="safety") for line in lines)
+        lines = [replace(row, subject="safety") for row in properties.safety(scenario, facts)]
+        for unknown in self._finished.unknown_names:
+            fit = line("steps", False, "steps that fit the protocol", "", "")
+            lines.append(replace(facts.untested(fit, describe_unknown(unknown)), subject="step"))
+        self._expectations: Final = tuple(lines)
         self.exit_code: Final = (
             ExitCode.INTERNAL if self.error else exit_code(scenario, facts, self._expectations)
         )
@@ -96,9 +100,7 @@ class ScheduledRun:
             nodes=end.nodes,
             messages=messages,
         )
-        warnings = tuple(map(warning, finished.unknown_names))
-        if self.exit_code and kernel.seems_diskless:
-            warnings += (SEEMS_DISKLESS,)
+        warnings = (SEEMS_DISKLESS,) if self.exit_code and kernel.seems_diskless else ()
         return RunResult(
             ended="failed" if self.error else "settled" if finished.has_decided else "duration",
             digest=finished.digest,

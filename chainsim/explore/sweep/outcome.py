@@ -169,6 +169,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     recorded_by: str = ""
     """For a failure that is read from a sweep's saved results: the chainsim version that found it.
     Empty once the failure has been reproduced."""
+    is_unfit: bool = False
+    """Whether the scenario's steps name something that the protocol never used."""
 
     @property
     def effect_if_passed(self) -> Effect | None:
@@ -338,6 +340,7 @@ def outcome_of_steps(finished: Finished) -> Outcome:
         deliveries=kernel.deliveries,
         coverage=tuple(f"claim:{rule}" for check in checks for rule in check.claim_rules),
         unjudged=_unjudged_kinds(kernel.scenario, (check for check in checks if check.judged)),
+        is_unfit=bool(finished.unknown_names),
     )
 
 

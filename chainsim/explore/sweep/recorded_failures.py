@@ -71,8 +71,9 @@ def rerun_failure(job: Job, recorded: Outcome) -> Outcome | None:
     again = run_again(job, scenario, ledger_only=recorded.ledger_only)
     if again.found:
         return replace(again, seed=recorded.seed, scenario=resolved_toml(scenario))
-    # A pass counts only if this release can reproduce the runs of the one that recorded it.
-    return None if repeats_finds_of(recorded.recorded_by) else recorded
+    # A pass counts only if the steps still fit the protocol, and this release can reproduce the
+    # runs of the one that recorded it.
+    return None if repeats_finds_of(recorded.recorded_by) and not again.is_unfit else recorded
 
 
 def load_recorded(toml: str, release: str) -> Scenario | None:

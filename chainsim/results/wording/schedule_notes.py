@@ -1,4 +1,4 @@
-"""The sentences that a run of the protocol alone stores in its warnings and findings.
+"""The sentences that a run of the protocol alone stores in its verdicts and findings.
 
 Such a run has no ledger or clients, and follows a saved list of *steps*, such as deliveries and
 time-outs. A *lie* is a step in which a Byzantine validator forges a message.
@@ -13,8 +13,8 @@ from chainsim.results.values.schedule import (
 )
 
 
-def warning(unknown: UnknownName) -> str:
-    """Warn that a step names a message, timer or field that the protocol never used."""
+def describe_unknown(unknown: UnknownName) -> str:
+    """Say that a step names a message, timer or field that the protocol never used."""
     what = {
         "message": "no node sent a message of the type",
         "timer": "no node set the timer",

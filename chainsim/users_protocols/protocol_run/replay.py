@@ -147,16 +147,18 @@ class Replay:
             kernel.now_us = max(clocks.values())
 
     def unknown_names(self, steps: tuple[spec.Step, ...]) -> tuple[UnknownName, ...]:
-        """Returns the message types, timers and fields that the steps name, but that the protocol
-        never used. After a renaming or a typing error, the replay would pass without testing
-        anything, so the user is told of them."""
-        kinds = {message.kind for message in self._kernel.sent}
+        """Returns the message types, timers and fields that kept the steps from being taken,
+        because the protocol never used them, as after a renaming or a typing error.
+
+        Of the skipped steps, only the first counts. A repair of the protocol changes the run from
+        that step on, and a later step may name a message for which there was then no occasion."""
         unknown = [UnknownName("field", name) for name in self._unknown_fields]
-        for step in (steps[place] for place in self.skipped):
-            if isinstance(step, spec.Deliver | spec.Lie) and step.message.type not in kinds:
+        step = steps[self.skipped[0]] if self.skipped else None
+        if isinstance(step, spec.Deliver | spec.Lie):
+            if all(message.kind != step.message.type for message in self._kernel.sent):
                 unknown.append(UnknownName("message", step.message.type))
-            elif isinstance(step, spec.Timer) and step.name not in self._timers_set:
-                unknown.append(UnknownName("timer", step.name))
+        elif isinstance(step, spec.Timer) and step.name not in self._timers_set:
+            unknown.append(UnknownName("timer", step.name))
         return tuple(dict.fromkeys(unknown))
 
     def _take_step(self, step: spec.Step, process: Process) -> bool:

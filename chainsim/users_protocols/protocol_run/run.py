@@ -49,7 +49,7 @@ class Finished(NamedTuple):
     has_decided: bool = False
     """Whether the nodes reached a decision on the healthy network after the steps."""
     unknown_names: tuple[UnknownName, ...] = ()
-    """The names in skipped steps that the protocol never used, and that may be misspelt."""
+    """The names in the steps that the protocol never used. With any, the run has tested nothing."""
     first_healthy_step: int = 0
     """How many of the steps taken came from the schedule. The healthy network added the rest."""
     account_length: int | None = None

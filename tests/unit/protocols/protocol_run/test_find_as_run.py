@@ -113,7 +113,8 @@ def test_a_timeline_shows_a_lie_a_twin_and_what_a_slow_sync_released(monkeypatch
 @pytest.mark.filterwarnings("ignore:release 0.9.0 saved this file")
 def test_perfetto_rebuilds_the_messages_of_a_find_without_a_trace(stored, tmp_path):
     folder = shutil.copytree(stored, tmp_path / "find")
-    assert cli("report", str(folder), "--format", "perfetto") == 0
+    protocol = chainsim.open_run(folder).summary.protocol
+    assert cli("report", str(folder), "--format", "perfetto", "--exec", protocol) == 0
     events = json.loads((folder / "perfetto.json").read_text())["traceEvents"]
     arrivals = [event["name"] for event in events if event.get("cat") == "arrivals"]
     delivered = Counter(name for name in arrivals if not name.startswith("lost"))
@@ -222,13 +223,12 @@ def test_the_account_of_a_saved_find_says_that_it_is_recorded(tmp_path, capsys):
     assert "This is the recorded account" in capsys.readouterr().err
 
 
-def test_vary_warns_of_unknown_names_and_does_not_blame_its_settings(tmp_path, monkeypatch, capsys):
+def test_vary_fails_for_unknown_names_and_counts_the_skipped_steps(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr("chainsim.users_protocols.protocol_run.replay.HEALTHY_EVENTS", 20)
     monkeypatch.setenv("COLUMNS", "200")
     step = '{ kind = "deliver", node = "n3", message = { from = "n1", type = "Put" } }'
     file = tmp_path / "steps.toml"
     file.write_text(resolved_toml(scheduled(f"{Mute.__module__}:Mute", step)))
-    assert cli("run", str(file), "--vary", "network.loss=0,0.5", "--jobs", "1") == 0
+    assert cli("run", str(file), "--vary", "network.loss=0,0.5", "--jobs", "1") == 1
     printed = capsys.readouterr().out
     assert "1 of 1 step (skipped as impossible)" in printed
-    assert 'warning in 2 of 2 runs: no node sent a message of the type "Put"' in printed

@@ -7,14 +7,17 @@ import pytest
 from msgspec.structs import replace
 
 import chainsim
+from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.shrink.shrinker import shrink
 from chainsim.explore.shrink.steps import steps_of, with_steps
-from chainsim.explore.sweep.outcome import outcome_of_steps
+from chainsim.explore.sweep.job import Job
+from chainsim.explore.sweep.outcome import Outcome, outcome_of_steps
+from chainsim.explore.sweep.recorded_failures import rerun_failure
 from chainsim.report.wording.network.schedule import narrate_line
 from chainsim.users_protocols.protocol_run.narration import Teller
 from chainsim.users_protocols.protocol_run.run import run_steps
 from scenarios.errors import ScenarioErrors
-from scenarios.loader import load, load_text
+from scenarios.loader import load, load_text, resolved_toml
 from scenarios.tables import schedule_spec as spec
 from tests.unit.protocols.external.support import cli
 from tests.unit.protocols.protocol_run.bench import Ordered, Ping, Signing, scheduled
@@ -69,13 +72,36 @@ def test_impossible_steps_are_skipped_and_counted():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "wrong", "warning"),
+    ("name", "wrong", "reason"),
     [('"GiveUp"', '"Skip"', 'type "Skip"'), ('name = "round"', 'name = "rond"', 'timer "rond"')],
 )
-def test_steps_that_no_longer_fit_the_protocol_pass_only_with_a_warning(name, wrong, warning):
-    run = chainsim.run(load_text(Path(FORK).read_text().replace(name, wrong)))
-    assert run.ok
-    assert any(warning in text for text in run.warnings)
+def test_steps_that_no_longer_fit_the_protocol_fail_as_untested(name, wrong, reason, tmp_path):
+    file, junit = tmp_path / "find.toml", tmp_path / "junit.xml"
+    file.write_text(Path(FORK).read_text().replace(name, wrong))
+    assert cli("run", str(file), "--out", str(tmp_path), "--junit", str(junit)) == 1
+    assert "<failure" in junit.read_text()
+    (folder,) = (summary.parent for summary in tmp_path.glob("*/summary.json"))
+    (failed,) = (row for row in chainsim.open_run(folder).summary.expectations if not row.ok)
+    assert (failed.untested, reason in failed.got) == (True, True)
+
+
+def test_a_name_that_is_unused_only_after_an_impossible_step_fails_no_run():
+    steps = """
+        { kind = "deliver", node = "n2", message = { from = "n1", type = "Proposal", round = 1 } },
+        { kind = "deliver", node = "n1", message = { from = "n2", type = "Complaint" } },
+    """
+    assert chainsim.run(scheduled(REPAIRED, steps)).exit_code == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "stands"), [('"GiveUp"', False), ('"Skip"', True)])
+def test_a_resumed_sweep_keeps_a_failure_whose_steps_no_longer_fit(name, stands):
+    find = load_text(Path(FORK).read_text().replace('"GiveUp"', name), overrides=[REPAIR])
+    recorded = Outcome(
+        seed=1, found=(), scenario=resolved_toml(find), recorded_by=chainsim.__version__
+    )
+    job = Job(base=find, strategy="swarm", model=FaultModel())
+    assert rerun_failure(job, recorded) == (recorded if stands else None)
 
 
 @pytest.mark.parametrize(
