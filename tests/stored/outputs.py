@@ -60,7 +60,7 @@ def fields(chainsim, command: str) -> list[str]:
         return list(_attributes(CALLS[command]()))
     done = chainsim(*shlex.split(command))
     if command.startswith("export"):
-        tables = sorted(Path("tables").iterdir())
+        tables = sorted(Path("tables").glob("*.csv"))
         return [f"{t.stem}.{name}" for t in tables for name in _columns(t.read_text("utf-8-sig"))]
     assert done.stdout, done.stderr
     if command.endswith("--csv"):

@@ -52,6 +52,7 @@ STEPS = (
   { kind = "submit", node = "n2", at = "10ms", token = 2 },
 ]"""
 )
+ONE_SUBMISSION = NETWORK + 'schedule.steps = [{ kind = "submit", node = "n1", token = 1 }]'
 
 
 def _run(text: str, node: type | None = None, command: str | None = None) -> Callable[[Path], None]:
@@ -89,7 +90,7 @@ KINDS: dict[str, Callable[[Path], None]] = {
     "find": _run(STEPS, Selfish),
     "piped": _run(STEPS, command=COMMAND),
     "raised": _run(STEPS, Broken),
-    "stuck": _run(STEPS, Mute),
+    "stuck": _run(ONE_SUBMISSION, Mute),
     "0.9.0": _stored("e9ebb4c/sweep/explore-protocol-3539611746-ca38bef8"),
 }
 """For each kind of run, a function that puts one run folder into a directory. The first five are

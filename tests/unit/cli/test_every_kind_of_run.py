@@ -22,6 +22,7 @@ from chainsim.testing.errors import WrongUse
 from chainsim.users_protocols.external import ChildFailure, commands
 from consensus.declaring.lookup import is_external
 from scenarios.market.genesis import has_assets
+from scenarios.user_code.users_code import users_code
 from tests.stored.releases import STORED
 from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.kinds_of_run import COMMAND, KINDS
@@ -46,8 +47,8 @@ LINES = {
     "compare": "compare RUN RUN",
     "shrink": "shrink RUN EXEC",
     "when": "when RUN --points 2 --tries 1 --jobs 1 EXEC",
-    "forensics": "forensics RUN",
-    "verify": "verify EVIDENCE --run RUN",
+    "forensics": "forensics RUN CODE",
+    "verify": "verify EVIDENCE --run RUN CODE",
     "costs": "costs RUN EXEC",
     "deploy": "deploy --recover RUN --out successor",
     "run": "run FILE --verbose EXEC",
@@ -61,7 +62,8 @@ LINES = {
     "attack": "attack FILE ALL --jobs 1",
     "stress": "stress FILE --jobs 1",
 }
-"""The command line of each row. EXEC permits the command of a protocol behind the pipe."""
+"""The command line of each row. EXEC permits the command of a protocol behind the pipe,
+and CODE the run's own classes."""
 
 TABLES = [name for name, member in vars(api.Run).items() if isinstance(member, cached_property)]
 TABLES.remove("chain")
@@ -232,7 +234,9 @@ def test_a_command_or_function_works_on_a_run_or_refuses_for_a_true_reason(
     if row in CALLS:
         code, message = call(row, folder, command)
     else:
+        classes = "" if command else ",".join(users_code(api.open_run(folder).scenario))
         words = {
+            "CODE": ["--exec", classes] if classes else [],
             "RUN": [str(folder)],
             "ALL": validators(folder) if row == "attack" else [],
             "FILE": [str(file(folder))],

@@ -395,7 +395,7 @@ def test_goaml_reports_leak_neither_to_the_run_folder_nor_to_other_firms(
         for sign in (path.name, "rentity_id", "report_code", "goaml-report", "structuring"):
             assert sign.encode() not in after
     clients = {"exchange-a": "client-1", "exchange-b": "client-2", "bank-a": "client-3"}
-    for store in private.iterdir():
+    for store in private.glob("*/"):
         content = everything(store)
         for firm, client in clients.items():
             assert (client.encode() in content) == (firm == store.name)

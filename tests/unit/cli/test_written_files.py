@@ -10,6 +10,7 @@ import pytest
 from chainsim.report.exports import slides
 from chainsim.runs.folder_writing import new_folder
 from chainsim.runs.folder_writing.recorded import run_recorded
+from chainsim.support.export_record import RECORD
 from scenarios.loader import load_text
 from tests.unit.cli.conftest import SMALL
 from tests.unit.folders import contents, size_limit
@@ -37,11 +38,12 @@ def test_full_disk_keeps_the_earlier_file_and_names_it(chainsim, run, command, f
     arguments = (command, run, "--format", format_, "-o", name)
     assert chainsim(*arguments).returncode == 0  # also imports all modules before the limit
     size = Path(name).stat().st_size
-    earlier = Path(name).read_bytes()
+    earlier, files = Path(name).read_bytes(), set(Path().iterdir())
+    assert files - {Path(RECORD)} == {Path(name)}
     with size_limit(size // 2):
         done = chainsim(*arguments)
     gc.collect()
-    assert (done.returncode, list(Path().iterdir())) == (2, [Path(name)])
+    assert (done.returncode, set(Path().iterdir())) == (2, files)
     assert Path(name).read_bytes() == earlier
     assert f"can't write {name}: File too large. Free some space" in done.stderr
 
