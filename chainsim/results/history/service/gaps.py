@@ -95,6 +95,8 @@ class Gaps:
         self._rejoined_us = 0
         """When validators last rejoined a working quorum. Their timers ran while they were cut off,
         so their time-outs are no evidence of a gap before then."""
+        self._returned_us: int | None = None
+        """When a lost quorum came back, if nothing has been decided and no member lost since."""
         self._returned_in_one_round = False
         """Whether a quorum of validators was in the same round when the quorum last came back."""
 
@@ -157,6 +159,7 @@ class Gaps:
                 self._due_us = self._next_block_us(self._since_us)
         if block and block.batch.requests:
             self.served_us.append(at_us)
+            self._returned_us = None
         self.update(at_us)
 
     def on_election(self, record: Reached) -> None:
@@ -172,6 +175,12 @@ class Gaps:
         called_us = self._history.terms.get(self._history.leads[-2].view + 1, at_us)
         if self._pace.normal_wait.is_exceeded(called_us, at_us):
             self._begin_gap(max(called_us, self.served_us[-1], self._regrouped_us))
+        # If the quorum came back without a leader, its outage lasts until this election, even if
+        # no request waits. An election that was called much later has another cause.
+        returned_us, self._returned_us = self._returned_us, None
+        if returned_us and not self._pace.normal_wait.is_exceeded(returned_us, called_us):
+            self._since_us = min(self._since_us, returned_us)
+            self._due_us, self._blocked_us = min(self._due_us, returned_us), at_us
         before = self._history.leader_before(at_us)
         self._blame_leader(before)
         self._note_blocked(at_us)
@@ -216,7 +225,10 @@ class Gaps:
             self._regrouped_us = at_us
         if before < working and self._history.leads[-1].node in before:
             self._rejoined_us = at_us
+        if before - working:
+            self._returned_us = None
         if working and not before:
+            self._returned_us = at_us if self._history.elected else None
             rounds = Counter(self._cluster.validators[node].view for node in working)
             quorum = self._voting.committee.quorum
             self._returned_in_one_round = max(rounds.values()) >= quorum
