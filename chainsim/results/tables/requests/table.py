@@ -156,7 +156,9 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         outcome = self.outcome(row)
         if outcome not in ("final", "open", "held"):
             return None
-        if outcome == "held" and self._is_stranded(row, self._machines.of(row)):
+        if outcome == "held" and (
+            row.step in self._behind_refusals or self._is_stranded(row, self._machines.of(row))
+        ):
             return None
         return self.wait_us(row) - self.uncounted_us(row)
 
@@ -274,6 +276,19 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         network served, and its whole wait lies in ``down``."""
         is_covered = row.due_us in down and self.during(down, row) == self.wait_us(row)
         return is_covered and row.due_us in self._serving
+
+    @lazy
+    def _behind_refusals(self) -> set[int | None]:
+        """The steps that are held, directly or through others, for one that the ledger refused.
+        That step waits for its party's cash or a similar remedy, and not for the network."""
+        refused = {row.step for row in self.planned if row.final_us and row.code.startswith("E_")}
+        held: set[int | None] = set()
+        for row in self.planned:  # A step waits only for steps that come earlier in the plan.
+            if self.outcome(row) == "held" and (
+                row.waited_for in refused or row.waited_for in held
+            ):
+                held.add(row.step)
+        return held
 
     @lazy
     def _only_down(self) -> dict[NodeId, Spans]:
