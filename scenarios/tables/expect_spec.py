@@ -154,6 +154,9 @@ class Expect(Table, frozen=True, kw_only=True):
     changed_by_hand: bool | None = None
     """Written after an option such as ``--fault``, or a typed command. The scenario may then have
     more Byzantine validators than the protocol tolerates, or be saved while a step is open."""
+    states_recovery: bool | None = None
+    """Written if the file or ``--set`` itself states ``liveness = "recovers"``. Unlike the default,
+    that also fails if liveness gets no verdict."""
     failed_invariants: tuple[str, ...] | None = None
     """Written by the test kit: each predicate of ``always`` that failed in the test that saved this
     run, with the time. Only that test can evaluate it, so a run names it with the verdict ``!``."""

@@ -91,7 +91,7 @@ def test_a_limit_fails_only_if_a_fault_without_requests_may_hide_a_miss(limit, i
     assert run.exit_code == int(is_untested)
     assert any(line.untested for line in run.summary.expectations) == is_untested
     if is_untested:
-        with pytest.raises(AssertionError, match="untested: no request met the fault link"):
+        with pytest.raises(AssertionError, match=r"untested: no request .* the fault link"):
             run.check(limit)
 
 

@@ -56,8 +56,10 @@ class Header(msgspec.Struct, frozen=True, kw_only=True):
 
 def base_text(base: Scenario) -> str:
     """Return the scenario as TOML without its ``[explore]`` table, to identify it in a journal."""
-    consensus = replace(base.consensus, stated_timeouts=None)  # Older journals lack it.
-    return resolved_toml(replace(base, consensus=consensus, explore=None, warnings=None))
+    # Older journals lack the two fields that the loader fills in.
+    consensus = replace(base.consensus, stated_timeouts=None)
+    base = replace(base, consensus=consensus, expect=replace(base.expect, states_recovery=None))
+    return resolved_toml(replace(base, explore=None, warnings=None))
 
 
 def job_digest(job: Job) -> str:

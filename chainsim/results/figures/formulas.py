@@ -20,6 +20,7 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from chainsim.checks.money.dvp import HALF, STRANDED
+from chainsim.results.figures.money.value_date import is_awaited
 from chainsim.results.figures.money.worst_rows import late_coupon_days
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.run_tables import Tables
@@ -242,11 +243,20 @@ def _late_coupon_days(tables: Tables) -> Value:
 
 
 def _longest_delay(tables: Tables) -> Value:
-    """The longest delay of an obligation; a lower bound while another one is unpaid."""
+    """The longest delay of an obligation; a lower bound while another is unpaid or waits."""
     delays_us = [row.delay_us for row in tables.obligations if row.delay_us is not None]
     if not delays_us:
         return None
-    return AtLeast(max(delays_us)) if _count_obligations(tables, "unpaid") else max(delays_us)
+    may_grow = _count_obligations(tables, "unpaid") or _has_waiting_obligation(tables)
+    return AtLeast(max(delays_us)) if may_grow else max(delays_us)
+
+
+def _has_waiting_obligation(tables: Tables) -> bool:
+    """Whether an obligation is open although its planned time has passed, even if it has not
+    reached the ledger yet."""
+    table, end_us = tables.settlements, tables.requests.end_us
+    owed = (row for row in table.rows if row.is_owed and row.outcome == "open")
+    return any(is_awaited(row, table.clock, end_us) for row in owed)
 
 
 def _final_by_value_date_ppm(tables: Tables) -> Value:
@@ -279,8 +289,9 @@ def _count_obligations(tables: Tables, outcome: Outcome) -> int:
     return sum(len(row.amounts) for row in tables.obligations if row.outcome == outcome)
 
 
-def _delayed_obligations(tables: Tables) -> int:
-    return sum(len(row.amounts) for row in tables.obligations if row.is_delayed)
+def _delayed_obligations(tables: Tables) -> Value:
+    count = sum(len(row.amounts) for row in tables.obligations if row.is_delayed)
+    return AtLeast(count) if _has_waiting_obligation(tables) else count
 
 
 FORMULAS: Final[dict[str, Formula]] = {

@@ -14,6 +14,7 @@ import msgspec
 
 from chainsim.results.figures.formulas import measure, measure_all, percentile
 from chainsim.results.figures.highlights.fault_lines import fault_periods
+from chainsim.results.figures.highlights.observations import Observations
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
 from chainsim.results.values.summary import (
@@ -65,7 +66,8 @@ class Measures:
 
     @lazy
     def faults(self) -> tuple[FaultLine, ...]:
-        return fault_periods(self.tables.requests)
+        requests = self.tables.requests
+        return tuple(map(Observations(requests).with_unobserved, fault_periods(requests)))
 
     @property
     def transactions(self) -> Transactions:

@@ -15,10 +15,11 @@ from scenarios.errors import ScenarioError
 from scenarios.files.summary import Report
 from scenarios.loading.stage1_read.by_hand import HandChanges
 from scenarios.loading.stage1_read.overridden import lost_city_warnings
+from scenarios.loading.stage1_read.saved_by import states_defaults
 from scenarios.loading.stage1_read.sources import Source
 from scenarios.syntax import shorthands
 from scenarios.syntax.overrides import Setting, apply
-from scenarios.syntax.raw import Raw
+from scenarios.syntax.raw import Raw, table_at
 from scenarios.tables.meanings import Meanings, Schema
 
 
@@ -101,7 +102,19 @@ def read_file(request: LoadRequest) -> Read:
         shorthands.expand_validators(document)
         shorthands.expand_latency(document)
     by_hand.read_fault_lines()
-    return Read(request, source, by_hand, tuple(lost_cities), tuple(errors))
+    read = Read(request, source, by_hand, tuple(lost_cities), tuple(errors))
+    _note_stated_recovery(read)
+    return read
+
+
+def _note_stated_recovery(read: Read) -> None:
+    """Mark an ``expect.liveness = "recovers"`` that the author wrote. A full copy of a scenario
+    states every default too, and has its own mark."""
+    expect = table_at(read.document, "expect")
+    if expect.get("liveness") == "recovers":
+        origin = read.origin("expect.liveness")
+        if origin is None or not states_defaults(origin.text):
+            expect["states_recovery"] = True
 
 
 def is_within(path: str, parents: Iterable[str]) -> bool:

@@ -320,7 +320,7 @@ def lines(mishap: str) -> dict[str, ExpectationLine]:
 def test_every_key_and_every_figure_has_a_mishap_that_fails_it() -> None:
     # The other keys fail no run: they record a change by hand, or what a test saw.
     # ``specification`` adds a check, whose failure the keys of safety and liveness judge.
-    others = "changed_by_hand", "failed_invariants", "specification"
+    others = "changed_by_hand", "states_recovery", "failed_invariants", "specification"
     assert {*KEYS, *others} == set(Expect.__struct_fields__)
     # An escape needs an authority, so test_escapes.py has the bound that it breaks.
     # A shortfall needs a vault, so test_shortfall_stories.py has its bound.

@@ -96,7 +96,6 @@ def test_run_that_recorded_no_deadlines_is_not_called_on_time():
     [
         IDLE_CRASH,
         "pause node=primary at=11:00 for=10m",
-        "crash node=west at=11:00 for=10m",
     ],
 )
 def test_fault_between_two_requests_is_untested_and_so_is_the_limit(fault):
@@ -108,6 +107,29 @@ def test_fault_between_two_requests_is_untested_and_so_is_the_limit(fault):
     assert "kept serving" not in words
     assert "so send requests while it lasts" in words
     assert "untested" in full_verdict(summary)
+
+
+def test_idle_client_that_crashes_is_untested_but_hides_no_outage():
+    fault = "crash node=west at=11:00 for=10m"
+    summary, _ = run(fault, steps=[pay("10:00"), pay("12:00")], settings=LIMIT)
+    assert (summary.exit_code, summary.outcome.concerns) == (0, ("untested-faults",))
+    assert summary.faults[0].unobserved == ()
+
+
+@pytest.mark.parametrize(
+    "faults",
+    [
+        ["crash node=primary at=09:50 for=600200ms"],  # The payment meets only its last moments.
+        ["crash node=primary at=36000010ms for=10m"],  # It begins while the payment is under way.
+        [IDLE_CRASH, "crash node=v3 at=11:05 for=100ms"],  # Together they cause a short outage.
+    ],
+)
+def test_limit_is_untested_if_no_request_is_sent_and_served_during_a_fault(faults):
+    limit = 'expect.metric = ["longest outage <= 5m"]'
+    summary, _ = run(*faults, steps=[pay("10:00"), pay("12:00")], settings=limit)
+    assert summary.exit_code == 1
+    assert [line.title for line in summary.expectations if line.untested] == ["longest outage"]
+    assert summary.faults[0].unobserved_spans.within(0, 86_400_000_000) > 590_000_000
 
 
 @pytest.mark.parametrize("fault", ["restart node=primary", "change-view node=all"])

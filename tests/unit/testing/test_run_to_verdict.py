@@ -152,7 +152,7 @@ def test_a_limit_fails_if_a_fault_met_no_request(cluster):
     c.settle()
     c.check()
     c.check("longest outage <= 3s")  # The fault is too short to hide a miss.
-    with pytest.raises(AssertionError, match="no request met the fault crash"):
+    with pytest.raises(AssertionError, match="served during the fault crash"):
         c.check("longest outage <= 500ms")
 
 

@@ -5,7 +5,8 @@ The run's ``History`` has the bare periods. This module adds details from the sc
 the end of a period to the time at which its nodes really came back.
 
 A line's ``nothing`` says why the fault had no effect, and is empty if it had one. A line is
-``untested`` if no request was waiting and no outage occurred while the fault was active.
+``untested`` if no request was waiting and no outage occurred while the fault was active. Its
+``unobserved`` time is that in which it may have stopped the service unnoticed.
 """
 
 from __future__ import annotations
@@ -13,12 +14,12 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
 from operator import attrgetter
-from typing import Final
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.figures.highlights.censored import censored_in
+from chainsim.results.figures.highlights.observations import REQUEST_FAULTS, Observations
 from chainsim.results.history.run_history import History, Stop
 from chainsim.results.tables.requests.censorship import Censorship
 from chainsim.results.tables.requests.table import Requests
@@ -29,15 +30,10 @@ from nodes.byzantine.coalition import removed_by
 from nodes.ledger.values.codes import E_QUORUM
 from scenarios.faults import fault_class
 from scenarios.faults.byzantine import ByzantineFault
-from scenarios.faults.client import ClientFault
-from scenarios.faults.membership import CommitteeChange, ProactiveRecovery
 from scenarios.faults.network import Partition
 from scenarios.faults.process import Crash
 from scenarios.places.sites import nodes_with_standby
 from scenarios.schema import Scenario
-
-_REQUEST_FAULTS: Final = (ClientFault, CommitteeChange, ProactiveRecovery)
-"""The faults that consist of requests: an attacking client, and changes of validators or keys."""
 
 
 def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]:
@@ -67,7 +63,8 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
         return line
 
     lines = map(completed, fault_periods(requests))
-    return tuple(part for line in lines for part in cut_at_restarts(line, history))
+    parts = (part for line in lines for part in cut_at_restarts(line, history))
+    return tuple(map(Observations(requests).with_unobserved, parts))
 
 
 def cut_at_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
@@ -157,7 +154,7 @@ def _is_tested(line: FaultLine, requests: Requests) -> bool:
     """Whether a fault's period overlaps a request or an outage, or left a validator not voting."""
     if not line.began:
         return False
-    if issubclass(fault_class(line.kind), _REQUEST_FAULTS) or _has_after_effect(line, requests):
+    if issubclass(fault_class(line.kind), REQUEST_FAULTS) or _has_after_effect(line, requests):
         return True
     history = requests.history
     parts = cut_at_restarts(line, history)

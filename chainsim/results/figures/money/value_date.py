@@ -31,7 +31,7 @@ def value_date(
         # A refund only frees the buyer's own cash, so a timely one is no success of settlement.
         if row.kind == "refund" and row.outcome == "on-time":
             continue
-        if row.outcome != "open" or _is_awaited(row, clock, end_us):
+        if row.outcome != "open" or is_awaited(row, clock, end_us):
             counts[row.outcome] += len(row.amounts)
         if clock.hours and row.due.requested_us is not None and row.outcome in COLUMN_OF:
             payments.append(row)
@@ -46,7 +46,7 @@ def value_date(
     )
 
 
-def _is_awaited(row: Movement, clock: BusinessClock, end_us: int) -> bool:
+def is_awaited(row: Movement, clock: BusinessClock, end_us: int) -> bool:
     """Whether an open row was requested, or planned for a time and day that the run reached."""
     if row.due.requested_us is not None:
         return True

@@ -10,7 +10,7 @@ A *limit* is a bound that the user puts on a named figure. Two kinds of limit ca
 measured value keeps them:
 
 - An outage shows only while a request waits. So a limit on uptime or outages fails as *untested* if
-  a fault during which no request was sent could have broken it.
+  a fault could have broken it in the time that no request observed (see ``observations``).
 - If the network can't keep up with a load at a constant rate, the waits grow for as long as the run
   lasts. So a limit on that load's latency fails.
 """
@@ -54,7 +54,7 @@ _MISSES: Final[dict[Unit, tuple[str, str]]] = {
 """The words for a value below its bound, and for one above it."""
 _OF_OUTAGES: Final = ("longest_recovery", "time_down")
 """The figures that are only a lower bound while an outage goes on."""
-_OF_SERVICE: Final = (*_OF_OUTAGES, "uptime_ppm", "availability_ppm")
+OF_SERVICE: Final = (*_OF_OUTAGES, "uptime_ppm", "availability_ppm")
 """The figures that overlook an outage in which no request waited."""
 
 
@@ -102,7 +102,7 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             covered = of_figure(metric.name, scenario, facts)
         verdict = limit_line(metric, scenario, facts.figures, facts.money, facts.loads)
         verdict = replace(verdict, covered=covered)
-        if metric.name in _OF_SERVICE and facts.requests is not None:
+        if metric.name in OF_SERVICE and facts.requests is not None:
             faults = fault_lines(scenario, facts.requests)
             verdict = qualified(verdict, metric, faults, facts.requests.service)
         # A limit in one currency can hold while payments in another fail or are late, so say so.
@@ -136,32 +136,34 @@ def limit_line(
 def qualified(
     verdict: ExpectationLine, metric: ExpectMetric, faults: Sequence[FaultLine], service: Service
 ) -> ExpectationLine:
-    """Return the ``verdict`` on a limit, corrected for faults during which no request was sent.
+    """Return the ``verdict`` on a limit, corrected for faults that no request observed.
 
     Such a fault may have stopped the service unnoticed. The limit fails as untested if a stop for
-    the fault's whole length would break it.
+    all the unobserved time would break it.
     """
     if bound_note(metric.name, faults):
         verdict = replace(verdict, is_upper_bound=True)
-    unmet = [fault for fault in faults if fault.began and fault.untested]
-    if not (verdict.ok and unmet and metric.name in _OF_SERVICE):
+    unmet = [fault for fault in faults if fault.unobserved_spans]
+    if not (verdict.ok and unmet and metric.name in OF_SERVICE):
         return verdict
     bound = parse_limit_value(metric.name, metric.value)
     assert bound is not None, "the loader has validated the bound"
     if _worst_case(metric.name, unmet, service).meets(metric.op, bound):
         return verdict
     kinds = join_with_and(first_few(dict.fromkeys(fault.kind for fault in unmet)))
-    remedy = f"no request met the fault {kinds}, so send requests while it lasts"
+    remedy = (
+        f"no request was sent and served during the fault {kinds}, so send requests while it lasts"
+    )
     shown = verdict.readable or Shown(verdict.wanted, verdict.got)
     readable = Shown(shown.wanted, f"{shown.got}, which is untested: {remedy}")
     return replace(verdict, ok=False, untested=True, readable=readable)
 
 
 def _worst_case(name: str, faults: Sequence[FaultLine], service: Service) -> Measured:
-    """The figure ``name`` if the service had been down for the whole length of these faults."""
+    """The figure ``name`` if the service had been down in the unobserved time of the faults."""
     end_us = service.length_us
-    periods = ((f.from_us, end_us if f.until_us is None else f.until_us) for f in faults)
-    hidden = Spans.merged(periods).between(0, end_us)
+    unobserved = (span for fault in faults for span in fault.unobserved_spans)
+    hidden = Spans.merged(unobserved).between(0, end_us)
     down = hidden | service.spans(*OUTAGE_STATES)
     if name == "longest_recovery":
         return Measured(name, max((until_us - from_us for from_us, until_us in down), default=0))

@@ -36,7 +36,7 @@ def safety(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
 
 def liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     """Judges ``expect.liveness``. If the checks reached no verdict, the default "recovers" yields
-    no line, unless the scenario also sets a time limit (``within``)."""
+    no line, unless the scenario states it, or sets a time limit (``within``)."""
     expect, wanted = scenario.expect, str(scenario.expect.liveness)
     checks = [check for check in facts.checks if check.kind == "liveness"]
     # Only the check named "liveness" shows that requests are served; those of its kind may not.
@@ -52,7 +52,7 @@ def liveness(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
     verdict = line("liveness", expect.liveness in (got, IGNORED), wanted, got, covered)
     if judged or expect.liveness != "recovers":
         yield verdict if facts.stalled else facts.unless_early(verdict)
-    elif expect.within is not None:
+    elif expect.within is not None or expect.states_recovery:
         reason = f"no verdict: {progress[0].detail}" if progress else got
         yield facts.untested(
             verdict, f"{reason}; send requests that can finish after the last fault"
