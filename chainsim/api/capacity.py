@@ -19,6 +19,7 @@ from typing import Final
 
 from chainsim.api.results import Variation
 from chainsim.explore.sweep.executors import OnFallback, require_importable, workers
+from chainsim.results.judging.expectations.bounds import OF_SERVICE
 from chainsim.studies.planning.capacity import Capacity as OneSeed
 from chainsim.studies.planning.capacity import CapacitySearch, Steps, Trial
 from chainsim.studies.planning.variation import Limit, Point, Search, parse_limit
@@ -26,6 +27,7 @@ from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
 from chainsim.support.text.quantities import format_rate, long_duration, rounded_us, seconds
+from scenarios.loading.stage1_read.by_hand import LIMIT, SEARCH
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
@@ -64,13 +66,16 @@ def search_capacity(
         bound, number = parse_limit(limits[-1], *limits[:-1]), Search(*ends).number
     except ValueError as error:
         raise Refused(str(error)) from None
-    first, _ = (load(None, (f"{path}={end}",)) for end in ends)  # validates both ends
+    # Only the run's own verdict knows whether a fault that no request tested may break a limit.
+    of_service = (text for text in limits if parse_limit(text).metric in OF_SERVICE)
+    fixed = (f"{SEARCH}=", *(f"{LIMIT}={text}" for text in of_service))
+    first, _ = (load(None, (f"{path}={end}", *fixed)) for end in ends)  # validates both ends
     jobs = min(jobs, seeds)
     require_importable([first], jobs)
 
     def load_and_say(seed: int, point: Point) -> Scenario:
         progress(f"seed {seed}: {point[0]}")
-        return load(seed, point)
+        return load(seed, (*point, *fixed))
 
     searches = {
         scenario.seed: CapacitySearch(
@@ -126,8 +131,8 @@ def _run_seed_searches(executor: Executor, searches: Sequence[Steps[OneSeed]]) -
 
 
 class Capacity(Variation):
-    """The result of a capacity search over several seeds; the lowest capacity is reported. As with
-    ``run --limit``, only an unexpected violation of safety is a failure."""
+    """The result of a capacity search over several seeds; the lowest capacity is reported. It fails
+    for an unexpected violation of safety, or if not even the lowest value passes."""
 
     def __init__(
         self,
@@ -165,6 +170,8 @@ class Capacity(Variation):
         self.failures = tuple(f"{row.title}: {line}" for row in unsafe for line in row.failures)
         self.exit_code = ExitCode.SAFETY if unsafe else ExitCode.OK
         self.verdict = self._conclusion()
+        if self.is_finished and self.passed is None and not unsafe:
+            self.failures, self.exit_code = (self.verdict,), ExitCode.EXPECTATION
         if not self.is_finished:
             self.exit_code = self.exit_code if is_timed_out else ExitCode.INTERRUPTED
             cause = "the time is up" if is_timed_out else "interrupted"
@@ -174,6 +181,9 @@ class Capacity(Variation):
 
     def _conclusion(self) -> str:
         if self.passed is None:
+            row = self.failed.row if self.failed else None
+            if row and row.verdict == "unmet" and self.limit.first_missed(row) is None:
+                return f"a step or an expectation fails even at {self.fails_at}"
             return f"{self.limit} doesn't hold even at {self.fails_at}"
         value = self.passed.value
         # ``written_us`` is set if the backlog was judged, over a load of the length ``load_us``.
@@ -229,11 +239,11 @@ class Capacity(Variation):
         row = trial.row
         is_lengthened = row.load_us != trial.written_us
         limit = self.limit.first_missed(row, is_lengthened=is_lengthened)
+        if not row.works or (row.verdict == "unmet" and limit is None):
+            return "; ".join((f"the verdict is {row.verdict}", *row.failures[:1]))
         limit = limit or self.limit.first_missed(row) or self.limit
         metric = limit.metric
-        if not row.works:
-            return "; ".join((f"the verdict is {row.verdict}", *row.failures[:1]))
-        elif trial.failure == "backlog":
+        if trial.failure == "backlog":
             reason = "the network falls behind" if trial.is_behind else "latency has not settled"
         elif metric not in row.metrics:
             reason = f"the run did not measure {metric}"

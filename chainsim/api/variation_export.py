@@ -104,8 +104,8 @@ def _capacity(search: OneSeed) -> dict[str, object]:
     - ``holds_up_to``: The result; null after Ctrl-C. In CSV, each line has that of its own seed.
     - ``load_us``: The length of the load that confirmed the result.
     - ``fails_at``: The lowest value that failed.
-    - ``failure``: ``limit`` if that value missed the limit or failed a check, or ``backlog`` if the
-      network didn't keep up.
+    - ``failure``: ``limit`` if that value missed the limit, a check or an expectation, or
+      ``backlog`` if the network didn't keep up.
     - ``overloaded``: The estimated throughput under overload, if it caps the result.
     - ``bottleneck``: What limits the capacity, or the candidates if it was not tested.
     - ``interrupted``: Whether the search was stopped before its end.

@@ -50,7 +50,7 @@ from chainsim.studies.stress.selection import leading_rows, quoted_rows
 from chainsim.support.exit_codes import ExitCode, Refused, decisive_exit_code
 from chainsim.support.output_kinds import CHART, STRESS_PAGE, write_output
 from chainsim.support.system.cores import available_cores
-from scenarios.loading.stage1_read.by_hand import LIMIT
+from scenarios.loading.stage1_read.by_hand import LIMIT, SEARCH
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting, split_values
@@ -303,7 +303,7 @@ def _run_capacity_searches(
         return _load(request, seed, (*other, *point))
 
     for other in others:  # validate all first, so that errors are reported at once
-        load_with(other, None, (f"{path}={low}",))
+        load_with(other, None, (f"{path}={low}", f"{SEARCH}="))
     if request.tests_load:
         output.note(
             f"A search lengthens some of its loads, to at most {MAX_REQUESTS:,} transactions."

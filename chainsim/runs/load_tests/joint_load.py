@@ -25,6 +25,8 @@ from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.loading.stage2_convert.lengthening import lengthened_to
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
+from scenarios.tables.expect_spec import Expect, ExpectMetric
+from scenarios.tables.metrics import METRICS
 from scenarios.values.units import HOUR_US
 from scenarios.workload.steady import Steady, drain_us
 from scenarios.workload.transfers import Transfers
@@ -132,8 +134,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
 
     def lasting(self, length_us: int) -> SteadyLoad:
         """A copy of the load that lasts ``length_us``, with its scenario lengthened to match. It
-        drops the opening hours, and the expected receipts, balances and metrics, which describe the
-        original."""
+        drops the opening hours and the expected totals, which describe the original."""
         scenario, stop_us = self.scenario, self.start_us + length_us
         if stop_us == self.stop_us:
             return self
@@ -146,7 +147,7 @@ class SteadyLoad(msgspec.Struct, frozen=True, kw_only=True):
             # A verdict needs the results of the last requests.
             duration=max(scenario.duration + stop_us - self.stop_us, drained_us),
             workload=tuple(longer.get(i, w) for i, w in enumerate(scenario.workload)),
-            expect=replace(scenario.expect, receipts=(), balance=(), metric=()),
+            expect=without_totals(scenario.expect),
         )
         return replace(self, scenario=scenario, workloads=longer, stop_us=stop_us)
 
@@ -187,6 +188,24 @@ def steady_load(scenario: Scenario, path: str = "") -> SteadyLoad | None:
         main=index,
         varied_per_hour=varied,
     )
+
+
+def without_totals(expect: Expect) -> Expect:
+    """A copy without the expected balances, counts and amounts, which grow with a load's length.
+    The refusals that ``receipts`` names stay allowed."""
+    refusals = (entry for entry in expect.receipts if entry.code != "OK")
+    allowed = (entry for entry in refusals if 0 not in (entry.count, entry.max))
+    return replace(
+        expect,
+        receipts=tuple(replace(entry, count=None, min=0, max=None) for entry in allowed),
+        balance=(),
+        max_view_changes=0 if expect.max_view_changes == 0 else None,
+        metric=tuple(limit for limit in expect.metric if not _is_total(limit)),
+    )
+
+
+def _is_total(limit: ExpectMetric) -> bool:
+    return METRICS[limit.name].unit in ("count", "money") or limit.name == "virtual_time"
 
 
 def as_pure_load(scenario: Scenario) -> Scenario:

@@ -37,7 +37,12 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.values.steady_load import Bottleneck
-from chainsim.runs.load_tests.joint_load import SteadyLoad, as_pure_load, steady_load
+from chainsim.runs.load_tests.joint_load import (
+    SteadyLoad,
+    as_pure_load,
+    steady_load,
+    without_totals,
+)
 from chainsim.runs.load_tests.load_probe import estimate_hourly_rate
 from chainsim.studies.planning.variation import (
     TOLERANCE,
@@ -265,14 +270,20 @@ class CapacitySearch:
 
     def _can_predict(self, value: str) -> bool:
         """Whether an overload can predict the capacity. The scenario must have no fault, since a
-        fault's effect can take minutes to show."""
+        fault's effect can take minutes to show. It must also expect no totals, since those are
+        judged only at the load's stated length, which a prediction skips."""
         scenario = self._scenario((f"{self._path}={value}",))
         load = steady_load(scenario, self._path)
         is_rate = load is not None and load.varied_per_hour > 0
         is_calm = not (scenario.faults or self._burst)
         limits = (self._limit, *self._limit.others)
         is_latency = all(limit.metric in MEDIAN_OF and "<" in limit.sign for limit in limits)
-        return is_rate and is_calm and is_latency
+        return (
+            is_rate
+            and is_calm
+            and is_latency
+            and without_totals(scenario.expect) == scenario.expect
+        )
 
     def _fails_at_lowest_rate(self, low: str) -> Steps[bool]:
         """Tries the lowest rate, and returns whether it fails. If so, its trial is recorded."""

@@ -216,8 +216,10 @@ class Limit(msgspec.Struct, frozen=True):
         return None
 
     def holds(self, row: RunRow, *, is_lengthened: bool = False) -> bool:
-        """Whether a run has no violation and misses no limit."""
-        return row.works and self.first_missed(row, is_lengthened=is_lengthened) is None
+        """Whether a run has no violation, fails no step or expectation, and misses no limit."""
+        return (
+            row.verdict == "holds" and self.first_missed(row, is_lengthened=is_lengthened) is None
+        )
 
 
 def parse_limit(text: str, *others: str) -> Limit:

@@ -46,6 +46,8 @@ LIMIT: Final = "--limit"
 """``--limit=TEXT`` adds an expectation."""
 TYPED: Final = "--typed"
 """``--typed=`` loads a scenario with the expectations that remain after a typed command."""
+SEARCH: Final = "--search"
+"""``--search=`` loads a scenario for a search for capacity, which changes one of its settings."""
 LIVE: Final = "--live"
 """``--live=45m`` sets the duration of a watched run. A fault that comes later may extend it."""
 DEFAULT_AT: Final = "5s"
@@ -99,9 +101,11 @@ class HandChanges:
     def drop_expectations(self, source: Source, settings: Sequence[Setting]) -> None:
         """If one of the overrides changes the run by hand, drop the shipped expectations."""
         fields = [setting.field for setting in settings]
-        options = [field for field in fields if field in (FAULT, VALIDATORS, RATE, DURATION, TYPED)]
+        by_hand = (FAULT, VALIDATORS, RATE, DURATION, TYPED, SEARCH)
+        options = [field for field in fields if field in by_hand]
         if options and (keys := drop_shipped_expectations(source, fields)):
-            self.notes.append(f"{options[0]} drops the shipped expectations: {', '.join(keys)}.")
+            cause = "A search" if SEARCH in options else options[0]
+            self.notes.append(f"{cause} drops the shipped expectations: {', '.join(keys)}.")
 
     def apply(self, setting: Setting) -> bool:
         """Apply an override and return True if it is one of the options above; else return False.
@@ -111,6 +115,8 @@ class HandChanges:
             self.read_fault_lines()
         if option == LIVE:
             self._document["duration"] = value
+            return True
+        if option == SEARCH:
             return True
         if option == LIMIT:
             self._add_limit(value)

@@ -513,3 +513,24 @@ def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_check
     assert found.passed.row.load.keeps_up
     assert {trial.row.verdict for trial in found.trials} == {"holds"}
     assert found.bottleneck.settings[0] == case.setting
+
+
+@pytest.mark.parametrize(
+    "expectation",
+    [
+        'expect.metric=["finality_max < 1ms"]',
+        'expect.receipts=[{tx="TRANSFER", max=1}]',
+        "expect.finality_p99=1ms",
+    ],
+)
+def test_search_passes_no_value_at_which_a_stated_expectation_fails(expectation: str) -> None:
+    found = chainsim.capacity(network((expectation,)), RATE, "1/s", "2/s", "p99 < 5s")
+    assert (found.holds_up_to, found.failed.row.verdict, found.exit_code) == (None, "unmet", 1)
+
+
+def test_search_drops_the_expectations_of_a_shipped_scenario() -> None:
+    settings = {"workload[0].stop": "3s", "consensus.signatures": "fast"}
+    found = chainsim.capacity(
+        "quick", RATE, "1/s", "2/s", "p99 < 5s", settings=settings, burst=True
+    )
+    assert found.holds_up_to == "2/s"

@@ -221,3 +221,21 @@ def test_long_load_is_announced_before_it_runs(chainsim: Chainsim, monkeypatch):
     monkeypatch.setattr("chainsim.runs.folder_writing.recorded.record", interrupt)
     done = chainsim("run", "--rate", "5000", "--duration", "20s")
     assert "The load has 100,000 transactions." in done.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "load_s"),
+    [
+        ((), 2),
+        (("--set", 'workload[1]={kind="requests", rate="1/s", start="12s", stop="15s"}'), 14),
+        (("--set", 'workload[1]={kind="requests", rate="1/s", stop="15s"}'), 2),
+        (("--set", 'steps=[{at="9s", pay="1 USD", from="bank-a", to="bank-b"}]'), 8),
+        (("--set", 'faults=["crash node=v3 at=10s for=1s"]'), 15),
+        (("--fault", "crash node=v3 at=30s for=1s"), 35),
+    ],
+)
+def test_load_of_a_search_still_meets_later_workloads_and_faults(chainsim, options, load_s):
+    search = ("run", "--rate", "1..2", "--limit", "p99 < 10s", "--burst", "--json")
+    answer = json.loads(chainsim(*search, *CHEAP, *options).stdout)
+    assert (answer["holds_up_to"], answer["load_us"]) == ("2/s", load_s * SECOND)
