@@ -75,7 +75,6 @@ class HostBase:
         "disk_meter",
         "disk_watched",
         "downlink",
-        "entry_nodes",
         "fsync_factor_ppm",
         "fsync_recoveries",
         "fsyncs_slowed_by",
@@ -125,7 +124,6 @@ class HostBase:
         self.spare_city = spec.standby.city if spec.standby else ""
         """The city of the site that is not in use, if any. A switch of sites swaps it with
         ``city``."""
-        self.entry_nodes: Final = spec.entry_nodes
         self.keys: Final = spec.keys
         self.signs_as = spec.party if spec.kind == "client" and spec.party else spec.id
         """The ``sender`` of the node's own messages; for a client, its party."""

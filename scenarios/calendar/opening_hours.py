@@ -15,7 +15,7 @@ import msgspec
 from consensus.support.lazy import lazy
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.real_weeks import StoredWeeks
-from scenarios.values.units import CLOCK_DAY_US, MINUTE_US, parse_hours
+from scenarios.values.units import CLOCK_DAY_US, parse_hours
 
 
 class OpeningHours(msgspec.Struct, frozen=True, dict=True):
@@ -36,12 +36,6 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
         """The length of a day's opening hours in real time, even if days are compressed."""
         opens_us, closes_us = self._times_us
         return closes_us - opens_us
-
-    @property
-    def close(self) -> str:
-        """The clock time of the close, such as ``15:00``."""
-        hour, minute = divmod(self._times_us[1] // MINUTE_US, 60)
-        return f"{hour:02}:{minute:02}"
 
     def of_day(self, number: int) -> tuple[int, int]:
         """The opening and the close of the business day with this number, from 0."""

@@ -80,10 +80,6 @@ class Income(NamedTuple):
     retained: int = 0
     """The frozen or reserved part of the net amount, which stays in the payee's own account."""
 
-    @property
-    def kind(self) -> Literal["coupon", "redemption"]:
-        return "coupon" if self.number else "redemption"
-
 
 class Trade(msgspec.Struct):
     """A delivery-versus-payment trade that has not yet settled, expired or been cancelled."""

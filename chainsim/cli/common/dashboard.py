@@ -124,7 +124,7 @@ def print_events(simulation: Simulation) -> None:
     from chainsim.dashboard.sentences.wording import describe_record, sentence
     from chainsim.trace.records import Record
 
-    info = run_info(simulation, len(simulation.scenario.faults))
+    info = run_info(simulation)
     model = ViewModel(info, simulation.measurement.log, simulation.context)
 
     def on_record(record: Record) -> None:

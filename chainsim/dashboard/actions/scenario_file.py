@@ -62,7 +62,7 @@ def _header(run: LiveRun) -> str:
     """The comments at the top of the file: what the user added, and how the run ended."""
     lines = [f"# {run.scenario.name}, seed {run.scenario.seed}, as run in the dashboard."]
     show_time = partial(run.model.info.clock.at, exact=True)
-    injected = planned_faults(run.live_faults, 0)
+    injected = planned_faults(run.live_faults)
     if injected:
         lines.append("# Injected live (the last faults listed below):")
     else:

@@ -109,11 +109,8 @@ class PlannedFault(msgspec.Struct, frozen=True, kw_only=True):
     """Description of the fault's targets."""
     from_us: int | None
     until_us: int | None
-    live: bool = False
-    """Whether the fault was injected from the dashboard."""
     behaviour: str = ""
     """The attack of a Byzantine fault; empty for other faults."""
-    repeats: bool = False
 
 
 class BlockRow(msgspec.Struct, frozen=True):
@@ -130,9 +127,8 @@ class BlockRow(msgspec.Struct, frozen=True):
     content: Block | None
 
 
-def run_info(simulation: Simulation, first_injected: int) -> RunInfo:
-    """Collects a run's participants, settings and faults for display. The faults from index
-    ``first_injected`` on were injected from the dashboard."""
+def run_info(simulation: Simulation) -> RunInfo:
+    """Collects a run's participants, settings and faults for display."""
     scenario, context = simulation.scenario, simulation.context
     known = {node.id: node for node in all_ledger_nodes(scenario)}
     nodes = tuple(known[host.id] for host in simulation.world.validators)
@@ -153,7 +149,7 @@ def run_info(simulation: Simulation, first_injected: int) -> RunInfo:
         nodes=nodes,
         committee=context.committee,
         protocol=msgspec.structs.replace(context.protocol, words=words),
-        faults=planned_faults(scenario.faults, first_injected),
+        faults=planned_faults(scenario.faults),
         opening=context.opening,
         party_names=obscured_names(parties),
         parties={
@@ -170,12 +166,12 @@ def run_info(simulation: Simulation, first_injected: int) -> RunInfo:
     )
 
 
-def planned_faults(faults: tuple[Fault, ...], first_injected: int) -> tuple[PlannedFault, ...]:
-    """Converts faults for display; those from index ``first_injected`` on are marked as live."""
-    return tuple(_planned(fault, number >= first_injected) for number, fault in enumerate(faults))
+def planned_faults(faults: tuple[Fault, ...]) -> tuple[PlannedFault, ...]:
+    """Converts faults for display."""
+    return tuple(map(_planned, faults))
 
 
-def _planned(fault: Fault, live: bool) -> PlannedFault:
+def _planned(fault: Fault) -> PlannedFault:
     start_us = fault.begins_us()
     length_us = fault.length_us()
     until_us = fault.until
@@ -189,9 +185,7 @@ def _planned(fault: Fault, live: bool) -> PlannedFault:
         what=_targets_text(fault),
         from_us=start_us,
         until_us=until_us,
-        live=live,
         behaviour=fault.behaviour if isinstance(fault, ByzantineFault) else "",
-        repeats=fault.every is not None,
     )
 
 

@@ -257,7 +257,7 @@ class LiveRun:
             self._slice_us = min(max(damped_us, MIN_SLICE_US), MAX_SLICE_US)
         world = self.simulation.world
         if len(world.validators) > len(self.model.info.nodes):  # a newcomer has started
-            self.model.info = run_info(self.simulation, len(self.given))
+            self.model.info = run_info(self.simulation)
         heap = world.scheduler.heap
         self._reached_us = max(self._reached_us, self.now_us)
         has_no_more_events = not heap or heap[0][0] > self._last_us
@@ -409,7 +409,7 @@ class LiveRun:
     def _adopt_recording(self) -> None:
         """Updates the scenario; safety is no longer expected if too many nodes fail."""
         self.scenario = relax_safety_if_over_f(self.recording.whole())
-        rows = planned_faults(self.scenario.faults, len(self.given))
+        rows = planned_faults(self.scenario.faults)
         self.model.info = msgspec.structs.replace(self.model.info, faults=rows)
 
     def _execute_again(self, events: int | None = None) -> None:
@@ -450,7 +450,7 @@ class LiveRun:
 
     def _follow(self) -> None:
         """Subscribes the dashboard's models to the trace of the current execution."""
-        info = run_info(self.simulation, len(self.given))
+        info = run_info(self.simulation)
         self.model = ViewModel(info, self.simulation.measurement.log, self.simulation.context)
         self.lanes = LaneLog(self.simulation)
         if votes := self.model.ballots.signed_steps[1:]:

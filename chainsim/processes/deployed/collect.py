@@ -305,9 +305,6 @@ class Collection:
         end = RunEnd(
             at_us=at_us,
             nodes=nodes,
-            committee=judge.measurement.history.epochs.of(
-                max(node.epoch for node in nodes.values())
-            ),
             ledgers={
                 id_: ledger for snapshot in snapshots for id_, ledger in snapshot.ledgers.items()
             },

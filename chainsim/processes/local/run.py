@@ -210,7 +210,6 @@ class RealRun:
         end = RunEnd(
             at_us=now_us,
             nodes=nodes,
-            committee=world.committee(),
             ledgers={
                 i: ledger
                 for state in snapshots

@@ -24,16 +24,14 @@ class Marks(msgspec.Struct, frozen=True):
     bad: str
     dot: str
     """The separator between facts on one line."""
-    open: str
-    """The symbol for a check that wasn't evaluated."""
 
     def of(self, tone: Tone) -> str:
         """The symbol of a run's outcome."""
         return {"good": self.good, "warning": "!", "bad": self.bad}[tone]
 
 
-UNICODE: Final = Marks("✓", "✗", "·", "○")
-ASCII: Final = Marks("ok", "X", "-", "?")
+UNICODE: Final = Marks("✓", "✗", "·")
+ASCII: Final = Marks("ok", "X", "-")
 COLOURS: Final[dict[Tone, str]] = {"good": "green", "warning": "yellow", "bad": "red"}
 
 

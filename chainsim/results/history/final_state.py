@@ -49,7 +49,6 @@ def read(world: World, honest: set[NodeId], left_out: Container[NodeId] = ()) ->
     return RunEnd(
         at_us=world.now_us,
         nodes=node_statuses(world),
-        committee=world.committee(),
         ledgers=_ledger_statuses(running, corrections),
         entries=entries,
         clients={

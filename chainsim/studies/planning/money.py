@@ -41,7 +41,6 @@ from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.studies.planning.stored_story import StoredStory, stored_story
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import Scale, scale_of, spoken
-from scenarios.values.money import decimal_places_of
 
 Harm = Literal["failed", "late", "owed overnight", "changed", "open", "after hours"]
 """The ways in which money comes to harm, the worst first; ``PHRASES`` describes each."""
@@ -173,10 +172,6 @@ class Money(msgspec.Struct, frozen=True, kw_only=True):
     def spoken(self, minor: int, asset: str) -> str:
         """Format a rounded amount for a sentence."""
         return spoken(minor, asset, self.units.get(asset, ""), self.decimals)
-
-    def places(self, asset: str) -> int:
-        """The decimal places of an asset's amounts."""
-        return decimal_places_of(self.units.get(asset, asset), self.decimals)
 
     def part(self, column: Column, asset: str) -> Sum:
         """The count and value of one outcome in one asset; zero if nothing was due in it."""

@@ -131,7 +131,7 @@ def test_figures_tones_and_exit_codes_stay_equal_when_all_templates_are_nonsense
 def test_a_validator_that_is_named_like_a_term_of_pbft_keeps_its_name_under_raft() -> None:
     scenario = load_text(NO_QUORUM)
     simulation = build(scenario)
-    assert run_info(simulation, 1).protocol.say("backup in view 1") == "backup in term 1"
+    assert run_info(simulation).protocol.say("backup in view 1") == "backup in term 1"
     summary = summarise(scenario, simulation.run(), 0)
     assert summary.first_violation is not None
     assert "backup" in summary.first_violation.meaning

@@ -69,7 +69,7 @@ def test_timeline_shows_start_and_end_of_a_live_fault_immediately() -> None:
     until(run, 2_000)
     run.end_live(len(run.given))
     row = run.model.info.faults[-1]
-    assert (row.kind, row.live, row.until_us) == ("isolate", True, run.now_us + 1)
+    assert (row.kind, row.until_us) == ("isolate", run.now_us + 1)
 
 
 def test_live_outsider_is_shown_as_rejected_and_gives_the_saved_digest() -> None:

@@ -103,12 +103,6 @@ class Draw:
         within_us = max(1, self.cast.timeout_us * 2 >> self.stream.below(6))
         return 1 + self.stream.pick(self._centres) + self.stream.below(within_us)
 
-    def start(self) -> dict[str, Any]:
-        """Pick how a fault starts: by a trigger (``when``) or, less often, a time (``at``)."""
-        if self.stream.chance(600_000):
-            return {"when": self.trigger({})}
-        return {"at": self.moment_us()}
-
     def trigger(self, fields: dict[str, Any]) -> When:
         """Pick a protocol event that starts a fault. ``fields`` are the fault's arguments so far;
         if they name its targets, the event is often one at a target."""

@@ -30,7 +30,6 @@ from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import ExpectationLine, Shown
 from consensus.support.lazy import lazy
 from consensus.types import Committee
-from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Account
 from scenarios.derived_facts import last_planned_us
@@ -69,7 +68,6 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The parties that the ledger has at the end."""
     accounts: Mapping[str, Account] = {}
     """The accounts that the ledger has at the end."""
-    genesis: Genesis | None = None
     names: Callable[[], Names] | None = None
     """Returns the names of parties, accounts and assets that verbs can use. That plans all verbs
     again, so call it only if needed."""

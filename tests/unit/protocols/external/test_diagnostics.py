@@ -97,7 +97,7 @@ def test_trace_and_report_show_the_data_of_packets() -> None:
 def test_dashboard_detail_lists_received_packets() -> None:
     simulation = build(scenario(), Recorder())
     simulation.world.run(50_000)
-    rows = detail(simulation.world, run_info(simulation, 0), "a", 120, 40)
+    rows = detail(simulation.world, run_info(simulation), "a", 120, 40)
     assert 'from b, term 1, index 0: {"wanted": 1}' in str(rows)
 
 
