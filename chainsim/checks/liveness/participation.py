@@ -282,7 +282,7 @@ class Participation(ClusterCheck):
             had_chance = was_passed_by or absence.since_us + cluster.bounds.repair_us < end.at_us
             if had_chance and end.at_us <= absence.due_us:
                 awaited = Awaited.BLOCK if end.nodes[node].fetching else Awaited.VIEW
-                yield Pending(awaited, node, absence.due_us)
+                yield Pending(awaited, node)
 
     def at_end(self, end: RunEnd) -> None:
         with self._diagnosis.as_of(end):
