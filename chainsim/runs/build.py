@@ -363,13 +363,15 @@ class Simulation(Setup):
         """The results of the checks now, without the figures and extra runs of ``finish``."""
         return self.suite.finish(self.read_end())
 
-    def finish(self, ended: Ending) -> RunResult:
-        """Evaluates the run in its current state, after running any baseline. Call it once."""
+    def finish(self, ended: Ending, *, is_concluded: bool = False) -> RunResult:
+        """Evaluates the run in its current state, after running any baseline. Call it once. With
+        ``is_concluded``, active faults count as permanent even before the scenario's end."""
         if ended == "interrupted":
             # The world was never closed, so the faults haven't reported their effects yet.
             self.world.emit_fault_outcomes()
         baseline = self._baseline() if ended != "interrupted" else None
         last = self._read()
+        last = last._replace(end=replace(last.end, concluded=is_concluded))
         result = self.measurement.judge(ended, self._closing or last, last, baseline)
         # An external protocol may read a clock or draw random numbers. Its seed would then not
         # reproduce this result, and the user must be warned.

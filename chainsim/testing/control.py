@@ -336,16 +336,17 @@ class Cluster(MessageRules):
         doesn't pass."""
         return self._oversights.watched(self._judge())
 
-    def _judge(self) -> RunResult:
+    def _judge(self, *, is_concluded: bool = False) -> RunResult:
         used_clusters.note(self)
         self._simulation.world.emit_fault_outcomes()
         try:
             with provisionally(self._simulation):
-                self._oversights.result = self._simulation.finish("duration")
+                result = self._simulation.finish("duration", is_concluded=is_concluded)
         except Exception:  # of a user's check or protocol
             self._stepper.has_raised = True
             raise
-        return self._oversights.result
+        self._oversights.result = result
+        return result
 
     def check(self, *names: str) -> RunResult:
         """Raise ``CheckFailed`` if one of the checks, groups of checks or limits ``names`` fails,
@@ -353,16 +354,17 @@ class Cluster(MessageRules):
         scenario's expectations apply.
 
         To judge liveness or a limit, the cluster first runs on until nothing is outstanding.
-        ``check("safety")`` never moves the clock. The run can continue afterwards.
+        Other names never move the clock. The run can continue afterwards.
         """
         base = self._recording.base
         with as_wrong_use():
             require_known(names, base)
         wait = Wait(names, self._simulation, self._recording, self._oversights.required)
         if claims_progress(names, base.expect):
-            result = self._judge_progress(wait)
-        else:
-            result = self._judge_with_verdicts(wait)
+            while (until_us := wait.next_stop_us()) is not None:
+                self._run_on(until_us, wait)
+        has_booted = self._stepper.now_us >= 0
+        result = self._judge(is_concluded=has_booted and wait.is_conclusive())
         for name in names or ("safety",):
             self._oversights.note_seen(
                 check for check in result.checks if name_selects_check(name, check.name, check.kind)
@@ -381,20 +383,6 @@ class Cluster(MessageRules):
         verdict.warn_of_advice(result, names)
         return self._oversights.watched(result)
 
-    def _judge_progress(self, wait: Wait) -> RunResult:
-        """Run on until nothing is outstanding, and judge the run then."""
-        while (until_us := wait.next_stop_us()) is not None:
-            self._run_on(until_us, wait)
-        return self._judge()
-
-    def _judge_with_verdicts(self, wait: Wait) -> RunResult:
-        """Judge the run now, or as soon as the named checks have something to judge."""
-        result = self._judge()
-        while (until_us := wait.next_stop_for_verdict_us(result)) is not None:
-            self._run_on(until_us, wait)
-            result = self._judge()
-        return result
-
     def _run_on(self, until_us: int, wait: Wait) -> None:
         """Run to ``until_us``, or else to the moment at which ``settle`` would return."""
         world = self._simulation.world
@@ -405,9 +393,7 @@ class Cluster(MessageRules):
     def _require_tested(self, names: Sequence[str], result: RunResult) -> None:
         """Raise if a ``check(*names)`` without a failure has proved less than it claims. This never
         raises ``CheckFailed``, because a test may expect that error as the proof of a violation."""
-        # Validators that were asked for a block, and safely decided none, have been tested.
-        has_withstood = result.transactions.open and not result.chain
-        if not has_withstood and (unjudged := unjudged_complaints(names, result.checks)):
+        if unjudged := unjudged_complaints(names, result.checks):
             raise NotReached("\n".join(unjudged), self)
         if not claims_progress(names, self._recording.base.expect):
             return

@@ -6,10 +6,7 @@ import warnings
 from contextlib import suppress
 from typing import Any, ClassVar, NamedTuple
 
-from chainsim.checks.base import Finding
-from chainsim.checks.liveness.diagnosis import Failure
 from chainsim.testing import CheckFailed, Cluster, NotReached, WrongUse, cluster
-from chainsim.testing.false_passes.unfinished import _is_blocked
 from consensus.effects import Broadcast, Send
 from consensus.events import Receive
 from consensus.pbft.replica import Replica as Pbft
@@ -26,7 +23,6 @@ CATCHING_UP = ("certified-batch", "state", "status")
 DURATIONS = ("1ms", "15ms", "300ms", "2s", "7s")
 ENDLESS_BLOCKS = {"consensus.qbft.empty_block_interval": "2s"}
 CLIENT_CRASH = "crash node=dealer-a"
-JUST_RETURNED_US = 1_500_000
 LATER = "120s"
 """The time for which a run continues after a passed ``check()``."""
 
@@ -145,13 +141,6 @@ def failure(kit: Cluster) -> str:
     return ""
 
 
-def _is_stated_limit(finding: Finding, checked_us: int) -> bool:
-    """Whether a validator lacked the newest view so briefly that a correct one could have too."""
-    if finding.category != Failure.OLD_VIEW or finding.stall is None:
-        return False
-    return checked_us - finding.stall.since_us < JUST_RETURNED_US
-
-
 def examine(program: Program) -> str:
     """Assert the promises of the program's ``check()``, and return its verdict."""
     kit, is_settled = played(program)
@@ -160,14 +149,9 @@ def examine(program: Program) -> str:
         assert program.flaw or not is_settled or words.startswith("check()"), words
         return "fails"
     assert not kit.result().transactions.open or ("fault", (CLIENT_CRASH,)) in program.calls
-    if _is_blocked(kit._simulation):
-        return "passes"  # no request is open, but a whole run is also judged by its last quorum
     if program.flaw and any(fault.every for fault in kit.scenario.faults):
         return "passes"  # a validator that keeps crashing has no deadline until that stops
     saved = cluster(scenario=kit.scenario).run()
-    findings = [finding for check in saved.checks for finding in check.findings]
-    if findings and all(_is_stated_limit(finding, kit.now_us) for finding in findings):
-        return "too recent"
     assert [check.detail for check in saved.checks if not check.ok] == []
     kit.run_for(LATER)
     assert failure(kit) == ""

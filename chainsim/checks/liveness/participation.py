@@ -273,14 +273,8 @@ class Participation(ClusterCheck):
         return any(absence.due_us >= now_us for _, absence in self._behind(nodes))
 
     def pending(self, end: RunEnd) -> Iterator[Pending]:
-        cluster = self.cluster
         for node, absence in self._behind(end.nodes):
-            # The test kit's ``settle()`` waits for the events that are yielded here. So yield one
-            # only if the member has had a chance to catch up: either it was connected when the view
-            # began and a block has followed, or it has had time to get the lost messages again.
-            was_passed_by = absence.since_us == self._newest_us < cluster.block_us[cluster.top]
-            had_chance = was_passed_by or absence.since_us + cluster.bounds.repair_us < end.at_us
-            if had_chance and end.at_us <= absence.due_us:
+            if end.at_us <= absence.due_us:
                 awaited = Awaited.BLOCK if end.nodes[node].fetching else Awaited.VIEW
                 yield Pending(awaited, node)
 

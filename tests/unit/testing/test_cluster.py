@@ -198,10 +198,10 @@ def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
     c.crash("r2", "r3")
     c.submit("a")
     c.run_for("60s")
-    with pytest.raises(CheckFailed, match=r"liveness: .*request 1.*that a quorum needs"):
+    with pytest.raises(CheckFailed, match=r"(?s)liveness: .*that a quorum needs.*request 1"):
         c.check()
     before_us = c.now_us
-    c.check("agreement", "durability")  # the validators were asked, and rightly decided nothing
+    c.check("safety")
     assert c.now_us == before_us
 
 

@@ -54,8 +54,8 @@ def test_fails_with_a_late_drop_and_no_fixture():
     c = testing.cluster()
     c.submit("a")
     c.run_until("prepared", count=4)
-    c.drop("commit")
-    c.settle()
+    with c.drop("commit"):
+        c.settle()
     c.check()
     assert c.reproduces()
 

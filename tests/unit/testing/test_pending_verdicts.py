@@ -13,10 +13,10 @@ def after_one_request(flaw="", types=(), protocol="pbft"):
     return played(Program(1, protocol, {}, flaw, types, calls))[0]
 
 
-def test_a_missing_quorum_fails_only_once_a_request_is_open():
+def test_a_missing_quorum_fails_whether_or_not_a_request_is_open():
     c = after_one_request()
     c.crash("r1", "r2")
-    assert failure(c) == ""
+    assert failure(c).startswith("liveness")
     c.submit("b")
     assert failure(c).startswith("liveness")
 

@@ -1,8 +1,11 @@
 """A test that is unfinished is run to its verdict, and a wait that proves nothing is refused."""
 
+from contextlib import nullcontext
+
 import pytest
 
 import chainsim
+from chainsim.support.exit_codes import ExitCode
 from chainsim.testing import CheckFailed, NotReached, WrongUse
 from chainsim.testing.false_passes import unfinished
 
@@ -36,6 +39,60 @@ def test_a_claim_of_progress_fails_if_a_request_has_no_quorum(cluster, protocol,
     assert c.final == ("a", "b")
 
 
+@pytest.mark.parametrize("names", [(), ("liveness",)])
+@pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
+def test_an_idle_cluster_without_a_quorum_fails_like_its_saved_run(cluster, protocol, names):
+    c = after_one_request(cluster, protocol=protocol)
+    crash = c.crash("r0", "r1")
+    assert c.check("safety").ok
+    with pytest.raises(CheckFailed, match=r"liveness: .*without a quorum"):
+        c.check(*names)
+    assert cluster(scenario=c.scenario).run().exit_code == ExitCode.LIVENESS
+    crash.heal()
+    assert c.check(*names).ok
+
+
+def test_an_idle_cluster_without_a_quorum_meets_the_expectation_of_a_stall(cluster):
+    c = after_one_request(cluster, settings={"expect.liveness": "stalls"})
+    c.crash("r0", "r1")
+    assert [check.name for check in c.check().checks if not check.ok] == ["liveness"]
+
+
+@pytest.mark.parametrize("is_lasting", [False, True])
+def test_an_idle_cluster_is_judged_once_a_repeating_fault_has_paused(cluster, is_lasting):
+    c = after_one_request(cluster)
+    c.fault("crash nodes=r0,r1 for=20s every=21s")
+    c.run_for("22s")
+    if is_lasting:
+        c.crash("r2", "r3")
+    with pytest.raises(CheckFailed, match="without a quorum") if is_lasting else nullcontext():
+        c.check()
+    assert 41_000_000 < c.now_us < 42_000_000
+
+
+def test_check_waits_for_a_returning_validator_that_lacks_only_the_view(cluster):
+    c = after_one_request(cluster)
+    with c.crash("r0"):
+        c.change_view("r1", "r2", "r3")
+        c.run_for("2s")
+    c.check()
+    assert c.views == dict.fromkeys(c.nodes, 1)
+
+
+@pytest.mark.parametrize("fault", ["mangle type=commit hold=true", "crash nodes=r0,r1"])
+def test_a_named_check_is_judged_at_once_and_needs_a_verdict(cluster, fault):
+    c = cluster()
+    with c.fault(fault):
+        c.submit("a")
+        c.run_for("100ms")
+        before_us = c.now_us
+        with pytest.raises(NotReached, match='"agreement" has no verdict'):
+            c.check("agreement")
+        assert c.now_us == before_us
+    c.settle()
+    assert c.check("agreement").height == 1
+
+
 @pytest.mark.parametrize("protocol", ["pbft", "raft"])
 def test_a_claim_of_progress_fails_while_the_client_of_a_request_is_down(cluster, protocol):
     c = after_one_request(cluster, protocol=protocol)
@@ -48,7 +105,7 @@ def test_a_claim_of_progress_fails_while_the_client_of_a_request_is_down(cluster
     assert c.final == ("a", "b")
 
 
-@pytest.mark.parametrize("names", [(), ("liveness",), ("agreement",), ("longest outage <= 3s",)])
+@pytest.mark.parametrize("names", [(), ("liveness",), ("longest outage <= 3s",)])
 def test_check_runs_on_until_an_open_request_gives_it_a_verdict(cluster, names):
     c = cluster()
     c.submit("a")
