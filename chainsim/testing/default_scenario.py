@@ -7,7 +7,7 @@ short time-outs. The other arguments become overrides of the scenario's fields.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final, SupportsIndex
 
 from chainsim.api.loading import Source, adapt_for_full_runs, load
@@ -20,12 +20,17 @@ from chainsim.users_protocols.external.node import Node
 from consensus.protocol import ConsensusProtocol, Environment
 from consensus.types import Quorum
 from scenarios.files.summary import FileSummary
+from scenarios.loading.cross_field_rules.latencies import largest_round_trip_us
 from scenarios.schema import Scenario
+from scenarios.support.rng import PPM
 from scenarios.tables.qbft_spec import canonical_protocol_name
+from scenarios.values.units import HOUR_US
 
 ProtocolFactory = Callable[[Environment], ConsensusProtocol] | type[Node]
 
 MOST_VALIDATORS: Final = 1000
+_STATUS_INTERVAL_US: Final = 250_000
+"""The status interval in ``BASE``."""
 
 BASE: Final = """
 schema = 6
@@ -86,6 +91,8 @@ def make_scenario(
             loaded = scenario
         else:
             source = _default_toml(n) if scenario is None else scenario
+            if scenario is None:
+                changes = [*_timers_for_latency(source, changes), *changes]
             loaded = load(source, changes, seed, report=_warn)
         if scenario is not None and n not in (4, len(loaded.validators)):  # 4 is the default
             raise WrongUse(f"n={n!r} is ignored beside a scenario, which has its own validators")
@@ -98,6 +105,24 @@ def make_scenario(
             loaded,
             settings_as_overrides({"expect.checks": [*(loaded.expect.checks or ()), *checks]}),
         )
+
+
+def _timers_for_latency(source: Source, changes: Sequence[str]) -> list[str]:
+    """Return overrides that stretch the timers of ``BASE``, if the test's ``changes`` make the
+    network too slow for them. ``BASE`` has these proportions to a round trip of 100 ms."""
+    if not any(change.startswith("network") for change in changes):
+        return []
+    # The loader refuses a status interval that is too short, so it first gets an ample one.
+    scenario = load(source, ["consensus.status_interval=1h", *changes])
+    round_trip_us = largest_round_trip_us(scenario) * (PPM + scenario.network.jitter) // PPM
+    is_stated = scenario.consensus.status_interval != HOUR_US
+    if is_stated or 2 * round_trip_us < _STATUS_INTERVAL_US:
+        return []
+    return [
+        f"consensus.status_interval={5 * round_trip_us // 2}us",
+        f"consensus.request_timeout={5 * round_trip_us}us",
+        f"consensus.view_change_timeout={5 * round_trip_us}us",
+    ]
 
 
 def _refuse_unused_members(variant: type) -> None:

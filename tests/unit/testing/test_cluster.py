@@ -206,6 +206,27 @@ def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "status_ms", "timeout_ms"),
+    [
+        ({"network.latency": "50ms"}, 250, 500),
+        ({"network.latency": "400ms"}, 2200, 4400),
+        ({"network.latency": "100ms", "consensus.request_timeout": "3s"}, 550, 3000),
+        ({"network.latency": "80ms", "consensus.status_interval": "400ms"}, 400, 500),
+    ],
+)
+def test_default_timers_grow_with_a_long_latency(
+    settings: dict[str, str], status_ms: int, timeout_ms: int
+) -> None:
+    c = cluster(settings=settings)
+    timers = c.scenario.consensus
+    assert (timers.status_interval, timers.request_timeout) == (status_ms * 1000, timeout_ms * 1000)
+    c.submit("a")
+    c.check()
+    assert (c.final, set(c.views.values())) == (("a",), {0})
+
+
+@pytest.mark.slow
 def test_cluster_keeps_running_after_check() -> None:
     c = cluster(n=4)
     for word in "abc":
