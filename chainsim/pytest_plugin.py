@@ -5,6 +5,7 @@
 - ``@pytest.mark.seeds(50)`` runs a test for each of 50 seeds; ``--chainsim-seeds N`` (or ``N:M``)
   overrides the range.
 - A test fails at its end if one of its faults had no effect, or if it overlooked a violation.
+  With ``seeds``, a fault must have an effect under one of them.
 - A failed test's clusters are saved in ``runs/``, and the report shows how to replay them. If the
   test process is killed, even by SIGKILL, that hint goes to standard error.
 
@@ -17,6 +18,7 @@ from __future__ import annotations
 
 import re
 import sys
+from collections import Counter, defaultdict
 from collections.abc import Callable, Generator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from importlib.machinery import ModuleSpec, PathFinder
@@ -32,6 +34,7 @@ if TYPE_CHECKING:
     from pluggy import Result
 
     from chainsim.testing import Cluster
+    from chainsim.testing.false_passes.oversights import Oversight
     from chainsim.testing.trio_tests.clock import NetworkClock
 
 _C = TypeVar("_C", bound="Cluster")
@@ -86,6 +89,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     """Registers the marker, and refuses a wrong option before anything runs."""
     config.addinivalue_line("markers", "seeds(count): run once for each of the seeds 0 to count-1")
+    config.pluginmanager.register(_FaultsOfSeeds(), _FaultsOfSeeds.NAME)
     _seeds_option(config)
 
 
@@ -115,6 +119,68 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         raise pytest.UsageError(f"{where}: expected seeds(count) with a count above zero")
     seeds = _seeds_option(metafunc.config) or range(count)
     metafunc.parametrize("chainsim_seed", seeds, ids=[f"seed{seed}" for seed in seeds])
+
+
+def _test_without_seed(item: Any) -> str:
+    """The id that all seeds of a test share; empty unless the test is marked ``seeds``."""
+    seed = item.callspec.params.get("chainsim_seed") if hasattr(item, "callspec") else None
+    if seed is None or item.get_closest_marker("seeds") is None:
+        return ""
+    others = [part for part in item.callspec.id.split("-") if part != f"seed{seed}"]
+    return f"{item.parent.nodeid}::{item.originalname}{others}"
+
+
+class _FaultsOfSeeds:
+    """Fails the last seed of a test if one of its faults had no effect under any seed.
+
+    pytest-xdist runs the seeds in several processes, so their findings travel in the reports.
+    """
+
+    NAME: Final = "chainsim-seeds"
+
+    def __init__(self) -> None:
+        self._selected: Final = Counter[str]()
+        """For each test, the number of its seeds that this session runs."""
+        self._running: dict[str, str] = {}
+        """For each fault of the running test: the complaint, or "" if it had an effect."""
+        self._reported: Final = defaultdict[str, list[dict[str, str]]](list)
+        """For each test, the same for each seed that has ended."""
+
+    def note(self, faults: Sequence[Oversight]) -> None:
+        """Keeps the faults of the running test for its report. One line may inject several."""
+        counts = Counter[str]()
+        for place, text in faults:
+            line = f"{place.file}:{place.line}"
+            counts[line] += 1
+            self._running[f"{line}#{counts[line]}"] = text and f"{line}: under every seed, {text}"
+
+    def pytest_collection_finish(self, session: pytest.Session) -> None:
+        self._selected.update(map(_test_without_seed, session.items))
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Result[Any], None]:
+        outcome = yield
+        test = _test_without_seed(item)
+        if test and outcome.excinfo is None:
+            report = outcome.get_result()
+            if report.when == "call" or (report.when == "setup" and not report.passed):
+                report.chainsim_faults = test, self._selected[test], self._running
+                self._running = {}
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_logreport(self, report: Any) -> None:
+        if not hasattr(report, "chainsim_faults"):
+            return
+        test, count, faults = report.chainsim_faults
+        seeds = self._reported[test]
+        seeds.append(faults)
+        if len(seeds) < count or report.failed:
+            return
+        acted = {fault for seed in seeds for fault, text in seed.items() if not text}
+        idle = {fault: text for seed in seeds for fault, text in seed.items() if fault not in acted}
+        if idle:
+            report.outcome = "failed"
+            report.longrepr = "\n".join(idle.values())
 
 
 @pytest.fixture
@@ -188,7 +254,14 @@ def pytest_runtest_call(item: pytest.Item) -> None:
     if "chainsim.testing" in sys.modules:
         from chainsim.testing.false_passes import used_clusters
 
-        if oversights := used_clusters.oversights():
+        review = used_clusters.review()
+        oversights = list(review.flaws)
+        if _test_without_seed(item):
+            seeds: Any = item.config.pluginmanager.getplugin(_FaultsOfSeeds.NAME)
+            seeds.note(review.faults)
+        else:
+            oversights += review.idle
+        if oversights:
             pytest.fail("\n".join(dict.fromkeys(map(str, oversights))), pytrace=False)
 
 

@@ -127,6 +127,7 @@ class Cluster(MessageRules):
             self._entry_node,
             self._run_to_answer,
             lambda length_us: self._run(self.now_us + length_us),
+            lambda: self._oversights.note_read(self._simulation.world),
             self._not_reached,
         )
         self._sessions: Final[dict[str, PartySession]] = {}

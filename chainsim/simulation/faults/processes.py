@@ -19,7 +19,7 @@ from chainsim.simulation.host import SimHost
 from chainsim.simulation.scheduler import TIMER
 from chainsim.simulation.status import is_committee_changing
 from nodes.host import Write
-from nodes.touched import STARTED
+from nodes.touched import ERASED, STARTED
 from scenarios.faults.primitives import Down, FullDisk, Leave, NewKey, PowerCut, RecoverNext, Rot
 
 _SURVIVAL: Final[dict[str, Survival]] = {
@@ -107,6 +107,8 @@ class ProcessFaults:
                 window.touched.why = idle.NO_BOOT
         else:
             host.disk.crash(survival)
+            if survival in ("nothing", "unnoticed"):
+                window.touched.add(ERASED)
 
     def rotate_key(self, now_us: int, host: SimHost) -> None:
         """Rotate the node's key and restart its process, unless a fault keeps it down."""

@@ -2,6 +2,7 @@
 
 There are two main *oversights*. A fault that the test injected may be *idle*: it did nothing, so
 the test proves less than it seems to. Or the cluster violated safety, but the test never looked.
+A fault has *acted* once it has touched a message, a process or a disk.
 """
 
 from __future__ import annotations
@@ -18,16 +19,22 @@ from chainsim.results.judging.outcome import SAFETY_KINDS
 from chainsim.results.values.nodes import FaultLine
 from chainsim.runs.build import Simulation
 from chainsim.runs.live_business.recording import Recording
-from chainsim.simulation.faults.idle import COVERED
+from chainsim.simulation.faults.idle import COVERED, NO_BOOT
+from chainsim.simulation.world import World
 from chainsim.support.text.quantities import seconds
 from chainsim.support.user_warnings import Caller, caller
 from chainsim.testing.fault_names import kit_name
+from nodes.byzantine.behaviours.twins import RunTwins
 from nodes.ledger.values.codes import OK
+from nodes.touched import DELAYED
 from scenarios.faults import Fault
 from scenarios.faults.network import Link, Mangle
 from scenarios.support.rng import PPM
 
 _OPTIONAL: Final = "If it need not act, pass optional=True"
+_ACTED_IN_VAIN: Final = (COVERED, NO_BOOT, RunTwins.IDLE)
+"""A run's reasons for "no effect" that still show an act: the fault met what another had already
+touched, or it started a process that couldn't boot, or a twin that had nothing to send."""
 _VERDICTS: Final = frozenset(("ok", "checks", "fork", "exit_code"))
 """The attributes of a result from which a test learns of a violation."""
 
@@ -47,9 +54,12 @@ class Review(NamedTuple):
 
     flaws: Sequence[Oversight] = ()
     """All oversights other than idle faults."""
-    idle: Sequence[Oversight] = ()
-    acted: Sequence[Caller] = ()
-    """Where the test injected the faults that had an effect."""
+    faults: Sequence[Oversight] = ()
+    """An entry for each fault that must act. Its text is empty if the fault did."""
+
+    @property
+    def idle(self) -> list[Oversight]:
+        return [fault for fault in self.faults if fault.text]
 
 
 class VerbFault(NamedTuple):
@@ -75,11 +85,18 @@ class Oversights:
         self.result: RunResult | None = None
         """The result that the test last asked for; None once the run has continued."""
         self.has_seen_failure = False
+        self._crossed: Final[set[int]] = set()
+        """The indices of the faults on links that were active during a party's read."""
 
     def require_effect(self, index: int, fault: Fault) -> None:
         """Note that the fault which the test is injecting must act, unless chance decides that."""
         if not _is_left_to_chance(fault):
             self.required[index] = caller()
+
+    def note_read(self, world: World) -> None:
+        """Note a party's read. It stands for messages to all validators, which aren't simulated."""
+        active = (span.planned for span in world.faults.active)
+        self._crossed.update(planned.index for planned in active if planned.fault.CUTS_LINKS)
 
     def note_seen(self, checks: Iterable[CheckResult]) -> None:
         """Note that the test has been shown the verdicts of ``checks``."""
@@ -96,13 +113,11 @@ class Oversights:
 
     def review(self, simulation: Simulation, recording: Recording) -> Review:
         """Return the oversights that the test would have if it ended now."""
-        idle, acted = [], []
-        for place, complaint in self._fault_complaints(simulation, recording):
-            if complaint:
-                idle.append(Oversight(place, f"{complaint}. {_OPTIONAL}"))
-            else:
-                acted.append(place)
-        return Review(list(self._unseen_violations(simulation)), idle, acted)
+        faults = [
+            Oversight(place, complaint and f"{complaint}. {_OPTIONAL}")
+            for place, complaint in self._fault_complaints(simulation, recording)
+        ]
+        return Review(list(self._unseen_violations(simulation)), faults)
 
     def _fault_complaints(
         self, simulation: Simulation, recording: Recording
@@ -120,7 +135,7 @@ class Oversights:
         if self.required:
             lines = self._fault_lines(simulation)
             for index, place in self.required.items():
-                yield place, _complaint(simulation, index, lines)
+                yield place, "" if index in self._crossed else _complaint(simulation, index, lines)
 
     def _fault_lines(self, simulation: Simulation) -> Sequence[FaultLine]:
         if self.result is not None:
@@ -168,11 +183,10 @@ def newest_epoch(simulation: Simulation) -> int:
 
 
 def _complaint(simulation: Simulation, index: int, lines: Sequence[FaultLine]) -> str:
-    """Say why a fault is idle; empty if it isn't. A fault that delays messages is idle until one of
-    them has arrived."""
+    """Say why a fault is idle; empty if it isn't."""
     periods = [line for line in lines if line.index == index]
-    if any(period.no_effect == COVERED for period in periods):
-        return ""  # another fault did its work
+    if any(period.no_effect in _ACTED_IN_VAIN for period in periods):
+        return ""
     kind = kit_name(simulation.scenario.faults[index])
     # ``no_effect`` alone is too lenient: it is empty for a partition that would have stopped the
     # service, even if no message was sent. So also require ``touched``.
@@ -182,13 +196,15 @@ def _complaint(simulation: Simulation, index: int, lines: Sequence[FaultLine]) -
             f"the fault {kind} did nothing: {reason or 'it touched no message'}. Inject it before "
             "the events that it should hit, and run until they happen"
         )
-    # Under a delay that lasts to the end, some messages are always in flight, so one is enough.
+    if any(DELAYED in period.touched for period in periods):
+        return ""
+    # A replay leaves the message itself alone, so it acts only when its first copy arrives.
     late_us = simulation.world.faults.first_late_arrival_us(index)
     if late_us is not None and late_us > simulation.world.now_us:
         return (
-            f"no message that the fault {kind} delayed or replayed has arrived: the first is due "
+            f"no message that the fault {kind} replayed has arrived: the first is due "
             f"{seconds(late_us - simulation.world.now_us)} after the test's end. settle() doesn't "
-            "wait for them, so add run_for(...), or use drop or hold"
+            "wait for them, so add run_for(...)"
         )
     return ""
 

@@ -76,11 +76,12 @@ class _Test(_Clusters):
         faults of its other examples don't matter."""
 
     def note_faults_of_example(self, review: Review) -> None:
-        for place, text in review.idle:
-            idle = Oversight(place, f"in every example, {text}")
-            self.idle_lines.setdefault((place.file, place.line), idle)
-        for place in review.acted:
-            self.idle_lines[place.file, place.line] = None
+        for place, text in review.faults:
+            if text:
+                idle = Oversight(place, f"in every example, {text}")
+                self.idle_lines.setdefault((place.file, place.line), idle)
+            else:
+                self.idle_lines[place.file, place.line] = None
 
 
 class _Example(_Clusters):
@@ -109,7 +110,7 @@ def begin(test: str) -> None:
 
 
 def is_test_running() -> bool:
-    """Whether the plugin is going to ask for ``oversights``. In a script, nothing does."""
+    """Whether the plugin is going to ask for a ``review``. In a script, nothing does."""
     return _test is not None
 
 
@@ -132,14 +133,16 @@ def last() -> list[Savable]:
     return [] if _test is None or _test.last is None else [_test.last]
 
 
-def oversights() -> list[Oversight]:
-    """Return what the running test has overlooked in any of its clusters."""
+def review() -> Review:
+    """Return the review of all clusters of the running test."""
     if _test is None:
-        return []
-    overlooked = [] if _test.has_failed_example else list(filter(None, _test.idle_lines.values()))
-    for review in _test.reviews():
-        overlooked += (*review.flaws, *review.idle)
-    return overlooked
+        return Review()
+    flaws = [] if _test.has_failed_example else list(filter(None, _test.idle_lines.values()))
+    faults: list[Oversight] = []
+    for of_cluster in _test.reviews():
+        flaws += of_cluster.flaws
+        faults += of_cluster.faults
+    return Review(flaws, faults)
 
 
 def note_drawn(faults: Iterable[Fault]) -> None:

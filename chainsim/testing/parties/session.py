@@ -69,6 +69,8 @@ class Controls(NamedTuple):
     """Runs until the given time, or until a client gets a result or gives up."""
     run_for: Callable[[int], None]
     """Runs for the given number of microseconds."""
+    note_read: Callable[[], None]
+    """Notes that a party reads the ledger now."""
     not_reached: Callable[[str, int], Exception]
     """Returns the error for a wait that timed out, given a message and the length of the wait."""
 
@@ -285,6 +287,7 @@ class PartySession:
 
     def _validator(self) -> Validator:
         """Return the running honest validator with the longest chain, which answers all queries."""
+        self.cluster.note_read()
         validator = self._stepper.most_advanced()
         if validator is None:
             raise TimeoutError("The query got no answer: no honest validator is running")

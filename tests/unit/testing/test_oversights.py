@@ -186,6 +186,44 @@ def test_a_fault_must_act_unless_it_has_an_excuse(inject: Any, is_idle: bool) ->
     assert len(overlooked(c)) == (1 if is_idle else 0)
 
 
+@pytest.mark.parametrize(
+    "faults",
+    [
+        ["crash node=r3 mode=amnesia", "restart node=r3"],
+        ["crash node=r3", "crash node=r3 mode=amnesia"],
+        ["crash node=r3", "crash node=r3 mode=amnesia rejoins=true"],
+    ],
+)
+def test_the_loss_of_a_disk_and_the_boot_that_fails_have_both_acted(faults: list[str]) -> None:
+    c = cluster()
+    c.submit("a")
+    c.settle()
+    for fault in faults:
+        c.fault(fault)
+    c.run_for("100ms")
+    assert (overlooked(c), "r3" in c.heights) == ([], False)
+
+
+@pytest.mark.parametrize("fault", ["partition r0,r1 r2,r3", "isolate node=r3"])
+@pytest.mark.parametrize("is_read", [False, True])
+def test_a_cut_that_meets_no_message_acts_only_if_a_party_reads(fault: str, is_read: bool) -> None:
+    c = cluster()
+    c.run_for("100ms")
+    with c.fault(fault):
+        c.party("dealer-a").balance() if is_read else c.run_for("10ms")
+    c.party("dealer-a").balance()
+    assert (sum(c.dropped.values()), len(overlooked(c))) == (0, 0 if is_read else 1)
+
+
+def test_twins_act_once_both_copies_run_even_if_the_seed_gives_one_no_peer() -> None:
+    c = cluster(seed=1)
+    c.run_for("100ms")
+    c.byzantine("r0", "twins")
+    assert len(overlooked(c)) == 1
+    c.submit("a")
+    assert (c.check().faults[0].touched, overlooked(c)) == ({}, [])
+
+
 def test_a_change_of_validators_is_idle_until_check_has_awaited_it() -> None:
     c = cluster(5)
     c.fault("remove-validator", node="r4")
@@ -220,7 +258,7 @@ def test_check_waits_for_the_first_delayed_message() -> None:
     "fault",
     ["mangle type=commit from=r3 delay=2s", "link from=r3 latency=2s", "mangle replay=2s"],
 )
-def test_late_messages_count_as_idle_until_one_has_arrived(fault: str, transport: str) -> None:
+def test_a_delay_acts_at_once_and_a_replay_when_a_copy_arrives(fault: str, transport: str) -> None:
     c = cluster(settings={"network.transport": transport})
     c.run_for("100ms")
     c.fault(fault)
@@ -229,7 +267,8 @@ def test_late_messages_count_as_idle_until_one_has_arrived(fault: str, transport
     if "replay" in fault and transport == "tcp":  # a connection discards copies
         assert "did nothing" in overlooked(c)[0]
         return
-    assert "has arrived: the first is due" in overlooked(c)[0]
+    # A delayed message is missed at once, whereas a copy does nothing before it arrives.
+    assert ["has arrived" in text for text in overlooked(c)] == [True] * ("replay" in fault)
     c.run_for("3s")
     assert overlooked(c) == []
 
@@ -259,5 +298,5 @@ def test_an_earlier_cluster_is_judged_as_it_was_last_used(
     if runs_later:
         first.submit("a")
         first.run_for("100ms")
-    assert len(used_clusters.oversights()) == (0 if runs_later else 1)
+    assert len(used_clusters.review().idle) == (0 if runs_later else 1)
     used_clusters.forget(first)

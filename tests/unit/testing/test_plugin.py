@@ -307,3 +307,32 @@ def test_plugin_loads_with_the_interface_of_pytest_6_and_pluggy_1_0(monkeypatch)
     monkeypatch.delattr(pytest, "StashKey")
     plugin = runpy.run_path(str(ROOT / "chainsim" / "pytest_plugin.py"))
     assert plugin["pytest_runtest_protocol"].pytest_impl["hookwrapper"]
+
+
+BLIP = """
+import pytest
+
+@pytest.mark.seeds(3)
+@pytest.mark.parametrize("types", [["prepare"], ["prepare", "new-view"]], ids=["acts", "idle"])
+def test_it(cluster, chainsim_seed, types):
+    c = cluster()
+    for type_ in types:
+        c.drop(type_, to="r3")
+    if chainsim_seed == 1:
+        c.submit("a")
+        c.settle()
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "passed", "failed"),
+    [((), 5, 1), (("-k", "acts"), 3, 0), (("-k", "acts and not seed1"), 1, 1)],
+)
+def test_each_fault_must_act_under_one_of_the_seeds_that_run(
+    pytester: pytest.Pytester, options: tuple[str, ...], passed: int, failed: int
+) -> None:
+    result = run(pytester, BLIP, *options)
+    result.assert_outcomes(passed=passed, failed=failed)
+    assert result.ret == failed
+    assert ("under every seed, the fault drop did nothing" in result.stdout.str()) == bool(failed)
