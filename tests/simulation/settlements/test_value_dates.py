@@ -57,6 +57,11 @@ def test_healthy_load_across_midnight_is_on_time(days):
     assert counts(result) == (200, 0, 0)
 
 
+def test_healthy_chain_of_verbs_across_midnight_is_on_time():
+    steps = [PAY | {"at": "86399s"}, *[PAY] * 40]
+    assert counts(run(steps=steps, duration="25h")) == (41, 0, 0)
+
+
 def test_outage_makes_the_last_payment_before_midnight_late():
     assert counts(run("23h", "1441m", steps=[PAY | {"at": "86399990ms"}])) == (0, 1, 0)
 

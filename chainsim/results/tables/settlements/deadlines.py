@@ -135,13 +135,13 @@ class Deadlines(NamedTuple):
             day = clock.today(agreed_us) if clock.has_day_at(agreed_us) else None
             # Without an opened day the trade has no value date, so its planned day counts.
             if day is None and clock.closes_at_midnight:
-                limits_us.append(self._cut_off_us(max(agreed_us, row.plan.at_us or 0)))
+                limits_us.append(self._cut_off_us(row, max(agreed_us, row.plan.at_us or 0)))
         if day:
             limits_us.append(clock.end_of(day))
         # A requested payment is due at the next close after the request.
         requested_us = due.requested_us if clock.timed or not row.is_owed else None
         if requested_us is not None and (row.ended_us is None or clock.has_cut_off(requested_us)):
-            limits_us.append(self._cut_off_us(requested_us))
+            limits_us.append(self._cut_off_us(row, requested_us))
         at_us = _earliest_limit_us(due.at_us, day_end_us := _earliest_limit_us(*limits_us))
         overtime = self._overtime(row, at_us) if at_us and at_us == day_end_us else None
         # Name the limit that came first, and let an extension of the day replace a regular close.
@@ -159,14 +159,16 @@ class Deadlines(NamedTuple):
                 at_us, deadline = limit_us, "extension"
         return replace(due, date=day, at_us=at_us, overtime=overtime, deadline=deadline)
 
-    def _cut_off_us(self, planned_us: int) -> int:
+    def _cut_off_us(self, row: Movement, planned_us: int) -> int:
         """When a row that is planned for a time is due: at the end of that business day."""
         cut_off_us = self.clock.cut_off(planned_us)
         if not self.clock.closes_at_midnight:
             return cut_off_us
         # A market that never closes takes requests up to midnight, and even a healthy network
-        # can't settle the last of them before it. They get the time of a normal wait.
-        return max(cut_off_us, planned_us + self.normal_wait.at(planned_us))
+        # can't settle the last of them before it. They get the time of a normal wait, which for a
+        # verb without ``at`` begins at its turn.
+        start_us = max(planned_us, self.starts_us.get(row.plan.step, 0))
+        return max(cut_off_us, start_us + self.normal_wait.at(start_us))
 
     def _overtime(self, row: Movement, due_us: int) -> Overtime | None:
         """The period by which an extension could postpone ``due_us``. None unless that is a closing
