@@ -174,7 +174,7 @@ class UsersCheck(ChainProperty):
             remedy = (
                 "a workload"
                 if {"on_block", "on_vote"}.intersection(self._hooks)
-                else "a fault that stops the leader"
+                else 'a fault that stops the leader, or forbid them by "view changes <= 0" instead'
             )
             return f"the run had no {nouns}; add {remedy}"
         if self._early_blocks:
