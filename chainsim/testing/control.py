@@ -394,7 +394,12 @@ class Cluster(MessageRules):
     def _require_tested(self, names: Sequence[str], result: RunResult) -> None:
         """Raise if a ``check(*names)`` without a failure has proved less than it claims. This never
         raises ``CheckFailed``, because a test may expect that error as the proof of a violation."""
-        if unjudged := unjudged_complaints(names, result.checks):
+        # Validators that were asked for a block for a whole time-out, and safely decided none, have
+        # been tested. That is the counterpart of a test that shows a fork.
+        state = self._simulation.suite.cluster
+        has_waited = self.now_us >= state.requests.changed_us + state.bounds.timeout_us
+        has_withstood = result.transactions.open and not result.chain and has_waited
+        if not has_withstood and (unjudged := unjudged_complaints(names, result.checks)):
             raise NotReached("\n".join(unjudged), self)
         if not claims_progress(names, self._recording.base.expect):
             return

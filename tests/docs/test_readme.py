@@ -90,9 +90,7 @@ def test_the_readmes_tests_pass_and_fail_once_their_subjects_are_broken(pytester
     options = "-p", "chainsim.pytest_plugin"
     result = pytester.runpytest(*options, "-rf")
     result.assert_outcomes(passed=3, failed=3)
-    result.stdout.fnmatch_lines(
-        ["E *NotReached*no block was executed*", "E *assert 39999998000 == 39999999000"]
-    )
+    result.stdout.fnmatch_lines(["E *DID NOT RAISE*", "E *assert 39999998000 == 39999999000"])
 
 
 def test_the_readmes_recipe_pays_coupons_and_repays_the_bill(tmp_path: Path) -> None:

@@ -201,7 +201,7 @@ def test_lost_quorum_fails_the_liveness_check_with_the_reason() -> None:
     with pytest.raises(CheckFailed, match=r"(?s)liveness: .*that a quorum needs.*request 1"):
         c.check()
     before_us = c.now_us
-    c.check("safety")
+    c.check("agreement", "durability")  # the validators were asked, and rightly decided nothing
     assert c.now_us == before_us
 
 
