@@ -167,9 +167,6 @@ def suite_of_sweep(name: str, report: SweepReport) -> Suite:
     if cut := report.interrupted_seeds:
         message = f"not judged: {len(cut)} seeds were cut short, first seed {cut[0]}"
         cases.append(Case("interrupted seeds", "skipped", message))
-    if report.late and not report.failures_by_kind.get("liveness"):
-        message = f"missed in {report.late} of {report.runs} seeds; a failure only with --fail-late"
-        cases.append(Case("expect within", "skipped", message))
     return Suite(name, cases, report.wall_s, "\n".join((headline(report), *caveats(report))))
 
 

@@ -60,7 +60,6 @@ class Plan(msgspec.Struct, frozen=True, kw_only=True):
     twice: bool = False
     """Whether each seed runs again in another process, to check that it is deterministic."""
     limit_s: float | None = None
-    fail_late: bool = False
     stop_on_failure: bool = False
     resume: bool = False
     sizes: str | None = None
@@ -99,7 +98,6 @@ def job_for(base: Scenario, plan: Plan, *, fixed_size: bool, fixed_disk: bool = 
         # A strategy with feedback learns from earlier seeds, so it needs to know the first one.
         origin=plan.first if strategy.feedback else 0,
         digests=plan.twice,
-        fail_late=plan.fail_late,
         # Extra checks against PBFT's specification. `judges` has them if they apply; `specified`
         # refuses if they don't.
         further=() if plan.spec is False else specified(base) if plan.spec else judges(base),

@@ -23,6 +23,8 @@ INTENDED_BREAKS = {
     "set_aside": r"scenario\.expect: set_aside\b",
     "missed_keys": r".*\bmissed_keys\b",
     "run --strict": r"command run: --strict",
+    "--fail-late": r"command explore: --fail-late",
+    "fail_late": r"chainsim\.sweep\(\): fail_late",
     "CHAINSIM_BRIEF": r"environment: CHAINSIM_BRIEF",
 }
 """For each break, its name in ``CHANGELOG.md`` and a pattern for the start of what it removes."""

@@ -78,7 +78,6 @@ def _require_scenario(context: click.Context, _: click.Parameter, name: str | No
     metavar="5m",
     help="Stop after this time, which includes saving and shrinking.",
 )
-@click.option("--fail-late", is_flag=True, help="Count a miss of expect.within as a failure.")
 @click.option("--stop-on-failure", is_flag=True, help="Stop at the first seed that fails.")
 @click.option("--resume", is_flag=True, help="Continue an interrupted sweep.")
 @click.option(

@@ -131,7 +131,7 @@ def run_chunk(
     except Abandoned:
         raise Interrupted from None
     busy_ns = wall_clock.cpu_ns() - start_ns + max(0, commands.cpu_ns() - children_ns)
-    failures = [failure for outcome in outcomes if (failure := job.counted(outcome)).found]
+    failures = [outcome for outcome in outcomes if outcome.found]
     lines = "".join(f"{outcome.seed} {outcome.digest}\n" for outcome in outcomes)
     return Chunk(
         first=first,
@@ -177,13 +177,13 @@ def _run_seeds(
     for seed in reversed(seeds) if job.backwards else seeds:
         scenario = proposed[seed - first] if proposed else scenario_of(job, seed)
         outcome = STRATEGIES[job.strategy].run(job, seed, scenario)
-        if job.counted(outcome).found and not outcome.scenario:
+        if outcome.found and not outcome.scenario:
             # Keep the whole scenario, because a later release may draw other faults for the seed.
             outcome = with_seed_and_scenario(outcome, seed, scenario)
         if seed in earlier_failures:
             outcome = rejudge(job, earlier_failures[seed], outcome)
         outcomes.append(outcome)
-        if job.stop_on_failure and job.counted(outcome).found:
+        if job.stop_on_failure and outcome.found:
             break
         if seed % COLLECT_EVERY == COLLECT_EVERY - 1:
             gc.collect()

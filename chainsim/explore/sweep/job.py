@@ -10,7 +10,6 @@ import msgspec
 from chainsim.explore.generate.model import FaultModel
 from chainsim.explore.mutants import Planted
 from chainsim.explore.sweep.effect import Goal
-from chainsim.explore.sweep.outcome import Outcome
 from scenarios.schema import Scenario
 
 
@@ -33,14 +32,9 @@ class Job(msgspec.Struct, frozen=True, kw_only=True):
     """Whether a chunk runs its last seed first. The result must not depend on this."""
     further: tuple[str, ...] = ()
     """Optional checks to enable, from ``chainsim.checks.suite.ON_REQUEST``."""
-    fail_late: bool = False
-    """Whether a miss of ``expect.within`` counts as a failure."""
+    had_fail_late: bool = False
+    """Only identifies the journal of a sweep that began with ``--fail-late``, up to 0.18.0."""
     goal: Goal | None = None
     """The figure to make worst, in a search for the worst attack."""
     max_events: int | None = None
     """The limit on simulated events in each run of a search for the worst attack."""
-
-    def counted(self, outcome: Outcome) -> Outcome:
-        """Drop missed ``expect.within`` deadlines from an outcome, unless ``fail_late`` is set."""
-        found = tuple(failure for failure in outcome.found if self.fail_late or not failure.is_late)
-        return msgspec.structs.replace(outcome, found=found)

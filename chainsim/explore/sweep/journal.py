@@ -66,7 +66,7 @@ def job_digest(job: Job) -> str:
     """A digest of everything that influences the result of a seed, apart from the version."""
     # A search that learns from its results depends on the seed at which it began.
     origin = job.origin if job.goal or STRATEGIES[job.strategy].feedback else None
-    options = (job.stop_on_failure, job.mutant, job.digests, job.further, job.fail_late)
+    options = (job.stop_on_failure, job.mutant, job.digests, job.further, job.had_fail_late)
     parts = (base_text(job.base), job.strategy, job.model, job.goal, origin, *options)
     return sha256(msgspec.json.encode(parts)).hexdigest()
 
@@ -150,7 +150,7 @@ class Journal:
             return
         for seed in range(chunk.first, chunk.first + chunk.runs):
             self._failures.pop(seed, None)
-        for failure in map(self._job.counted, chunk.outcomes):
+        for failure in chunk.outcomes:
             if failure.found:
                 self._failures[failure.seed] = replace(
                     failure, recorded_by=failure.recorded_by or version
@@ -242,9 +242,11 @@ class Line(msgspec.Struct, frozen=True):
 
 
 def resumable_job(runs: Path, job: Job) -> Job:
-    """Return ``job`` without its optional checks, if only that sweep has a journal to resume."""
-    unchecked = replace(job, further=())
-    begun = (each for each in (job, unchecked) if (folder_of(runs, each) / NAME).exists())
+    """Return the form of ``job`` that has a journal to resume: itself, or else the job without
+    its optional checks, or with an option of earlier releases."""
+    forms = [job, replace(job, further=())]
+    forms += [replace(form, had_fail_late=True) for form in forms]
+    begun = (form for form in forms if (folder_of(runs, form) / NAME).exists())
     return next(begun, job)
 
 

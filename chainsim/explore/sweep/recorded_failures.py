@@ -89,8 +89,8 @@ def load_recorded(toml: str, release: str) -> Scenario | None:
 def run_again(job: Job, scenario: Scenario, *, ledger_only: bool) -> Outcome:
     """Run the scenario of a failure with the checks of its sweep. Raises ``Abandoned``."""
     if ledger_only:
-        return job.counted(run_on_ledger(scenario))
-    return job.counted(run_scenario(scenario, further=job.further, gives_up=True))
+        return run_on_ledger(scenario)
+    return run_scenario(scenario, further=job.further, gives_up=True)
 
 
 def saved_scenario(runs: Path, job: Job, failure: Outcome) -> str:

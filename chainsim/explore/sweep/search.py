@@ -142,8 +142,8 @@ class AttackSearch:
 
     def _note_failure(self, outcome: Outcome) -> Outcome:
         """Add the outcome to ``failures`` if it is one, and return it."""
-        if (failure := self.job.counted(outcome)).found:
-            self.failures.append(failure)
+        if outcome.found:
+            self.failures.append(outcome)
         return outcome
 
     def may_begin(self, seed: int) -> bool:

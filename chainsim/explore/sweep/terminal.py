@@ -76,7 +76,7 @@ def render(
     for number, sweep in enumerate(reports):
         # A sweep is shown in full if it is the only one, found something, was cut short or needs a
         # remark. Any other sweep gets only its title, and the lines on what it covered.
-        remarks = (sweep.late, sweep.not_judged, sweep.undecided_seeds, sweep.excluded_features)
+        remarks = (sweep.not_judged, sweep.undecided_seeds, sweep.excluded_features)
         is_cut_short = sweep.lost or sweep.interrupted_seeds or sweep.seeds_left
         has_findings = sweep.groups or sweep.worst or sweep.nothing_decided
         if len(reports) == 1 or has_findings or is_cut_short or any(remarks):
@@ -245,13 +245,13 @@ def caveats(sweep: SweepReport) -> Iterator[str]:
     "Not judged" means that runs were made, but a check gave no verdict on them. "Not tested" means
     that a fault or feature never occurred. An example is "not judged in any run: liveness".
     """
-    yield from _unfinished_or_late_seeds(sweep)
+    yield from _unfinished_seeds(sweep)
     yield from _missing_verdicts(sweep)
     yield from _gaps_of_search(sweep)
     yield from _untested_or_undecided(sweep)
 
 
-def _unfinished_or_late_seeds(sweep: SweepReport) -> Iterator[str]:
+def _unfinished_seeds(sweep: SweepReport) -> Iterator[str]:
     # A resumed sweep couldn't reproduce a failure that was saved by the version ``recorded_by``.
     for group in sweep.groups:
         if group.recorded_by:
@@ -266,13 +266,6 @@ def _unfinished_or_late_seeds(sweep: SweepReport) -> Iterator[str]:
     if sweep.seeds_left:
         done = f"{sweep.runs:,} of {sweep.runs + sweep.seeds_left:,} seeds"
         yield f"the time limit ended the sweep after {done}; {_how_to_continue(sweep)}"
-    if sweep.late:
-        seeds = ", ".join(map(str, sweep.late_seeds))
-        more = " …" if sweep.late > len(sweep.late_seeds) else ""
-        yield (
-            f"late: {sweep.late:,} of {sweep.runs:,} seeds miss expect.within under the added "
-            f"faults (seeds {seeds}{more}); a failure only with --fail-late"
-        )
 
 
 def _missing_verdicts(sweep: SweepReport) -> Iterator[str]:

@@ -108,10 +108,10 @@ def test_a_run_is_true_only_if_it_is_ok(small):
 
 
 def test_sweep_has_the_digest_of_explore_and_saves_its_failure(cli, small):
-    options = ("--seeds", "2:4", "--kinds", "slow", "--fail-late", "--no-shrink", "--json")
+    options = ("--seeds", "2:4", "--kinds", "slow", "--no-shrink", "--json")
     late = {"expect.within": "1ms", "explore.min_faults": 0, "explore.max_faults": 0}
     done = cli("explore", small, *(f"--set={path}={it}" for path, it in late.items()), *options)
-    same = {"seeds": range(2, 4), "kinds": ["slow"], "fail_late": True, "shrink": False}
+    same = {"seeds": range(2, 4), "kinds": ["slow"], "shrink": False}
     found = chainsim.sweep(small, late, **same)
     assert found.report.digest == json.loads(done.stdout)["sweeps"][0]["digest"]
     assert found.exit_code == done.returncode == 4

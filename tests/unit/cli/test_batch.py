@@ -137,7 +137,7 @@ def test_a_table_exits_with_the_code_of_its_worst_row(chainsim, small):
     ("options", "code", "liveness"),
     [
         ((), 0, "passed"),
-        ((*LATE, "--fail-late"), 4, "failure"),
+        (LATE, 4, "failure"),
         (("--set", "expect.liveness=ignore"), 0, "skipped"),
     ],
 )

@@ -46,7 +46,7 @@ HANDLER_S = "0.5"
 """The time after which a worker ends an endless handler of a user's protocol."""
 BRIEF = QUICK.replace("260ms", "110ms")
 ASKED = ("explore", "./base.toml", "--kinds", "partition,crash", "--no-shrink", "--json")
-SHORT = ("--set", "expect.within=40ms", "--fail-late")
+SHORT = ("--set", "expect.within=40ms")
 """Too short to recover in: many seeds fail."""
 UNMONITORED = {
     "DASK_DISTRIBUTED__WORKER__PROFILE__ENABLED": "False",

@@ -9,7 +9,9 @@ from chainsim.api.exploring import explore
 from chainsim.api.findings import Observer, Saver
 from chainsim.api.sweep_plan import Plan
 from chainsim.checks.base import CheckResult, Finding
-from chainsim.explore.sweep import chunks, outcome, strategies
+from chainsim.explore.generate.model import FaultModel
+from chainsim.explore.sweep import chunks, journal, outcome, strategies
+from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.journal import Journal
 from chainsim.explore.sweep.outcome import Found, Outcome
 from chainsim.explore.sweep.pools import InProcessExecutor
@@ -89,14 +91,19 @@ def test_a_timed_sweep_leaves_time_to_shrink_one_failure_of_each_group(
     assert ([one.runs for _, one in done], granted_s) == (runs, limits_s)
 
 
-@pytest.mark.parametrize(("fail_late", "seed"), [(False, 2), (True, 0)])
-def test_missed_expect_within_deadline_stops_a_sweep_only_with_the_fail_late_option(
-    scripted, tmp_path, fail_late, seed
-):
+def test_a_missed_expect_within_deadline_fails_and_stops_a_sweep(scripted, tmp_path):
     scripted |= {0: (LATE,), 2: (STALL, LATE)}
-    done = swept(tmp_path, 4, fail_late=fail_late, stop_on_failure=True)
-    assert (done.exit_code, done.failures, done.groups[0].seed) == (4, 1, seed)
-    assert set(done.late_seeds) == {0, seed}
+    done = swept(tmp_path, 4, stop_on_failure=True)
+    assert (done.exit_code, done.failures, done.groups[0].seed) == (4, 1, 0)
+    assert set(done.late_seeds) == {0}
+
+
+def test_a_sweep_that_began_with_the_former_option_fail_late_is_resumed(tmp_path):
+    job = Job(base=quick_base(), strategy="swarm", model=FaultModel())
+    earlier = Job(base=job.base, strategy="swarm", model=job.model, had_fail_late=True)
+    journal.folder_of(tmp_path, earlier).mkdir()
+    (journal.folder_of(tmp_path, earlier) / journal.NAME).touch()
+    assert journal.resumable_job(tmp_path, job) == earlier
 
 
 def test_a_missed_expect_within_deadline_does_not_hide_a_later_liveness_finding():
@@ -136,7 +143,6 @@ def test_the_time_limit_covers_all_rows_saving_and_shrinking(
         "slow",
         "--time",
         "4s",
-        "--fail-late",
         "--json",
         *arguments,
     )
