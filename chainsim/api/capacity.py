@@ -131,8 +131,8 @@ def _run_seed_searches(executor: Executor, searches: Sequence[Steps[OneSeed]]) -
 
 
 class Capacity(Variation):
-    """The result of a capacity search over several seeds; the lowest capacity is reported. It fails
-    for an unexpected violation of safety, or if not even the lowest value passes."""
+    """The result of a capacity search over several seeds; the lowest capacity is reported. As with
+    ``run --limit``, only an unexpected violation of safety is a failure."""
 
     def __init__(
         self,
@@ -170,8 +170,6 @@ class Capacity(Variation):
         self.failures = tuple(f"{row.title}: {line}" for row in unsafe for line in row.failures)
         self.exit_code = ExitCode.SAFETY if unsafe else ExitCode.OK
         self.verdict = self._conclusion()
-        if self.is_finished and self.passed is None and not unsafe:
-            self.failures, self.exit_code = (self.verdict,), ExitCode.EXPECTATION
         if not self.is_finished:
             self.exit_code = self.exit_code if is_timed_out else ExitCode.INTERRUPTED
             cause = "the time is up" if is_timed_out else "interrupted"

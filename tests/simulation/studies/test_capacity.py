@@ -525,7 +525,7 @@ def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_check
 )
 def test_search_passes_no_value_at_which_a_stated_expectation_fails(expectation: str) -> None:
     found = chainsim.capacity(network((expectation,)), RATE, "1/s", "2/s", "p99 < 5s")
-    assert (found.holds_up_to, found.failed.row.verdict, found.exit_code) == (None, "unmet", 1)
+    assert (found.holds_up_to, found.failed.row.verdict) == (None, "unmet")
 
 
 def test_search_drops_the_expectations_of_a_shipped_scenario() -> None:
