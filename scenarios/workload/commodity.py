@@ -40,9 +40,9 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     """Daily minting and redemption of a commodity. The first business day begins at ``start``.
 
     Each day the central bank fixes the price and, except on ``silent`` days, the vault attests its
-    bars. Metal is minted a quarter of the way through the day, and redeemed halfway through. With
-    ``calendar.hours``, these fractions refer to the opening hours. Once the scenario reports the
-    vault's real stock with the verb ``attest``, the vault stops listing its bars, and each day only
+    bars, less all redemptions. Metal is minted a quarter of the way through the day, and redeemed
+    halfway through. With ``calendar.hours``, these fractions refer to the opening hours. Once the
+    scenario reports the vault's real stock with the verb ``attest``, the vault each day only
     confirms what remains of that stock. A script's PRICE_FIX replaces this workload's price from
     that day on.
     """
@@ -119,7 +119,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         metal = context.definitions()[self.series].series.metal
         # The reports of the vault's stock that any workload of the scenario plans.
         reports = planner_after(context, len(context.workloads)).reports
-        left = self.bars * self.bar
+        opening_stock = self._attestation(self.bars)
         fixings = self._fixings(context, metal)
         for number, (at_us, _) in enumerate(islice(context.days(self.start), self.count)):
             if at_us in fixings:
@@ -128,10 +128,9 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
                 # Once the scenario has reported the real stock, a new attestation would hide a
                 # shortfall, so the vault only confirms that report.
                 is_reported = reports.latest(self.series, at_us + _ATTEST_US) is not None
-                body = (
-                    tx.VaultReport(series=self.series) if is_reported else self._attestation(left)
-                )
-                yield Submission.of(at_us + _ATTEST_US, vault, body)
+                body = tx.VaultReport(series=self.series) if is_reported else opening_stock
+                statement = Submission.of(at_us + _ATTEST_US, vault, body)
+                yield msgspec.structs.replace(statement, lists_opening_stock=not is_reported)
             whole_day = at_us, at_us + context.day_us
             opens_us, closes_us = hours.of_day_at(at_us + _ATTEST_US) if hours else whole_day
             if self.account:
@@ -142,16 +141,11 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
                     series=self.series, account=self.account, amount=self.redeem
                 )
                 yield Submission.of((opens_us + closes_us) // 2, owner, redeeming, vault)
-                left -= self.redeem
 
-    def _attestation(self, left: int) -> tx.VaultAttest:
-        """The vault's statement that it holds ``left`` units: full bars and at most one partial."""
-        full_bars, rest = divmod(max(left, 0), self.bar)
-        weights = [self.bar] * full_bars + ([rest] if rest else [])
-        bars = tuple(
-            tx.Bar(fitted_id(self.series, f"-{number}"), weight)
-            for number, weight in enumerate(weights, 1)
-        )
+    def _attestation(self, count: int) -> tx.VaultAttest:
+        """The vault's statement that it holds ``count`` full bars."""
+        serials = (fitted_id(self.series, f"-{number}") for number in range(1, count + 1))
+        bars = tuple(tx.Bar(serial, self.bar) for serial in serials)
         return tx.VaultAttest(series=self.series, bars=bars)
 
     def problems(self, context: Context) -> Iterator[ScenarioError]:
@@ -169,7 +163,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
                 yield ScenarioError(name, "expected a number of at least 1")
         if self.bar > 0:
             # More bars than a request has bytes can't fit, so there is no need to build them all.
-            attestation = self._attestation(min(self.bars, MAX_OPERATION_BYTES) * self.bar)
+            attestation = self._attestation(min(self.bars, MAX_OPERATION_BYTES))
             yield from size_problems("bars", attestation, "use fewer, heavier bars")
         if self.redeem < 0:
             yield ScenarioError("redeem", "expected a number of 0 or more")

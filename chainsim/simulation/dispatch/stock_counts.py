@@ -10,6 +10,9 @@ count, keeps a delayed statement from replacing a later one.
 Before version 12 of the ledger's rules, a VAULT_ATTEST has neither field, and only the ``redeemed``
 of a VAULT_REPORT is filled in. Values that a scenario's script states are never overwritten.
 
+For the same reason, the workload ``commodity`` plans each attestation with the vault's opening
+stock. Under any rules, what had been redeemed at the count is taken from its bars here.
+
 The vault counts when the statement is due, even if its client is down. If the statement then waits
 for an earlier redemption to finish, that redemption is included in the total.
 
@@ -39,6 +42,7 @@ class _Count(NamedTuple):
 
     at_us: int
     redeemed: int
+    delivered: int
     under_way: dict[DispatchStep, int]
     """The redemptions that were due but not yet in a block, with their amounts."""
 
@@ -50,6 +54,9 @@ class StockCounts:
         self._register: Final = register
         self._redeemed: Final = Counter[str]()
         """Series -> the total redeemed, as the latest block shows it."""
+        self._delivered: Final = Counter[str]()
+        """Series -> all that has left the vault in this run. Unlike the ledger's total, it includes
+        redemptions under rules before version 11."""
         self._under_way: Final = defaultdict[str, dict[DispatchStep, int]](dict)
         self._counts: Final[dict[DispatchStep, _Count]] = {}
         """The count for each statement that has become due."""
@@ -69,7 +76,8 @@ class StockCounts:
             body = body_of(step.plan)
             if isinstance(body, tx.VaultAttest | tx.VaultReport):
                 under_way = dict(self._under_way[body.series]) if step.place else {}
-                self._counts[step] = _Count(step.plan.at_us, self._redeemed[body.series], under_way)
+                totals = self._redeemed[body.series], self._delivered[body.series]
+                self._counts[step] = _Count(step.plan.at_us, *totals, under_way)
 
     def on_block(self, block: Block) -> None:
         """Update the totals from a block's redemptions, which are then no longer under way."""
@@ -81,6 +89,7 @@ class StockCounts:
             # older than version 11.
             if total := dict(receipt.data).get("redeemed"):
                 self._redeemed[body.series] = int(total)
+            self._delivered[body.series] -= dict(receipt.minted).get(body.series, 0)
             under_way = self._under_way[body.series]
             matches = (step for step in under_way if step.operation == request.operation)
             if step := next(matches, None):
@@ -99,28 +108,32 @@ class StockCounts:
         return operation
 
     def _completed(self, step: DispatchStep, body: tx.Body) -> tx.Body:
-        """Return ``body`` with ``redeemed`` and ``counted_us`` set, where the rules have them."""
+        """Return ``body`` with the bars that were left at the count, and with ``redeemed`` and
+        ``counted_us`` set, where the rules have them."""
         is_dated = RuleSet(self._register.rules_version).dated_attestations
-        counted_us = self._counts[step].at_us
+        count, awaited = self._counts[step], self._awaited_amount(step)
+        counted_us, redeemed = count.at_us, count.redeemed + awaited
+        if isinstance(body, tx.VaultAttest) and step.plan.lists_opening_stock:
+            body = replace(body, bars=_bars_left(body.bars, count.delivered + awaited))
         if isinstance(body, tx.VaultAttest) and is_dated:
             if body.redeemed is UNSET:
-                body = replace(body, redeemed=self._redeemed_at_count(step))
+                body = replace(body, redeemed=redeemed)
             if body.counted_us is UNSET:
                 body = replace(body, counted_us=counted_us)
         elif isinstance(body, tx.VaultReport) and body.amount is not None:
             if step.plan.verb:
-                body = replace(body, redeemed=self._redeemed_at_count(step))
+                body = replace(body, redeemed=redeemed)
             # Without ``counted_us``, the ledger dates a report by its arrival. It could then refuse
             # an attestation that was counted later as out of date.
             if is_dated and body.counted_us is None:
                 body = replace(body, counted_us=counted_us)
         return body
 
-    def _redeemed_at_count(self, step: DispatchStep) -> int:
-        """The total redeemed when the statement ``step`` was due, plus the successful redemptions
-        that were under way then, and for which the statement has waited."""
-        _, redeemed, under_way = self._counts[step]
-        for redemption, amount in under_way.items():
+    def _awaited_amount(self, step: DispatchStep) -> int:
+        """The sum of the successful redemptions that were under way when the statement ``step`` was
+        due, and for which it has waited."""
+        redeemed = 0
+        for redemption, amount in self._counts[step].under_way.items():
             # A statement normally doesn't wait for a holder whose client was down
             # (``last_absent``), so that redemption comes after the count. A statement with
             # ``wait = true``, whose ``ordering`` is "round", does wait.
@@ -128,3 +141,13 @@ class StockCounts:
             if was_awaited and redemption.code == OK:
                 redeemed += amount
         return redeemed
+
+
+def _bars_left(bars: tuple[tx.Bar, ...], delivered: int) -> tuple[tx.Bar, ...]:
+    """The bars that remain once the quantity ``delivered`` has been taken from the last ones."""
+    left = list(bars)
+    while left and delivered >= left[-1].fine_units:
+        delivered -= left.pop().fine_units
+    if left:
+        left[-1] = replace(left[-1], fine_units=left[-1].fine_units - delivered)
+    return tuple(left)
