@@ -65,8 +65,9 @@ def test_pattern_is_expanded(folder):
 
 def test_locked_workbook_is_kept_until_it_is_closed(folder):
     workbook = folder / "day.xlsx"
-    workbook.write_bytes(b"earlier")
     command = "export last --format xlsx -o day.xlsx"
+    assert chainsim(command, folder).returncode == 0
+    earlier = workbook.read_bytes()
     share_read = 1  # as Excel opens a workbook
     handle = _winapi.CreateFile(
         str(workbook), _winapi.GENERIC_WRITE, share_read, 0, _winapi.OPEN_EXISTING, 0, 0
@@ -77,7 +78,7 @@ def test_locked_workbook_is_kept_until_it_is_closed(folder):
         _winapi.CloseHandle(handle)
     assert done.returncode == 2
     assert "such as Excel, may have it open" in done.stderr
-    assert workbook.read_bytes() == b"earlier"
+    assert workbook.read_bytes() == earlier
     assert chainsim(command, folder).returncode == 0
     assert workbook.read_bytes().startswith(b"PK")
 

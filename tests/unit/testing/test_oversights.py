@@ -16,13 +16,14 @@ pytestmark = pytest.mark.slow
 ENDINGS = """
 import pytest
 import trio
-from hypothesis import Phase, assume, given, settings
+from hypothesis import HealthCheck, Phase, assume, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule
 from chainsim import testing
 from chainsim.testing.strategies import schedules
 
-few = settings(max_examples=4, deadline=None, database=None, phases=[Phase.generate])
+untimed = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
+few = settings(untimed, max_examples=4, database=None, phases=[Phase.generate])
 
 def split(c):
     c.partition(["r0", "r1", "dealer-a"], ["r2", "r3", "dealer-b"])
