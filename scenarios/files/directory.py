@@ -21,7 +21,7 @@ Ids are ASCII, so a party may get an id that doesn't resemble its name: ``কর
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy, deepcopy
 from difflib import get_close_matches
 from typing import Any, Final
@@ -113,13 +113,13 @@ class Directory:
         """The spelling that ``spelling`` rejected for a cell -> the spellings chosen instead."""
         self._numbers = set(re.findall(r"[':](\d+)['/]", repr(document)))
         """The numbers that the scenario uses as names, as in "123" or "123/cash"."""
-        self.begin_file(())
+        self.begin_file({})
 
-    def begin_file(self, stated_ids: Iterable[str]) -> None:
-        """Prepare for the next file, whose options translate some names to ``stated_ids``."""
+    def begin_file(self, names: Mapping[str, str]) -> None:
+        """Prepare for the next file, whose option ``names`` translates some names to ids."""
         self.matched: dict[str, str] = {}
         """The ids for those of the file's names that are only similar to a declared one."""
-        self._stated_ids = set(stated_ids)
+        self._stated_ids = {id_ for name, id_ in names.items() if id_ != name}
         self._in_use = {*self._numbers, *self.parties, *self.accounts}
         """The names that the scenario and the earlier files use."""
         self._aliases = {key: min(ids) for key, ids in self._spellings.items() if len(ids) == 1}
