@@ -16,7 +16,8 @@ def as_csv(frame: Any) -> str:
     has_index = any(frame.index.names) or frame.index.dtype.kind not in "iu"
     table = frame.reset_index(allow_duplicates=True) if has_index else frame
     text = io.StringIO()
-    writer = csv.writer(text, lineterminator="\n")
+    # The quotation marks tell the reader that no comma has split a number into two cells.
+    writer = csv.writer(text, lineterminator="\n", quoting=csv.QUOTE_ALL)
     # The name of a column with several levels is a tuple.
     writer.writerow(
         " ".join(map(str, name)) if isinstance(name, tuple) else name for name in table.columns

@@ -19,6 +19,8 @@ from scenarios.files.records import NOTES, CellEntry, Record, is_placeholder
 
 _THOUSANDS: Final = re.compile(r"\D*[1-9]\d{0,2},\d{3}(\.\d+)?( [A-Z]{3})?")
 """Matches a number with one comma between its thousands, such as "$1,500" or "1,250.50 EUR"."""
+_CELL: Final = re.compile(r' *(?=("?))(?:"[^"]*")*[^,]*,?')
+"""Matches a cell of a CSV row. Its group is the opening quotation mark, or else empty."""
 
 
 def split_number_error(row: SheetRow, numbers: Iterable[CellEntry]) -> FileError | None:
@@ -38,7 +40,11 @@ def doubt_split_thousands(
     """Ask the user about numbers in the column ``index`` whose last three digits seem to have
     landed in the next column, if that is a column of text (see ``Reading.doubt``)."""
     joined = {record.line: f"{record.at(index)},{record.at(index + 1)}" for record in records}
-    lines = options.unconfirmed(line for line in joined if _THOUSANDS.fullmatch(joined[line]))
+    suspects = {line for line in joined if _THOUSANDS.fullmatch(joined[line])}
+    rows = (row for row in header.sheet.rows if row.line in suspects)
+    # A quotation mark around either cell shows that the comma between them is a separator.
+    unquoted = (row for row in rows if not any(_CELL.findall(row.source)[index : index + 2]))
+    lines = options.unconfirmed(row.line for row in unquoted)
     if not lines:
         return
     title = header.names[index + 1]

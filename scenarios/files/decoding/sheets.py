@@ -112,6 +112,8 @@ class SheetRow(msgspec.Struct, frozen=True, gc=False):
     """The indentation of each cell, by spaces, bullets or style; may be empty if there is none."""
     is_hidden: bool = False
     """Whether a workbook hides the row, directly or by a filter."""
+    source: str = ""
+    """The row as a text file has it, if that has a quotation mark; otherwise empty."""
 
     @property
     def text(self) -> str:
@@ -227,7 +229,13 @@ def _rows(text: str, separator: str, size: int) -> Iterator[SheetRow]:
     spaces = re.compile(rf'( *)(?:"[^"]*")*[^{mark}]*{mark}?')
     try:
         for cells in reader:
-            row = SheetRow(line, tuple(map(trimmed, cells)), unclosed=reader.line_num > len(lines))
+            source = "".join(lines[line - 1 : reader.line_num])
+            row = SheetRow(
+                line,
+                tuple(map(trimmed, cells)),
+                unclosed=reader.line_num > len(lines),
+                source=source if '"' in source else "",
+            )
             if cells and indented.search(lines[line - 1]):
                 written = map(add, spaces.findall(lines[line - 1]), cells)
                 row = msgspec.structs.replace(row, indents=tuple(map(_indent_width, written)))

@@ -29,6 +29,13 @@ def test_dataframe_loads_as_the_same_scenario_as_its_csv_file(kind: str) -> None
     assert meaning(chainsim.load(source, {field: frame})) == meaning(loaded(kind, text))
 
 
+def test_amount_is_not_joined_with_the_number_in_the_next_column() -> None:
+    frame = pd.DataFrame({"Account": ["bank-a/x"], "Amount": [500], "Notes": [103]})
+    genesis = {"include": "market", "balances": frame}
+    scenario = chainsim.load(BASE | {"schema": 6, "genesis": genesis})
+    assert list(holdings(scenario).values()) == [50_000]
+
+
 def test_error_for_an_unclear_dataframe_suggests_a_column_mapping_that_works() -> None:
     with pytest.raises(chainsim.Refused, match="DataFrame, line 1") as refusal:
         chainsim.load(BASE | {"genesis": {"include": "market", "balances": REGISTER}})

@@ -215,6 +215,12 @@ SOUND = [
     ("log", f"Time,From,To,Amount,Ref|{PAYMENT}1,250|{PAYMENT}7,101|{PAYMENT}2,", 10),
     ("log", f"Time,From,To,Amount,Notes|{PAYMENT}1.00,250|{PAYMENT}7,2027|{PAYMENT}2,rent", 10),
     ("log", f'Time,From,To,Amount,Notes|{PAYMENT}"1,250.00",100|{PAYMENT}7,100 shares', 1257),
+    ("log", f'Time,From,To,Amount,Notes|{PAYMENT}"500",103|{PAYMENT}7, "202"', 507),
+    (
+        "log",
+        f'Time,From,To,Notes,Amount,Ref|"09:00",ash,elm,"a,|""b""","5","103"|{PAYMENT},7,rent',
+        12,
+    ),
     ("log", f"Ref,{LOG}P1,{PAYMENT}1|P1,{PAYMENT}2", 3),
     ("register", f"{HELD}In EUR,|Oak,420|Yew,50", 470),
     ("register", f"{HELD}Anna Meier,5|Anna Meyer,7|Anne Meier,11", 23),
@@ -229,6 +235,18 @@ SOUND = [
 def test_sound_file_loads_without_a_warning(load, kind, content, euros):
     scenario = load(kind, content)
     assert (total(scenario), scenario.warnings) == (f"{euros} EUR", None)
+
+
+def test_quoted_name_does_not_hide_a_split_amount(load):
+    with pytest.raises(ScenarioErrors, match=r"25,000\.00 is read as two cells"):
+        load("register", 'Holder,Amount,Notes|"Lee, Ann",25,000.00')
+
+
+def test_similar_custodians_get_a_single_question(load):
+    with pytest.raises(ScenarioErrors) as refusal:
+        load("register", f"Custodian,{HELD}IDFC Bank,Ann,5|HDFC Bank,Bob,7")
+    assert str(refusal.value).count("resembles another") == 1
+    assert 'names = { "HDFC Bank" = "?" }' in str(refusal.value)
 
 
 def test_column_of_branch_codes_does_not_continue_the_amounts(load):
