@@ -1,4 +1,4 @@
-"""Finds script steps that set a price, an exchange rate or a claim for an unknown subject.
+"""Finds planned steps that set a price, an exchange rate or a claim for an unknown subject.
 
 A step's *subject* is the commodity (``metal``), currency or *series* (security) that it is about. A
 *claim* is a trusted party's statement about a trader, such as an approval to hold a series.
@@ -14,11 +14,13 @@ from typing import Final
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.claims import APPROVAL
+from nodes.ledger.conventions.currencies import PKR
 from scenarios.errors import ScenarioError, quoted, unknown
 from scenarios.market.genesis import cheap_keys, make_genesis
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
 from scenarios.workload.base import Context, Definition
+from scenarios.workload.days import Days
 from scenarios.workload.script import Script
 
 _SUBJECT_FIELDS: Final = frozenset({"metal", "currency", "topic"})
@@ -26,8 +28,9 @@ _SUBJECT_FIELDS: Final = frozenset({"metal", "currency", "topic"})
 
 
 def subject_problems(scenario: Scenario) -> Iterator[ScenarioError]:
-    """Report the script steps of an otherwise valid scenario whose subject is unknown. A step that
-    expects to be refused is exempt."""
+    """Report the steps of an otherwise valid scenario whose subject is unknown. A script's step
+    that expects to be refused is exempt."""
+    yield from _rupee_rate_problems(scenario)
     for index, script in enumerate(scenario.workload):
         if not isinstance(script, Script):
             continue
@@ -39,6 +42,15 @@ def subject_problems(scenario: Scenario) -> Iterator[ScenarioError]:
             if step.may_succeed:
                 path = f"workload[{index}].steps[{number}].body"
                 yield from _problems(path, body, step.at, context)
+
+
+def _rupee_rate_problems(scenario: Scenario) -> Iterator[ScenarioError]:
+    for index, days in enumerate(scenario.workload):
+        if not isinstance(days, Days) or days.pkr_per_usd is None:
+            continue
+        if PKR not in make_genesis(scenario, cheap_keys(scenario)).currencies:
+            message = f"{PKR} is not in genesis.currencies; remove this rate, or use per_usd"
+            yield ScenarioError(f"workload[{index}].pkr_per_usd", message)
 
 
 def _problems(path: str, body: tx.Body, at_us: int, context: Context) -> Iterator[ScenarioError]:

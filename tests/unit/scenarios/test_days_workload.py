@@ -123,3 +123,10 @@ pkr_per_usd = 157.1
     def test_count_limits_the_number_of_opened_days(self) -> None:
         scenario = load_text(self.TEXT, overrides=["workload[0].count=2"])
         assert len(bodies(scenario, "DAY_OPEN")) == 2
+
+
+def test_rupee_rate_is_refused_in_a_market_without_rupees_unless_the_run_is_stored() -> None:
+    overrides = ["workload[0].pkr_per_usd=280"]
+    with pytest.raises(ScenarioErrors, match=r"workload\[0\]\.pkr_per_usd.*PKR is not in genesis"):
+        load_text(TEXT, overrides=overrides)
+    assert load_text(TEXT, overrides=overrides, stored=True).workload[0].pkr_per_usd == 280
