@@ -213,7 +213,9 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def leader_of(self, committee: Committee, view: View, last: NodeId = "") -> NodeId:
         """The leader of ``view``; ``last`` is the proposer of the previous block, if known.
         All code outside the protocols asks here, and never computes a leader itself."""
-        return committee.leader_by(self.leader, view, last)
+        if self.follows_leader:
+            return committee.leader_by(self.leader, view, last)
+        return self.leader(committee, view, last)
 
     def turn_of(self, committee: Committee, view: View) -> NodeId:
         """The leader of ``view``, for a caller that doesn't know the previous block's proposer. The

@@ -112,6 +112,9 @@ def declaration_of(name: str) -> Declaration:
         base = declaration_of(declared.family)
         if (declared.proposal, declared.votes) != (base.proposal, base.votes):
             declared = msgspec.structs.replace(declared, family="")
+    if declared.follows_leader and declared.leader is _shipped_rule(declared):
+        # The replicas follow the shipped rule anyway, and under it a leader stays across epochs.
+        declared = msgspec.structs.replace(declared, follows_leader=False)
     if has_own_leader_rule(declared) and not declared.follows_leader:
         # The variant declares its own leader rule, but its replicas may not implement it, so find
         # out which rule they follow. Few runs need this module, so it is imported late.
