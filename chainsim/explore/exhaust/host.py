@@ -84,6 +84,7 @@ class ReplicaHost:
                 parameters=setting.parameters,
                 pool=self.pool,
                 tuning=setting.tuning,
+                keeps_leader=lambda: False,  # This host has no ledger, and so no later epoch.
             )
         )
         self.now_us = 0

@@ -15,6 +15,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.testing import CheckFailed, cluster
 from consensus.declaration import rotating
 from consensus.pbft.replica import Replica as Pbft
+from consensus.protocol import Environment
 from consensus.qbft.core import Core as QbftCore
 from consensus.qbft.replica import Replica as Qbft
 from consensus.types import Committee, Member
@@ -150,6 +151,49 @@ def test_a_proof_of_cheating_verifies_only_with_the_true_leaders(own_order, tmp_
 def test_one_function_gives_a_variant_its_own_order(base, rule, expected):
     c = cluster(4, protocol=variant(base, "Following", leader=rule, follows_leader=True))
     assert leaders_through_crashes(c) == expected
+
+
+@pytest.mark.parametrize("base", [Pbft, Qbft])
+@pytest.mark.parametrize(("rule", "leader"), [(backwards, "r4"), (one_ahead, "r1")])
+def test_a_change_of_validators_does_not_rotate_a_variants_own_order(base, rule, leader):
+    c = cluster(5, protocol=variant(base, "Unrotated", leader=rule, follows_leader=True))
+    assert c.party("r0").expel("r3").ok
+    c.submit("payment")
+    c.check()
+    assert c.replica("r0").committee.epoch == 1
+    assert c.leader == leader
+
+
+def test_a_variant_that_follows_the_shipped_order_keeps_its_leader():
+    c = cluster(5, protocol=variant(Pbft, "Usual", follows_leader=True))
+    c.change_view()
+    c.settle()
+    assert c.party("r0").expel("r3").ok
+    c.submit("payment")
+    c.check()
+    assert c.leader == "r1"
+
+
+class OwnEnvironment(Pbft):
+    """A variant that builds an ``Environment`` without ``keeps_leader``."""
+
+    DECLARATION = Pbft.DECLARATION
+
+    def __init__(self, environment):
+        fields = msgspec.structs.asdict(environment)
+        del fields["keeps_leader"]
+        super().__init__(Environment(**fields))
+
+
+@pytest.mark.parametrize(("version", "leader"), [(11, "r0"), (12, "r1")])
+def test_a_variant_with_its_own_environment_follows_the_ledgers_rules(version, leader):
+    c = cluster(5, protocol=OwnEnvironment, settings={"genesis.rules_version": version})
+    c.change_view()
+    c.settle()
+    assert c.party("r0").expel("r3").ok
+    c.submit("payment")
+    c.check()
+    assert c.leader == leader
 
 
 @pytest.mark.parametrize("base", [Pbft, Qbft])

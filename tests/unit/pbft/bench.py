@@ -79,6 +79,7 @@ class Host:
                 next_signer=self.next_signer,
                 observers=self.bench.observers,
                 directory=self.bench.directory,
+                keeps_leader=lambda: False,
             )
         )
         self.timers.clear()
