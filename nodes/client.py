@@ -135,6 +135,11 @@ class Client:
         """The numbers of the requests that are sent but not final."""
         return self._outstanding.keys()
 
+    @property
+    def open_requests(self) -> list[Request]:
+        """The requests that are sent but not final."""
+        return [waiting.request for waiting in self._outstanding.values()]
+
     def _via(self, number: int) -> NodeId:
         """The entry node that an open request names; empty if it names none, or isn't open."""
         opened = self._log.open.get(number)

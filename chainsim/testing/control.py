@@ -360,7 +360,7 @@ class Cluster(MessageRules):
         base = self._recording.base
         with as_wrong_use():
             require_known(names, base)
-        wait = Wait(names, self._simulation, self._recording, self._oversights.required)
+        wait = Wait(names, self._stepper, self._oversights.required)
         if claims_progress(names, base.expect):
             while (until_us := wait.next_stop_us()) is not None:
                 self._run_on(until_us, wait)
@@ -376,8 +376,8 @@ class Cluster(MessageRules):
         if wait.unserved:
             parties = join_with_and(first_few(wait.unserved))
             errors.append(f"liveness: a request of {parties} is still open: {self._stall()}")
-        if waited_us and any(error.startswith("liveness") for error in errors):
-            errors.append(verdict.ran_on(waited_us))
+        if any(error.startswith("liveness") for error in errors):
+            errors.append(verdict.progress_advice(waited_us))
         if errors:
             raise CheckFailed(verdict.failure(result, errors, base), self)
         self._require_tested(names, result)

@@ -14,9 +14,11 @@ import trio
 
 from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.reading import Balance, Lookup
+from chainsim.results.figures.run_result import RunResult
 from chainsim.testing.arguments.durations import Duration, duration_us
 from chainsim.testing.control import Cluster
 from chainsim.testing.default_scenario import make_scenario
+from chainsim.testing.false_passes.unfinished import claims_progress
 from chainsim.testing.parties.party import Business
 from chainsim.testing.parties.pending import Pending
 from chainsim.testing.parties.session import PartySession, Transactions
@@ -39,6 +41,8 @@ class Network(Cluster):
         super().__init__(scenario, messages=messages)
         self._boot()
         self.driver: Final = TaskDriver(self._controls)
+        self._only_safety_us: int | None = None
+        """The time of the test's last ``check``, if that claimed safety and no progress."""
 
     def party(self, id_: str, *, timeout: Duration | None = None) -> AsyncSimulatedParty:  # type: ignore[override]
         """A party with the interface of ``chainsim.AsyncParty``, and the verbs. A call that stalls
@@ -46,10 +50,22 @@ class Network(Cluster):
         timeout_us = None if timeout is None else duration_us(timeout)
         return AsyncSimulatedParty(self._session(id_), self.driver, timeout_us)
 
+    def check(self, *names: str) -> RunResult:
+        """As ``Cluster.check``. If the test ends with ``check("safety")``, leaving the block judges
+        only safety too."""
+        result = super().check(*names)
+        is_only_safety = "safety" in names and not claims_progress(
+            names, self._recording.base.expect
+        )
+        self._only_safety_us = self.now_us if is_only_safety else None
+        return result
+
     def finish(self) -> None:
         """Ends the test: runs the scenario's remaining workload and faults, because its
-        expectations depend on them, and then runs all checks."""
+        expectations depend on them, and then runs all checks. A test that has just claimed only
+        safety may end under a fault that is meant to stop the network, so it gets only those."""
         base, world = self._recording.base, self._simulation.world
+        names = ("safety",) if self._only_safety_us == self.now_us else ()
 
         def is_played() -> bool:
             # Nothing that the scenario itself planned, whether request or fault, is still to come.
@@ -63,7 +79,7 @@ class Network(Cluster):
         if world.settled():
             self._wait_for_disks(self.now_us + SETTLING_US)
         self._simulation.measurement.is_played = True
-        self.check()
+        self.check(*names)
 
 
 def make_network(n: int = 4, *, messages: bool = False, **options: Any) -> Network:

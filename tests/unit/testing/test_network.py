@@ -219,3 +219,22 @@ async def test_loops_wait_for_a_task_that_heals(network, sleeps_s):
         for sleep_s in sleeps_s:
             await trio.sleep(sleep_s)
         net.heal()
+
+
+@pytest.mark.parametrize("victims", [["bob"], ["v0", "v1"]])
+async def test_a_test_that_ends_with_a_check_of_safety_claims_no_progress(network, victims):
+    async def stop(net):
+        bob = net.party("bob")
+        assert (await bob.pay("1 USD", to="alice")).ok
+        bob.send.pay("1 USD", to="alice")
+        net.crash(*victims)
+        await trio.sleep(5)
+        net.check("safety")
+
+    async def stop_and_go_on(net):
+        await stop(net)
+        await trio.sleep(1)
+
+    await play(network, stop)
+    with pytest.raises(CheckFailed, match=r'end the test with check\("safety"\)'):
+        await play(network, stop_and_go_on)

@@ -53,6 +53,21 @@ def test_via_applies_to_one_request_and_is_saved(protocol):
     assert again.digest == c.digest
 
 
+@pytest.mark.parametrize(("reference", "is_settled"), [("a", True), ("b", False)])
+def test_only_a_repetition_settles_a_request_to_a_dead_entry_node(reference, is_settled):
+    c = cluster()
+    c.crash("r3")
+    payer = c.party("dealer-a", timeout="1s")
+    assert payer.pay("1 PKR", to="dealer-b", via="r3", reference="a").code is None
+    assert payer.pay("1 PKR", to="dealer-b", via="r2", reference=reference).ok
+    if is_settled:
+        c.check()
+        assert c.now_us < 5_000_000
+        payer.send.pay("1 PKR", to="dealer-b", via="r3", reference="c")
+    with pytest.raises(CheckFailed, match="a request of dealer-a is still open"):
+        c.check()
+
+
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_request_waits_for_its_node_without_blaming_the_protocol(protocol):
     c = cluster(protocol=protocol)
