@@ -16,7 +16,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.compliance.claims import APPROVAL
 from nodes.ledger.conventions.currencies import PKR
 from scenarios.errors import ScenarioError, quoted, unknown
-from scenarios.market.genesis import cheap_keys, make_genesis
+from scenarios.market.genesis import cheap_genesis, cheap_keys, make_genesis
 from scenarios.plan.submissions import context_of
 from scenarios.schema import Scenario
 from scenarios.workload.base import Context, Definition
@@ -48,7 +48,7 @@ def _rupee_rate_problems(scenario: Scenario) -> Iterator[ScenarioError]:
     for index, days in enumerate(scenario.workload):
         if not isinstance(days, Days) or days.pkr_per_usd is None:
             continue
-        if PKR not in make_genesis(scenario, cheap_keys(scenario)).currencies:
+        if PKR not in cheap_genesis(scenario).currencies:
             message = f"{PKR} is not in genesis.currencies; remove this rate, or use per_usd"
             yield ScenarioError(f"workload[{index}].pkr_per_usd", message)
 
