@@ -7,6 +7,7 @@ It parses the file, merges it over its *bases* (the files that it ``extends``), 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from copy import deepcopy
 from pathlib import Path
 
 import msgspec
@@ -53,6 +54,8 @@ class Read(msgspec.Struct, frozen=True):
     lost_cities: tuple[str, ...]
     """The warnings about overrides that discarded the validators' cities."""
     errors: tuple[ScenarioError, ...]
+    file_consensus: Raw
+    """The table ``[consensus]`` before the overrides."""
 
     @property
     def document(self) -> Raw:
@@ -90,6 +93,7 @@ def read_file(request: LoadRequest) -> Read:
         request.text, request.name, request.folder, assumed_schema=request.assumed_schema
     )
     document = source.document
+    file_consensus = deepcopy(table_at(document, "consensus"))
     by_hand = HandChanges(document)
     by_hand.drop_expectations(source, request.settings)
     errors: list[ScenarioError] = []
@@ -102,7 +106,7 @@ def read_file(request: LoadRequest) -> Read:
         shorthands.expand_validators(document)
         shorthands.expand_latency(document)
     by_hand.read_fault_lines()
-    read = Read(request, source, by_hand, tuple(lost_cities), tuple(errors))
+    read = Read(request, source, by_hand, tuple(lost_cities), tuple(errors), file_consensus)
     _note_stated_recovery(read)
     return read
 

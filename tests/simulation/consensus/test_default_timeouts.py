@@ -57,3 +57,21 @@ def test_time_outs_return_to_their_default_when_a_change_sets_the_interval_to_ze
     longer, zero = Settings(block_interval_us=5_000_000), Settings(block_interval_us=0)
     sent = settings_to_send(scenario(block_interval="100ms"), [longer], zero, [])
     assert (sent.request_timeout_us, sent.view_change_timeout_us) == (2_000_000, 2_000_000)
+
+
+@pytest.mark.parametrize(
+    ("consensus", "interval", "seconds"),
+    [
+        ({}, "5s", 10),
+        ({"block_interval": "5s"}, "100ms", 2),
+        ({"block_interval": "5s", "request_timeout": "10s"}, "100ms", 10),
+        ({"block_interval": "5s", "request_timeout": "17s"}, "100ms", 17),
+    ],
+)
+def test_loaded_scenario_follows_a_new_interval_as_its_file_does(consensus, interval, seconds):
+    document = {"schema": 6, "name": "t", "duration": "1m", "validators": 4, "consensus": consensus}
+    override = {"consensus.block_interval": interval}
+    changed = chainsim.load(chainsim.load(document), override).consensus
+    assert changed.request_timeout == seconds * 1_000_000
+    from_file = chainsim.load(document, override).consensus
+    assert changed.view_change_timeout == from_file.view_change_timeout
