@@ -1,4 +1,8 @@
-"""Rows of the growth benchmark (see ``rows.py``) that make the ledger's state larger."""
+"""The rows of the growth benchmark that make the ledger's state larger.
+
+The benchmark compares the cost of one unit of work in a small and a large run. Each function builds
+a scenario with ``n`` units, and its docstring names the unit for the printed table.
+"""
 
 from __future__ import annotations
 

@@ -16,8 +16,9 @@ apply even then. ``VerbWaits._awaited`` implements 1 to 5, in that order.
 3. An ``expel`` waits for the end of the admissions that it has cancelled (``admissions``).
 4. A step waits for earlier verbs (``verb_order``):
 
-   - Two ordered verbs keep their order if either is strict, and they share a party, or one
-     restricts a series that the other moves or restricts. A pause restricts all business.
+   - Two ordered verbs that are related keep their order, if at least one is strict. They are
+     related if they share a party, or if one restricts a series that the other moves or restricts.
+     A pause restricts all business.
      A timed ``freeze``, ``seize`` or ``decertify`` doesn't wait for its target's verbs.
    - Two changes of the same aspect of a series keep their order, and so do a vault's statements,
      the ordered issues of a commodity, and payments with the same reference.
@@ -29,7 +30,8 @@ apply even then. ``VerbWaits._awaited`` implements 1 to 5, in that order.
      admits one of them as a validator. Unless it freezes a whole party or account, it also waits
      for their *moves* (changes of custodian).
    - The changes of one licence keep their order. A ``revoke`` waits for its firm's ``admit`` if
-     either is strict, until the new node counts as unresponsive.
+     either is strict. It stops waiting if the new node is unresponsive, because the admission may
+     then never end.
    - ``admit``, ``expel`` and ``configure`` keep their order, because each affects whether the next
      leaves a quorum and a leader. A ``configure``, or an ``expel`` that leaves enough validators,
      may however overtake an ``admit`` that is stuck.
@@ -165,8 +167,9 @@ class VerbWaits:
         keeps_place = is_administrative and not run.verb.spec.ends_epoch
         if keeps_place and (vote := self._admissions.imminent_votes(now_us).get(earlier.absent)):
             # Later payments must not overtake an administrative step such as a suspension, which
-            # decides their outcome. So while the absent node is a candidate that is about to be
-            # voted in, return a copy of ``earlier`` that isn't marked as deferred.
+            # decides their outcome, and they may overtake any deferred step. Here ``earlier`` is
+            # deferred only for a node (``earlier.absent``) that is about to be voted in. So return
+            # a copy of it that isn't deferred, and ``step`` keeps its place in the queues.
             step.follow(vote)
             return DispatchStep(earlier.client, earlier.plan, earlier.index)
         return earlier
