@@ -36,8 +36,8 @@ class Coupons(Workload, frozen=True, kw_only=True, tag="coupons"):
     the series matures. The issuer's account must hold the money. A refused payment fails the run,
     and blocks the later coupons and the redemption of that series. Only ``attempts`` retries it.
 
-    With ``calendar.hours``, the default times count from the market's opening. A stated time
-    counts from midnight.
+    With ``calendar.hours``, default times count from the opening, stated ones from midnight.
+    Omitted times follow stated ones.
     """
 
     NEEDS_DAYS = True

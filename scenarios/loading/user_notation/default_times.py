@@ -8,6 +8,7 @@ of the scenario states them explicitly and sends its transactions at the same ti
 
 from __future__ import annotations
 
+from itertools import pairwise
 from typing import Any, Final
 
 import msgspec
@@ -62,11 +63,8 @@ def fill_default_times(document: dict[str, Any], hours: str, days: DayGrid) -> N
 
     def after(since_us: int, kind: str, name: str) -> str:
         """A time as text: ``since_us`` plus the default of a field, scaled down to short hours."""
-        [default_us] = (
-            field.default for field in msgspec.structs.fields(WORKLOADS[kind]) if field.name == name
-        )
         open_us = min(SHORT_DAY_US, closes_us - opens_us)
-        return f"{since_us + default_us * open_us // SHORT_DAY_US}us"
+        return f"{since_us + _default_us(kind, name) * open_us // SHORT_DAY_US}us"
 
     for table in tables(document, "workload"):
         kind = str(table.get("kind"))
@@ -83,6 +81,31 @@ def fill_default_times(document: dict[str, Any], hours: str, days: DayGrid) -> N
                 table[name] = after(offset_us, kind, name)
             elif not _is_at_least(table[name], offset_us + SHORT_DAY_US):
                 break  # The earlier steps must precede this time, so they can't follow the opening.
+
+
+def omitted_times(document: dict[str, Any]) -> list[tuple[dict[str, Any], str, str]]:
+    """List each time of day that a workload leaves out, although a step precedes it: the workload's
+    table, the field of that earlier step, and the omitted field."""
+    omitted = []
+    for table in tables(document, "workload"):
+        for earlier, name in pairwise(FROM_MIDNIGHT.get(str(table.get("kind")), ())):
+            if name not in table:
+                omitted.append((table, earlier, name))
+    return omitted
+
+
+def follow_earlier_step(table: dict[str, Any], earlier: str, name: str) -> None:
+    """If the default time ``name`` isn't after the time ``earlier``, move it there, in place. The
+    two are then as far apart as their defaults."""
+    earlier_default_us, default_us = (_default_us(table["kind"], key) for key in (earlier, name))
+    at_us = parse_duration(table[name]) if name in table else default_us
+    if _is_at_least(table.get(earlier), at_us):
+        table[name] = f"{parse_duration(table[earlier]) + default_us - earlier_default_us}us"
+
+
+def _default_us(kind: str, name: str) -> int:
+    fields = msgspec.structs.fields(WORKLOADS[kind])
+    return int(next(field.default for field in fields if field.name == name))
 
 
 def _is_at_least(duration: Any, least_us: int) -> bool:

@@ -262,6 +262,21 @@ def test_coupons_are_paid_at_the_opening_unless_the_redemption_is_earlier(redeem
     assert scenario.workload[0].pay_after == pays_s * SECOND
 
 
+@pytest.mark.parametrize("hours", ["", 'calendar.hours = "09:00-17:00"'])
+@pytest.mark.parametrize(
+    ("stated", "times_s"),
+    [
+        ('pay_after = "15h"', (54_000, 54_004)),
+        ('declare_after = "15h"', (54_002, 54_006)),
+        ('declare_after = "1m", redeem_after = "2m"', (62, 120)),
+    ],
+)
+def test_omitted_times_of_coupons_follow_the_stated_ones(hours, stated, times_s):
+    scenario = market(f'workload = [{{ kind = "coupons", {stated} }}]', hours, duration="200d")
+    coupons = scenario.workload[0]
+    assert (coupons.pay_after / SECOND, coupons.redeem_after / SECOND) == times_s
+
+
 def test_a_sukuk_has_the_defaults_of_a_bond():
     asset = 'genesis.assets = [{ id = "ROAD", value = "400m USD" }]'
     sukuk = ["genesis.series[0].instrument=sukuk", "genesis.series[0].underlying=ROAD"]
