@@ -12,6 +12,7 @@ from chainsim.results.values.money.obligations import (
     Outcome,
 )
 from chainsim.results.values.money.totals import Settlements
+from chainsim.support.text.amounts import amount
 from chainsim.support.text.scales import spoken
 
 LABELS: Final[dict[Outcome, str]] = {
@@ -38,6 +39,11 @@ def counts(owed: Obligations) -> str:
     labels = LABELS | {"on-time": on_time(owed)}
     words = ", ".join(f"{count:,} {labels[outcome]}" for outcome, count in owed.counts.items())
     return words + (f" ({owed.delayed:,} of them delayed)" if owed.delayed else "")
+
+
+def format_amount(summary: Settlements, minor: int, asset: str) -> str:
+    """Format an amount of a currency or series in ``summary`` exactly."""
+    return amount(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
 
 
 def format_rounded_amount(summary: Settlements, minor: int, asset: str) -> str:

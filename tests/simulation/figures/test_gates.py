@@ -226,7 +226,9 @@ KEYS: Final = {
     "balance": Gate("balance birch/a", "overdraft", "4010.00 EUR"),
     "metric": Gate("metric transactions_failed", "overdraft", "1"),
     "refusals": Gate("workload[2] TRANSFER of alder", "overdraft", "E_FREE_BAL"),
-    "obligations": Gate("obligations", "outage", "1 paid late"),
+    "obligations": Gate(
+        "obligations", "outage", "2 late; first: coupon of 90.00 EUR from treasury/a to alder/a"
+    ),
 }
 
 
@@ -383,7 +385,10 @@ def test_bound_on_a_figure_fails_for_the_reason_that_it_names(name: str) -> None
 def test_on_time_fails_for_a_late_transfer_as_the_share_by_value_date_does() -> None:
     line = lines("late transfer")["obligations"]
     assert (line.ok, line.covered) == (False, "3 settlements, 1 late")
-    assert line.got == "2 on time; 1 late transfer or order"
+    assert (
+        line.got
+        == "1 late; first: transfer of 10.00 EUR from alder/a to birch/a, due 2027-03-15 16:00"
+    )
     assert lines("late transfer")["metric final_by_value_date_ppm"].covered == (
         "3 settlements, 1 late"
     )

@@ -38,8 +38,7 @@ from chainsim.results.values.money.totals import (
     Sum,
 )
 from chainsim.results.wording.changes import brief_cause
-from chainsim.results.wording.settlements import format_rounded_amount, on_time
-from chainsim.support.text.amounts import amount
+from chainsim.results.wording.settlements import format_amount, format_rounded_amount, on_time
 from chainsim.support.text.prose import first_few, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
 from chainsim.support.text.scales import Scale, scale_of
@@ -60,7 +59,7 @@ MAX_ASSETS: Final = 2
 
 def money(summary: Settlements, minor: int, asset: str) -> str:
     """Formats an amount, in minor units, of a currency or security that occurs in ``summary``."""
-    return amount(minor, asset, summary.units.get(asset, ""), summary.details.decimals)
+    return format_amount(summary, minor, asset)
 
 
 def amount_scale(summary: Settlements, amounts: Iterable[int], asset: str) -> Scale:

@@ -20,8 +20,11 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.judging.expectations import coverage
 from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.judging.refusals import refused_steps
+from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.values.money.obligations import BREACHES
 from chainsim.results.values.summary import ExpectationLine, Shown
 from chainsim.results.wording import settlements as wording
+from chainsim.support.text.moments import clock_of
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.receipts import Refusals
 from consensus.declaring.lookup import is_external
@@ -46,12 +49,44 @@ def obligations(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         if wanted == "on-time":
             missed += owed.count("late") + bool(others)
             covered = coverage.of_figure(coverage.ALL_SETTLEMENTS, scenario, facts)
-        elif lost := owed.never_binding:  # planned, but never agreed on the ledger
-            missed -= lost
-            got += f"; {lost:,} never became binding, which only on-time forbids"
-        if others:
-            got += f"; {others}" + ("" if wanted == "on-time" else ", which only on-time forbids")
+            got = _describe_breaches(scenario, facts) or got
+        else:
+            if lost := owed.never_binding:  # planned, but never agreed on the ledger
+                missed -= lost
+                got += f"; {lost:,} never became binding, which only on-time forbids"
+            if others:
+                got += f"; {others}, which only on-time forbids"
         yield line("obligations", not missed, wanted, got, covered)
+
+
+def _describe_breaches(scenario: Scenario, facts: Facts) -> str:
+    """Counts the settlements that ``on-time`` forbids, and names the one that was due first.
+    Returns "" if there are none."""
+    rows = [row for row in facts.settlements if row.outcome in ("unpaid", "failed", "late")]
+    if not rows:
+        return ""
+    counts = Counter[str]()
+    for row in rows:
+        counts[row.outcome] += len(row.amounts)
+    missed = ", ".join(f"{counts[outcome]:,} {outcome}" for outcome in BREACHES if counts[outcome])
+    first = min(rows, key=_due_us)
+    account = min(first.amounts)
+    value = first.value(account)
+    what = "an unknown amount"
+    if value is not None:
+        what = wording.format_amount(facts.money, value, first.asset)
+    payer, payee = first.sides(account)
+    for word, side in (("from", payer), ("to", payee)):
+        if side:  # A mint has no payer, and a burn no payee.
+            what += f" {word} {side}"
+    when = "planned for" if first.due.at_us is None else "due"
+    time = clock_of(scenario).at(_due_us(first))
+    return f"{missed}; first: {first.kind} of {what}, {when} {time}"
+
+
+def _due_us(row: Movement) -> int:
+    """When a settlement was due or, without a deadline, planned."""
+    return row.due.at_us or row.plan.start_us or 0
 
 
 def receipts(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
