@@ -280,3 +280,30 @@ def test_steps_waiting_for_an_unanswered_request_count_as_held_and_as_open(tmp_p
     assert outcomes.count("held") == figures["transactions_held"] > 0
     assert len(outcomes) == figures["transactions_offered"]
     assert figures["transactions_open"] == outcomes.count("open") + outcomes.count("held")
+
+
+MINTS = """
+schema = 6
+name = "mints"
+duration = 2027-03-08T18:00:00
+calendar = { start = 2027-03-08, hours = "09:00-17:00" }
+validators = 4
+faults = ["crash node=v0,v1 at=2027-03-08T09:00 for=3h"]
+workload = [{ kind = "commodity", series = "GOLD", account = "ash/cash", price = 2500, bars = 1, bar = "400 oz", mint = "50 oz" }]
+[genesis]
+include = "none"
+currencies = ["EUR"]
+series = [{ id = "GOLD", instrument = "commodity" }]
+parties = [
+  { id = "treasury", role = "ministry" },
+  { id = "cb", role = "central-bank" },
+  { id = "vault", role = "vault" },
+  { id = "ash", role = "bank", balance = ["1m EUR"] },
+]
+"""  # noqa: E501
+
+
+def test_a_delayed_mint_is_reported_with_its_quantity(tmp_path):
+    (tmp_path / "mints.toml").write_text(MINTS)
+    summary = chainsim.run(tmp_path / "mints.toml").summary
+    assert "1 of them (50.000 fine ounces)" in next(delays(summary.money.details, summary.clock))

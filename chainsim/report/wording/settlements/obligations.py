@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from msgspec import UNSET
+
 from chainsim.results.values.money.obligations import (
     Delayed,
     Limit,
@@ -57,7 +59,8 @@ def money(
     minor = (part or item).amount
     show = amount if is_exact else spoken
     if not item.currency:  # securities or a commodity, free of payment
-        return item.series if part else show(item.quantity, "", item.unit, owed.decimals)
+        quantity = (part or item).quantity
+        return item.series if quantity is UNSET else show(quantity, "", item.unit, owed.decimals)
     if minor is None:
         return f"unknown {item.currency}"
     return show(minor, item.currency, decimals=owed.decimals)

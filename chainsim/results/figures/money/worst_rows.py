@@ -164,7 +164,7 @@ def _total(group: Sequence[Movement], day_us: int) -> Total:
         delayed=_delayed_total([row for row in group if row.is_delayed]),
         tax=tax,
         net=net_of_tax(amount, tax),
-        quantity=sum(sum(row.goods.quantities.values()) for row in group),
+        quantity=_quantity(group),
         unit=first.goods.unit,
         met_deadlines=is_on_time or UNSET,
     )
@@ -174,6 +174,10 @@ def _sum(group: Sequence[Movement]) -> tuple[int, int | None]:
     """The number of obligations, and their amount if it is known."""
     amounts = [amount for row in group for amount in row.amounts.values()]
     return len(amounts), None if None in amounts else sum(filter(None, amounts))
+
+
+def _quantity(group: Sequence[Movement]) -> int:
+    return sum(sum(row.goods.quantities.values()) for row in group)
 
 
 def _delayed_total(group: Sequence[Movement]) -> Delayed | None:
@@ -188,6 +192,7 @@ def _delayed_total(group: Sequence[Movement]) -> Delayed | None:
         planned_us=(min(planned), max(planned)),
         ended_us=(min(ended), max(ended)),
         longest_us=max(row.delay_us or 0 for row in group),
+        quantity=UNSET if group[0].currency else _quantity(group),
     )
 
 

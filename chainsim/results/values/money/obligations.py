@@ -185,6 +185,8 @@ class Delayed(msgspec.Struct, frozen=True, kw_only=True):
     """The first and the last planned time."""
     ended_us: tuple[int, int]
     longest_us: int
+    quantity: int | msgspec.UnsetType = msgspec.UNSET
+    """Set for securities or a commodity that move free of payment; unset up to release 0.18.0."""
 
 
 class Total(msgspec.Struct, frozen=True, kw_only=True):
