@@ -99,7 +99,7 @@ class StressJob:
         outages = plural(len(grid.outages) * options.seeds, "outage")
         say(
             f"Testing {outages} of {long_duration(options.length_us)}, and the worst starts "
-            "between them, in place of the scenario's faults and expect.sometimes."
+            "between them, in place of the scenario's faults."
         )
         for note in dict.fromkeys(grid.notes):
             say(note)

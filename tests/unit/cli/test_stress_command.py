@@ -60,7 +60,8 @@ def test_the_findings_are_those_worked_out_by_hand_and_only_they_are_confirmed(c
 @pytest.mark.slow
 def test_the_terminal_shows_the_findings_on_one_screen(chainsim, golden):
     done = chainsim(*SMALL)
-    assert "in place of the scenario's faults and expect.sometimes" in done.stderr
+    assert "in place of the scenario's faults." in done.stderr
+    assert "expect.sometimes" not in done.stderr
     assert "North" in done.stderr.partition("Provisional ranking")[2]
     assert len(done.stdout.splitlines()) < 20
     golden("stress.txt", done.stdout)

@@ -72,6 +72,7 @@ TOO_MANY_OUTAGES: Final = (
     f"this test would have more outages than the limit of {MAX_GRID:,}; raise --every, or choose "
     "fewer --targets"
 )
+_WITHOUT_SOMETIMES: Final = "expect.sometimes=[]"
 
 
 def latest_start_us(duration_us: int, length_us: int) -> int:
@@ -96,7 +97,7 @@ class OutageGrid:
         self.length_us: Final = length_us
         self.overrides: Point = (
             f'faults=[{{kind="crash",for="{show_duration(length_us)}"}}]',
-            "expect.sometimes=[]",
+            _WITHOUT_SOMETIMES,
             WITH_BASELINE,
         )
         """The overrides that all runs share. Each outage adds the crash's target and start."""
@@ -139,6 +140,9 @@ class OutageGrid:
             moments = list(filter(None, map(clock_of(scenario).moment, times_us)))
             for selector, moment in product(selectors, moments):
                 self.outages.append(replace(case, target=(selector,), starts=(moment,)))
+        others = (override for override in self.overrides if override != _WITHOUT_SOMETIMES)
+        if self.outages and load((*others, *self.outages[0].point())).expect.sometimes:
+            self.notes.append("The test ignores expect.sometimes, which may need those faults.")
 
     def moved(self, outage: PlannedOutage, start_us: int) -> PlannedOutage | None:
         """Return ``outage`` with another start, or None if the run would end too soon after it."""

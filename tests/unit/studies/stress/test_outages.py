@@ -55,6 +55,14 @@ def test_without_a_stated_city_only_parties_are_tested():
     assert "states no city" in grid.notes[0]
 
 
+@pytest.mark.parametrize(("events", "is_noted"), [("[]", False), ('["view-change"]', True)])
+def test_only_a_scenario_with_expect_sometimes_is_told_that_it_is_ignored(events, is_noted):
+    stated = f"expect.sometimes={events}"
+    length_us = 120 * MINUTE_US
+    grid = OutageGrid(lambda point: load(MARKET, (stated, *point)), (), (), length_us, length_us)
+    assert any("expect.sometimes" in note for note in grid.notes) is is_noted
+
+
 def test_schema_3_tests_a_default_city_and_schema_4_asks_for_the_missing_one():
     unplaced = MARKET.replace(', city = "west"', "")
     cities = column(grid_of(unplaced, targets=["city"]), 0)
