@@ -33,7 +33,10 @@ maturity_date = 2030-03-03
 
 
 # The half-year to 3 March has 181 days, and the run begins 2 days before its end.
-@pytest.mark.parametrize(("stated", "days"), [("", 2), ("issue_date = 2026-03-03", 181)])
-def test_interest_accrues_from_the_first_business_day_unless_a_date_is_stated(stated, days):
+@pytest.mark.parametrize(
+    ("stated", "days"),
+    [("", 181), ("issue_date = 2026-03-03", 181), ("issue_date = 2027-03-01", 2)],
+)
+def test_held_debt_earns_a_full_coupon_unless_it_was_issued_within_the_period(stated, days):
     run = chainsim.run(tomllib.loads(HELD_BOND + stated))
     assert list(run.settlements["amount_minor"]) == [round(20_000_00 * days / 181)]
