@@ -1,7 +1,7 @@
 # GNU make 3.81 (macOS) is enough. Everything runs from this folder with .venv's own Python.
 #   make run ARGS="--seed 7"      options for the command behind a target
 #   WHEELS=dir make test          install without network, from a folder of wheels
-#   PYTHON=python3.12 make run    use this interpreter instead of the best one found
+#   PYTHON=python3.15 make run    use this interpreter instead of the best one found
 
 PY := .venv/bin/python
 INSTALL := sh requirements/install.sh
@@ -177,9 +177,9 @@ golden-update:
 	@$(PY) -m pytest -q tests/golden tests/docs tests/unit/scenarios/test_wrong_files.py \
 		tests/unit/support/text/test_transactions.py --golden-update $(ARGS)
 
-# Universal: one file for every platform and Python from 3.11 up, with hashes. Each smaller set is
+# Universal: one file for every platform and Python from 3.14 up, with hashes. Each smaller set is
 # pinned to the versions of the largest, so that they can be installed over one another.
-LOCK := $(UV) pip compile --universal --generate-hashes --python-version 3.11 --quiet \
+LOCK := $(UV) pip compile --universal --generate-hashes --python-version 3.14 --quiet \
 	--no-header --no-annotate --no-emit-index-url --no-emit-find-links setup.cfg
 
 lock:

@@ -16,7 +16,7 @@ say() { printf '%s\n' "$*" >&2; }
 
 # Ask the interpreter for its version: a name on the PATH may be a broken shim.
 version_of() {
-    "$1" -c 'import sys; v = sys.version_info; v >= (3, 11) and print(v[0] * 100 + v[1])' 2>/dev/null || :
+    "$1" -c 'import sys; v = sys.version_info; v >= (3, 14) and print(v[0] * 100 + v[1])' 2>/dev/null || :
 }
 
 # Built without profile-guided optimisation, as pyenv does unless told otherwise, an interpreter
@@ -32,22 +32,21 @@ can_make_venv() { "$1" -c 'import ensurepip, venv' 2>/dev/null; }
 
 healthy() { [ -n "$(version_of $venv/bin/python)" ] && $venv/bin/python -c 'import pip' 2>/dev/null; }
 
-# Prints the best usable interpreter: an optimised build if there is one, then the newest.
-# Python 3.15 is not listed, because make report and make test-slow would have to compile some
-# locked packages for it.
+# Prints the best usable interpreter: the version in .python-version, or else a later one. Among
+# equals, it prefers an optimised build. Under later versions, make test-slow must compile beancount.
 # /usr/bin/python3 is listed because a version manager may shadow it on the PATH.
 find_python() {
     best='' best_rank=0 without='' without_version=0
-    names='python3.14 python3.13 python3.12 python3.11 python3 python'
+    pinned=$(cat .python-version)
+    names="python$pinned python3.15 python3 python"
     for name in ${PYTHON:-$names /usr/bin/python3}; do
         found=$(command -v "$name" 2>/dev/null) || continue
         version=$(version_of "$found")
         [ -n "$version" ] || continue
         if can_make_venv "$found"; then
-            rank=$version
-            if is_optimised "$found"; then rank=$((version + 1000)); fi
-            # Some locked packages of the report and the slow tests have no wheel for later versions.
-            if [ "$version" -gt 314 ]; then rank=1; fi
+            rank=1
+            if [ "3.${version#3}" = "$pinned" ]; then rank=3; fi
+            if is_optimised "$found"; then rank=$((rank + 1)); fi
             if [ "$rank" -gt "$best_rank" ]; then best=$found best_rank=$rank; fi
         elif [ "$version" -gt "$without_version" ]; then
             without=$found without_version=$version
@@ -60,12 +59,11 @@ find_python() {
     sudo='sudo '
     [ "$(id -u)" -ne 0 ] || sudo=''
     if [ -z "$without" ] && [ -n "${PYTHON:-}" ]; then
-        say "PYTHON=$PYTHON doesn't run, or is older than Python 3.11. Name another, or none."
+        say "PYTHON=$PYTHON doesn't run, or is older than Python 3.14. Name another, or none."
         return 1
     fi
     if [ -z "$without" ]; then
-        say "chainsim needs Python 3.11 or newer, and found none. On Debian or Ubuntu:"
-        say "    ${sudo}apt-get install python3 python3-venv"
+        say "chainsim needs Python 3.14 or newer, and found none. See https://www.python.org/downloads/"
         return 1
     fi
     package=python3-venv
@@ -105,7 +103,7 @@ if [ -n "${WHEELS:-}" ]; then
     set -- --no-index --find-links "$WHEELS"
 else
     set --
-    # The pip that comes with Python 3.11 takes about twice as long to install a lock.
+    # Lock pip too, so that installing doesn't depend on the version that came with Python.
     $venv/bin/python -m pip install --quiet --disable-pip-version-check --no-input --compile \
         --no-deps --require-hashes -r requirements/pip.lock >&2
 fi

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable
 from hashlib import sha256
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
+from typing import TypeVar, TYPE_CHECKING, Any, ClassVar, Final, Self
 
 import msgspec
 
@@ -247,16 +247,8 @@ class Certificate(msgspec.Struct, frozen=True, dict=True):
         raise NotImplementedError
 
 
-if TYPE_CHECKING:
-    from typing_extensions import TypeVar
-
-    C = TypeVar("C", bound=Certificate, default=Certificate)
-    M_co = TypeVar("M_co", bound=Message, default=Message, covariant=True)
-else:  # a default needs Python 3.13
-    from typing import TypeVar
-
-    C = TypeVar("C", bound=Certificate)
-    M_co = TypeVar("M_co", bound=Message, covariant=True)
+C = TypeVar("C", bound=Certificate, default=Certificate)
+M_co = TypeVar("M_co", bound=Message, default=Message, covariant=True)
 """Type variables for a protocol's certificate and message types, used to build decoders."""
 
 

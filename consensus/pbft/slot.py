@@ -26,7 +26,7 @@ class Phase(StrEnum):
     COMMITTED = "committed"
 
 
-# Reading a member from its enum is slow in Python 3.11, so the normal case uses these names.
+# Reading a member from its enum costs a look-up, so the normal case uses these names.
 EMPTY, PRE_PREPARED, PREPARED, COMMITTED = Phase
 
 TRANSITIONS: Final[dict[Phase, frozenset[Phase]]] = {

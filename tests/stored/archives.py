@@ -6,5 +6,4 @@ from pathlib import Path
 
 def unpack(archive: Path, target: Path) -> None:
     with tarfile.open(archive, "r|xz") as opened:
-        opened.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
         opened.extractall(target, numeric_owner=True)  # or root would look up each file's owner

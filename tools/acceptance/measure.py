@@ -111,7 +111,7 @@ def _command(*arguments: str, python: str = sys.executable, hash_seed: str = "0"
 
 
 def version_of(python: str) -> str:
-    """Returns an interpreter's version, such as ``3.12``."""
+    """Returns an interpreter's version, such as ``3.15``."""
     if python == sys.executable:
         return f"{sys.version_info.major}.{sys.version_info.minor}"
     asked = "import sys; print('%d.%d' % sys.version_info[:2])"

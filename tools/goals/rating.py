@@ -24,7 +24,7 @@ CLEAN_SEEDS: Final = 100_000
 SEEDS: Final = 10_000
 SEEDS_PER_CORE_S: Final = 35
 MAX_SHRUNK_RATIO: Final = 1.5
-PYTHONS: Final = {"3.11", "3.12", "3.13", "3.14"}
+PYTHONS: Final = {"3.14", "3.15"}
 
 GOALS: Final = {
     "safety": ("planted bugs", "every safety bug within 10,000 seeds", TABLE),
@@ -35,7 +35,7 @@ GOALS: Final = {
     "clean": ("correct code", "no alarm in 100,000 seeds of all strategies", HARNESS),
     "speed": ("speed", "at least 35 seeds/s/core, median at least 400 deliveries", BENCH),
     "twins": ("speed", "Twins: at least 100 schedules/s/core", BENCH),
-    "twice": ("determinism", "10,000 seeds twice, another hash seed, Python 3.11 to 3.14", HARNESS),
+    "twice": ("determinism", "10,000 seeds twice, another hash seed, Python 3.14 and 3.15", HARNESS),
     "shrink": ("shrinking", "within 1.5 times the scenario by hand, at most 60 s", HARNESS),
     "exhaust": ("exhaustive", "n = 4, 1 request: view 0 with an equivocator; two views", HARNESS),
     "states": ("exhaustive", "at least 50,000 states/min/core", HARNESS),

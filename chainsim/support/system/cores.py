@@ -16,9 +16,7 @@ def available_cores(root: Path = Path("/")) -> int:
     A CPU quota is rounded up to whole cores. ``root`` is the folder that contains ``proc`` and
     ``sys``.
     """
-    cores = os.cpu_count() or 1  # from Python 3.13 on, PYTHON_CPU_COUNT can lower it
-    if hasattr(os, "sched_getaffinity"):  # macOS has no affinity
-        cores = min(cores, len(os.sched_getaffinity(0)))
+    cores = os.process_cpu_count() or 1
     for group in _control_groups(root):
         with suppress(OSError, ValueError, ZeroDivisionError):  # an unreadable quota sets no limit
             quota_us, period_us = _quota_of(group)

@@ -50,13 +50,6 @@ else:
     Poll = select.poll
 
 
-def make_non_blocking(pipe: int) -> None:
-    """Let a pipe raise ``BlockingIOError`` instead of waiting."""
-    # On Windows, this needs Python 3.12. chainsim refuses to start there with an older one.
-    if sys.platform != "win32" or sys.version_info >= (3, 12):
-        os.set_blocking(pipe, False)
-
-
 def is_broken_pipe(error: OSError) -> bool:
     """Whether a write has failed because the reader has closed its end."""
     if sys.platform == "win32" and error.errno == errno.EINVAL:

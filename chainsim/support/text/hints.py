@@ -1,8 +1,8 @@
 """Adds the valid names to the error that a user gets for an unknown attribute or keyword argument.
 
 Only the objects of the Python API and of the test kit (``chainsim.testing``) give such hints. The
-simulator's internal objects don't, because a ``__getattr__`` slows every read of an attribute under
-Python 3.11. Nor do the classes that users subclass, since users choose their attributes.
+simulator's internal objects don't, because a ``__getattr__`` can slow every read of an attribute.
+Nor do the classes that users subclass, since users choose their attributes.
 
 ``__tracebackhide__`` makes pytest leave a function out of its tracebacks.
 """

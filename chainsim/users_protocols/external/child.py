@@ -20,7 +20,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.guard import TIMEOUT_VARIABLE, timeout_s
 from chainsim.support.stopping import checkpoint
 from chainsim.support.system.children import process_tree_cpu_ns, start_tied_child
-from chainsim.support.system.descriptors import READABLE, Poll, is_broken_pipe, make_non_blocking
+from chainsim.support.system.descriptors import READABLE, Poll, is_broken_pipe
 from chainsim.support.text.foreign import sanitise_text
 from chainsim.users_protocols.external import wire
 from scenarios.support import shell
@@ -100,7 +100,7 @@ class Child:
         )
         self._poll: Final = Poll()
         for descriptor in (self._in, self._err):
-            make_non_blocking(descriptor)
+            os.set_blocking(descriptor, False)
         for descriptor in (self._out, self._err):
             self._poll.register(descriptor, READABLE)
         self._only_output: Final = [(self._out, READABLE)]

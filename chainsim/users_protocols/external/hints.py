@@ -10,11 +10,10 @@ one name is local, or is imported only under ``TYPE_CHECKING``.
 from __future__ import annotations
 
 import builtins
-import inspect
 import sys
 import typing
+from annotationlib import Format, get_annotations
 from functools import cache
-from types import UnionType
 from typing import Annotated, Any, Final, ForwardRef, Literal, Union, get_args, get_origin
 
 MAX_ALIASES: Final = 12
@@ -28,18 +27,9 @@ def exact_fields(kind: Any) -> tuple[str, ...]:
     is_exact = {}
     for owner in reversed(kind.__mro__):  # a subclass may annotate a field again
         names = _Names(owner)
-        for field, hint in _annotations_of(owner).items():
+        for field, hint in get_annotations(owner, format=Format.FORWARDREF).items():
             is_exact[field] = _is_exact(hint, names)
     return tuple(field for field in is_exact if is_exact[field])
-
-
-def _annotations_of(owner: type) -> dict[str, Any]:
-    # From 3.14 on, annotations are evaluated together on first use, so one bad name fails them all.
-    if sys.version_info >= (3, 14):
-        import annotationlib
-
-        return annotationlib.get_annotations(owner, format=annotationlib.Format.FORWARDREF)
-    return inspect.get_annotations(owner)
 
 
 class _Unknown:
@@ -98,7 +88,7 @@ def _unwrap_hint(hint: Any, names: _Names) -> tuple[Any, ...]:
     if isinstance(hint, str):
         return (eval(hint, {}, names),)  # noqa: S307 (as typing.get_type_hints does)
     origin = get_origin(hint)
-    if origin in (Union, UnionType):
+    if origin is Union:
         return get_args(hint)
     if origin in (Annotated, Final):
         return get_args(hint)[:1]

@@ -92,7 +92,7 @@ def test_unsaved_run_leaves_no_files(tmp_path, monkeypatch):
 def test_vary_function_returns_the_same_figures_as_the_csv_output_of_the_command(
     cli, small, monkeypatch
 ):
-    monkeypatch.setattr("os.cpu_count", lambda: 1)
+    monkeypatch.setattr("os.process_cpu_count", lambda: 1)
     done = cli("run", small, "--vary", "expect.min_height=1,99", "--seeds", "2", "--csv")
     found = chainsim.vary(small, {"expect.min_height": [1, 99]}, seeds=2)
     lines = list(csv.DictReader(done.stdout.splitlines()))

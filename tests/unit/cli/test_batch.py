@@ -20,7 +20,7 @@ LATE = ("--set", "expect.within=1ms")
 
 @pytest.fixture(autouse=True)
 def _one_core(monkeypatch):
-    monkeypatch.setattr("os.cpu_count", lambda: 1)
+    monkeypatch.setattr("os.process_cpu_count", lambda: 1)
 
 
 @pytest.fixture

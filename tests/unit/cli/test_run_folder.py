@@ -105,8 +105,7 @@ def test_unreadable_runs_folder_is_named_in_the_error(
 
 
 def test_overlong_run_name_raises_run_not_found(tmp_path: Path) -> None:
-    reason = "File name too long" if sys.version_info < (3, 14) else 'run "qqq'
-    with pytest.raises(RunNotFound, match=reason):
+    with pytest.raises(RunNotFound, match='run "qqq'):
         run_folder.find("q" * 5000, tmp_path)
 
 

@@ -44,7 +44,7 @@ CSV = (
 @pytest.fixture(autouse=True)
 def _one_core(monkeypatch: pytest.MonkeyPatch) -> None:
     """Keeps runs in this process; the documentation tests cover parallel runs."""
-    monkeypatch.setattr("os.cpu_count", lambda: 1)
+    monkeypatch.setattr("os.process_cpu_count", lambda: 1)
 
 
 def test_a_settings_grid_has_every_combination_of_the_given_values() -> None:

@@ -72,12 +72,12 @@ def test_real_nodes_are_refused_on_windows(chainsim, monkeypatch):
 
 
 @pytest.mark.slow
-def test_python_3_11_on_windows_gets_one_line():
+def test_an_older_python_gets_one_line():
     done = python(
-        "import chainsim, runpy, sys; sys.platform = 'win32'; sys.version_info = (3, 11, 9); "
+        "import chainsim, runpy, sys; sys.version_info = (3, 13, 9); "
         "runpy.run_module('chainsim', run_name='__main__')"
     )
-    message = "chainsim needs Python 3.12 or newer on Windows, and this is Python 3.11.\n"
+    message = "chainsim needs Python 3.14 or newer, and this is Python 3.13.\n"
     assert (done.returncode, done.stderr) == (2, message)
     assert _packages.python_problem() == ""
 

@@ -49,7 +49,7 @@ def explored(per_s: float, deliveries: int) -> Any:
     return {"name": "explore", "per_s": per_s, "detail": {"median_deliveries": deliveries}}
 
 
-ALL = {f"determinism/{v}/0": a_chunk("a", v) for v in ("3.11", "3.12", "3.13", "3.14")}
+ALL = {f"determinism/{v}/0": a_chunk("a", v) for v in ("3.14", "3.15")}
 SMALL = {"size": 9, "by_hand": 7, "wall_s": 10.0, "of": 1}
 PASS = {"wall_s": 600, "cores": 2, "found": 1, "of": 9, "planted": 9}
 
@@ -69,17 +69,17 @@ CASES: list[tuple[str, str, dict[str, Any]]] = [
     (TWICE, REACHED, ALL),
     (TWICE, PARTLY, {n: r for n, r in ALL.items() if "3.14" not in n}),
     (TWICE, PARTLY, {n: a_chunk("a", r["python"], 500) for n, r in ALL.items()}),
-    (TWICE, SHORT, {**ALL, "determinism/again/0": a_chunk("b", "3.11")}),
-    (TWICE, MISSING, {"determinism/once/0": a_chunk("a", "3.11")}),
+    (TWICE, SHORT, {**ALL, "determinism/again/0": a_chunk("b", "3.14")}),
+    (TWICE, MISSING, {"determinism/once/0": a_chunk("a", "3.14")}),
     (
         TWICE,
         PARTLY,
-        {"sweep/swarm/0": a_chunk("a", "3.11"), "determinism/again/0": a_chunk("a", "3.12")},
+        {"sweep/swarm/0": a_chunk("a", "3.14"), "determinism/again/0": a_chunk("a", "3.15")},
     ),
     (
         TWICE,
         SHORT,
-        {"sweep/swarm/0": a_chunk("a", "3.11"), "determinism/again/0": a_chunk("b", "3.12")},
+        {"sweep/swarm/0": a_chunk("a", "3.14"), "determinism/again/0": a_chunk("b", "3.15")},
     ),
     (SHRINK, REACHED, {"shrink/23": SMALL}),
     (SHRINK, SHORT, {"shrink/23": {**SMALL, "size": 11}}),

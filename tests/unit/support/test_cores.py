@@ -8,14 +8,12 @@ from chainsim.support.system.cores import available_cores
 
 
 def test_affinity_limits_the_cores(monkeypatch, tmp_path) -> None:
-    monkeypatch.setattr(os, "cpu_count", lambda: 64)
-    monkeypatch.setattr(os, "sched_getaffinity", lambda _pid: {3, 5, 8}, raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 3)
     assert available_cores(tmp_path) == 3
 
 
 def test_system_without_affinity_has_all_its_cores(monkeypatch, tmp_path) -> None:
-    monkeypatch.setattr(os, "cpu_count", lambda: 64)
-    monkeypatch.delattr(os, "sched_getaffinity", raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 64)
     assert available_cores(tmp_path) == 64
 
 
@@ -43,8 +41,7 @@ def version_1(folder, quota_us):
     ],
 )
 def test_the_lowest_readable_quota_limits_the_cores(monkeypatch, tmp_path, groups, files, cores):
-    monkeypatch.setattr(os, "cpu_count", lambda: 8)
-    monkeypatch.delattr(os, "sched_getaffinity", raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 8)
     texts = {f"sys/fs/cgroup/{name}": text for name, text in files.items()}
     for name, text in (texts | {"proc/self/cgroup": groups}).items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)

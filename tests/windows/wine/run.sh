@@ -29,11 +29,11 @@ set_up() {
     rm -rf "$home"
     mkdir -p "$home"
     MAMBA_ROOT_PREFIX=$home/mamba micromamba create --quiet --yes --prefix "$home/py" \
-        --platform win-64 --override-channels --channel conda-forge python=3.12
+        --platform win-64 --override-channels --channel conda-forge python=3.14
     rm -rf "$home/mamba" "$home/py/lib" "$home/py/bin" # Windows would confuse lib with Lib
     $linux -m tests.windows.wine.wheels >"$home/wheels.txt"
     $linux -m pip install -qq --no-deps --no-compile --require-hashes --only-binary :all: \
-        --platform win_amd64 --python-version 3.12 --target "$home/py/Lib/site-packages" \
+        --platform win_amd64 --python-version 3.14 --target "$home/py/Lib/site-packages" \
         --requirement "$home/wheels.txt"
     cp tests/windows/wine/workarounds.py "$home/py/Lib/sitecustomize.py"
     rm "$home/py/DLLs/_wmi.pyd" # it crashes Wine 8, and the module platform manages without it

@@ -11,8 +11,8 @@ WINDOWS = {
     "os_name": "nt",
     "platform_system": "Windows",
     "platform_machine": "AMD64",
-    "python_version": "3.12",
-    "python_full_version": "3.12.0",
+    "python_version": "3.14",
+    "python_full_version": "3.14.0",
 }
 UNUSED = ("beancount", "dask", "distributed", "quantlib")
 """Large libraries that no test on Windows imports."""

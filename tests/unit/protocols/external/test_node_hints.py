@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 Step = Literal[1, 2]
 Pair = NewType("Pair", tuple[int, int])
-Alias = SimpleNamespace(__value__=Step)  # what ``type Alias = Step`` gives from Python 3.12 on
+type Alias = Step
 Endless = "Endless | None"
 
 
