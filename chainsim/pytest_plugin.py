@@ -14,8 +14,6 @@ chainsim lazily, and uses nothing that pytest 6.2 and pluggy 0.13 lack, such as 
 and hooks with ``wrapper=True``.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections import Counter, defaultdict
@@ -158,7 +156,7 @@ class _FaultsOfSeeds:
         self._selected.update(map(_test_without_seed, session.items))
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Result[Any], None]:
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Result[Any]]:
         outcome = yield
         test = _test_without_seed(item)
         if test and outcome.excinfo is None:
@@ -237,7 +235,7 @@ def _seeded_cluster_factory(
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object], None]:
+def pytest_pyfunc_call(pyfuncitem: pytest.Item) -> Generator[None, Result[object]]:
     """Takes the failure of a test of the kit out of the exception group of pytest-trio."""
     outcome = yield
     if outcome.excinfo is None or pyfuncitem not in _CLUSTERS:
@@ -268,7 +266,7 @@ def pytest_runtest_call(item: pytest.Item) -> None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, Result[pytest.TestReport], None]:
+) -> Generator[None, Result[pytest.TestReport]]:
     """Saves a failed test's clusters in ``runs/``, once even if several phases fail."""
     outcome = yield
     if outcome.excinfo is not None:  # another plugin has failed
@@ -292,7 +290,7 @@ def pytest_runtest_makereport(
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Result[object], None]:
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Result[object]]:
     """Registers the running test with the crash recorder. It stays registered if pytest aborts."""
     _set_current_test(item.config, item.nodeid)
     outcome = yield

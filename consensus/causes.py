@@ -4,8 +4,6 @@ A replica records the text of a cause in the run's trace, and ``parse_cause`` pa
 are compared by the hash of their trace, so the texts must never be reworded.
 """
 
-from __future__ import annotations
-
 import re
 from enum import StrEnum
 from typing import Final

@@ -6,8 +6,6 @@ quorum by repeating itself. All functions are pure, so observers and evidence ch
 too. The rule numbers refer to consensus/pbft/README.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from typing import Any
 

@@ -33,8 +33,6 @@ These habits avoid false alarms:
   correctly claim a smaller value than a fast one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum
 from math import isnan

@@ -4,8 +4,6 @@ The liveness checks and the reports must know, for example, whether a lost vote 
 how long progress may take. They read a ``Conduct`` instead of the options of a particular protocol.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from consensus.parameters import Parameters

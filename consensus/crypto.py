@@ -6,8 +6,6 @@ that only the signer and the scheme's own verifier hold, so a node that was give
 can't sign for another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from hashlib import blake2b, sha256
 from typing import Final, Protocol
@@ -140,7 +138,7 @@ class _Ed25519Verifier(_MemoisingVerifier):
     def _check(self, public_key: bytes, payload: bytes, signature: bytes) -> bool:
         try:
             Ed25519PublicKey.from_public_bytes(public_key).verify(signature, payload)
-        except (InvalidSignature, ValueError):
+        except InvalidSignature, ValueError:
             return False
         return True
 

@@ -12,8 +12,6 @@ Messages are recognised by base class: ``messages.Proposal`` or ``messages.Vote`
 thus named ``view`` and ``sequence`` in every protocol; ``words`` gives the terms for display.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache

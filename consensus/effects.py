@@ -15,8 +15,6 @@ So a host keeps one queue of effects per node, across events:
 the replica and owns the ledger. They never reach the host.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 import msgspec

@@ -5,8 +5,6 @@ kind of value it is. MessagePack is typed and length-prefixed, and the encoder h
 value, so two different (domain, fields) never share bytes: a PREPARE can't be read as a COMMIT.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Any, Final
 

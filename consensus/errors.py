@@ -1,7 +1,5 @@
 """Exceptions for callers' mistakes. A peer's faults are data instead: see ``misbehaviour``."""
 
-from __future__ import annotations
-
 
 class ConsensusError(Exception):
     """Base of this package's errors."""

@@ -7,8 +7,6 @@ A validator has two layers: the *replica* orders batches by consensus, and the c
 executes them on the ledger. That code reports back with the events ``Installed`` and ``Executed``.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

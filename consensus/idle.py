@@ -6,8 +6,6 @@ nothing. If all nodes are idle, the simulator watches one period of the repetiti
 jump over many such periods at once. It advances the nodes' clocks, and calls their method ``skip``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from math import lcm, remainder
 from typing import Any, Final, Protocol, TypeVar

@@ -1,7 +1,5 @@
 """Evidence of misbehaviour: signed messages that a third party can verify (rule 33)."""
 
-from __future__ import annotations
-
 from typing import Generic
 
 import msgspec

@@ -7,8 +7,6 @@ out:" gives the value that applies if a scenario omits the field. "Live from X" 
 needs a value of at least X. Besu and GoQuorum are the Ethereum clients that implement QBFT.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Final
 
 import msgspec

@@ -5,8 +5,6 @@ COMMITs are not written: an accepted PRE-PREPARE and a prepared certificate impl
 them again gives the same statement. Rule numbers refer to consensus/pbft/README.md.
 """
 
-from __future__ import annotations
-
 from typing import Generic
 
 import msgspec

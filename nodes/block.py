@@ -5,8 +5,6 @@ the same batch in different views, or with different votes, and must still get t
 rule 7).
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Final, Generic
 

@@ -1,7 +1,5 @@
 """A validator's retained blocks: all since genesis, or since its last snapshot."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.types import Digest, Sequence

@@ -20,8 +20,6 @@ earlier request has it, because no client signs one request per microsecond.
 Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final

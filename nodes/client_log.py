@@ -4,8 +4,6 @@ A request is stored before it is sent, so its number is never reused and it can 
 byte. The log also records finished requests and the checkpoints that prove the current committee.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

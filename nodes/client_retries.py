@@ -16,8 +16,6 @@ Validators serve a client's requests in order. So if request 8 has its result an
 request 7 or its replies were lost. Neither limit applies to such a request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

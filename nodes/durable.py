@@ -14,8 +14,6 @@ before the process does anything. So a disk without a superblock is blank, and a
 from it has amnesia, unless an operator declares that it never signed anything.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ run's trace, which checks and figures read. A *light observer* is a node that ke
 verifies proofs of single blocks, receipts and balances instead.
 """
 
-from __future__ import annotations
-
 from consensus.effects import Effect
 from consensus.messages import Request
 from consensus.types import Digest, NodeId, Sequence

@@ -14,8 +14,6 @@ messages the simulator doesn't read. A malicious client sends its attacks direct
 validators.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import astuple

@@ -8,8 +8,6 @@ so the ledger executes it once, however many nodes have forwarded it.
 A single request may instead name an entry node for itself (``_via``), and then always goes there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 

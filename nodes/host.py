@@ -40,8 +40,6 @@ while an fsync runs. The process may end anywhere in this loop, between two effe
 writes may then be lost, but no message that depends on them has been sent.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from typing import Any, Final

@@ -8,8 +8,6 @@ do, as they prove only the order of requests and not their results.
 The verifiers return None for invalid evidence and never raise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence as Items
 from typing import Final
 

@@ -7,8 +7,6 @@ A leaf is hashed as SHA-256(0x00 || leaf), an inner node as SHA-256(0x01 || left
 empty tree as SHA-256 of no bytes. The prefixes keep an inner node from passing for a leaf.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from hashlib import sha256
 from typing import Final

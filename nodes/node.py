@@ -1,7 +1,5 @@
 """The interface between a node and its host: events in, effects out."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from consensus.effects import Effect

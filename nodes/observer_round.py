@@ -9,8 +9,6 @@ To detect missing receipts, the observer checks that the old balance plus the re
 equals the new balance. A validator can thus hide only receipts that cancel out, and alter none.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

@@ -6,8 +6,6 @@ Each query gives the observer a *lease* on the checkpoint that it verifies: for 
 validator doesn't prune that checkpoint's balances and blocks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from collections.abc import Sequence as Items
 from typing import Any, Final

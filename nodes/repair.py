@@ -9,8 +9,6 @@ The validator may also have been *muted*: it stopped voting when its state diffe
 checkpoint. It votes again after the repair, but only if an earlier release had muted it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

@@ -6,8 +6,6 @@ consensus. A *light observer* follows the chain only through such proofs. ``Comp
 the simulated CPU for signatures. "Rule N" refers to consensus/pbft/README.md.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Callable, Collection
 from collections.abc import Sequence as Items

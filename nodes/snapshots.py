@@ -10,8 +10,6 @@ A snapshot is transferred in *pieces*, each named by a path:
     replies/PREFIX  a subtree of the reply table, whose root is in the CheckpointState
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

@@ -12,8 +12,6 @@ children that exist), where bit i of the big-endian 16-bit bitmap stands for chi
 is 32 zero bytes. Two leaves share a path only if SHA-256 collides.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache

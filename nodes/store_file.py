@@ -14,8 +14,6 @@ Blocks and snapshots share one file, so no record is durable before those that p
 validator's consensus votes are in another file, the *vote log*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 

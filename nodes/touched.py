@@ -6,8 +6,6 @@ component that applies a fault (link, disk, clock, Byzantine wrapper) counts the
 validators misbehaved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Final, Literal

@@ -7,8 +7,6 @@ children are then fetched in turn. The root determines every piece's hash, so ea
 on its own, and subtrees that exist locally are not fetched.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

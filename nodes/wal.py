@@ -19,8 +19,6 @@ generation is higher than the mark's, and the file's own header says what must b
 All functions are pure and never raise, whatever the bytes.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Sequence
 from functools import cached_property
@@ -171,7 +169,7 @@ def decode_or_none(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T | N
     """Decode ``payload``, or return None if it is malformed."""
     try:
         return decoder.decode(payload)
-    except (msgspec.DecodeError, ValueError, OverflowError, RecursionError):
+    except msgspec.DecodeError, ValueError, OverflowError, RecursionError:
         return None  # broken UTF-8 and deep nesting raise non-msgspec errors
 
 

@@ -5,8 +5,6 @@ of transactions (*steps*) that the scenario sends. The functions that list nodes
 scenario with errors, so they skip entries that failed to parse.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

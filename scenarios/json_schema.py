@@ -5,8 +5,6 @@ users write: "2s" instead of microseconds, a file name instead of a list, and sh
 *variant* is a scenario that ``extends`` a base scenario, and so may leave out required fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Gives a test its size: a sample in CI, and the full size in ``make acceptance``."""
 
-from __future__ import annotations
-
 import os
 from typing import TypeVar
 

@@ -1,7 +1,5 @@
 """Shared test setup: golden files, Hypothesis, test order, temporary files, garbage collection."""
 
-from __future__ import annotations
-
 import gc
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Builds the adapter for etcd's raft, for tests and measurements."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Checks as a user would write them, for ``expect.checks``."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 
 import chainsim

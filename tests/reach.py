@@ -4,8 +4,6 @@ A test that accepts a refusal, as in "is read correctly or refused", would other
 example were refused.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import wraps

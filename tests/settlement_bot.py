@@ -1,7 +1,5 @@
 """A market, and one function that must pass in simulation and on real nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ A baseline is the run without faults, with which ``expect.beside`` compares. It 
 scenario, unless a test patches the simulator.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any
 

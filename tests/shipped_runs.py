@@ -1,7 +1,5 @@
 """A pytest plugin: all tests of a session, in all its workers, share a shipped scenario's run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

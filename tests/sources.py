@@ -1,7 +1,5 @@
 """The repository's root, its source files and their imports."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from pathlib import Path

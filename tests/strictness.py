@@ -1,7 +1,5 @@
 """A pytest plugin: no test outlasts its time limit, and none is skipped in CI."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Generator

@@ -4,8 +4,6 @@ A shared machine is slower for minutes at a time. So the rows take turns in seve
 slow spell spoils one run of many rows instead of all runs of one row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

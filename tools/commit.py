@@ -1,7 +1,5 @@
 """Finds the git commit of this checkout, to label saved measurements, and unpacks earlier ones."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 
@@ -41,6 +39,6 @@ def _git(*arguments: str) -> str:
             timeout=20,
             check=False,
         )
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return ""
     return done.stdout.strip() if done.returncode == 0 else ""

@@ -1,7 +1,5 @@
 """The resumable runner of all tools: named steps, whose results go to a JSON Lines journal."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress

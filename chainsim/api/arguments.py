@@ -4,8 +4,6 @@
 ``FileSummary`` for each data file that it reads, and a string for any other warning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import timedelta
 from numbers import Integral

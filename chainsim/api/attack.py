@@ -6,8 +6,6 @@ validator set, and then tries the attack in a run, the *demonstration*. The *she
 of results.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, wait
 from hashlib import sha256

@@ -3,8 +3,6 @@
 A folder may name a protocol that a user wrote. Browsing never imports or runs that code.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager

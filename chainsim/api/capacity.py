@@ -9,8 +9,6 @@ asked for, a trial's load may be made longer than the scenario says to find that
 serve less once they are behind. The result is then lowered as a precaution, the *safety margin*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Executor, Future, wait
 from decimal import Decimal

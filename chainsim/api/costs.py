@@ -4,8 +4,6 @@ A short run is measured, with the scenario's workload or with a given volume of 
 are projected over the *horizon*: a number of years, business days and market hours.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cached_property

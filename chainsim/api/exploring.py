@@ -9,8 +9,6 @@ combination of the varied settings), and a ``Job`` describes that sweep. A job w
 not a random sweep: it searches for the attack that does the most harm.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from concurrent.futures import Executor

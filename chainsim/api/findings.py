@@ -10,8 +10,6 @@ when time is short, or when the failure came from a ledger without a network (``
 it allows a little more time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress

@@ -1,7 +1,5 @@
 """Converts a pandas DataFrame to CSV, so that it can be loaded like a scenario's data file."""
 
-from __future__ import annotations
-
 import csv
 import datetime
 import io

@@ -5,8 +5,6 @@ scenario in any accepted form, such as a name or a path. A ``Point`` is one comb
 settings, as ``path=value`` strings. Invalid arguments raise ``Refused``.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import BrokenExecutor

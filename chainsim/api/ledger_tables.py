@@ -5,8 +5,6 @@ Each amount appears in two columns. ``_minor`` is an integer in the smallest uni
 commodity or an unknown asset None. A *partition* is a part of a balance, such as the free one.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from decimal import Decimal
@@ -227,7 +225,7 @@ class Ledger:
         """Extracts (source, target, asset, minor units, major units) from a transaction's body."""
         try:
             body = queries.decoded_body(content)
-        except (msgspec.MsgspecError, RecursionError):
+        except msgspec.MsgspecError, RecursionError:
             body = {}
         sides = (
             account if isinstance(account := body.get(key), str) else None

@@ -4,8 +4,6 @@ A scenario may name an *external protocol*: a command that chainsim starts as a 
 alone must never start one, so such a scenario runs only if the user names the command too.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial

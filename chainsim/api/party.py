@@ -5,8 +5,6 @@ made. An ``Order`` is a validated transaction that is ready to be sent. A *refer
 sender's own name for a transaction; the ledger executes each reference at most once.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager

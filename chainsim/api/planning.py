@@ -5,8 +5,6 @@ A *seat* is a place in the validator set. Invalid input raises ``Refused``.
 names it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from numbers import Integral

@@ -4,8 +4,6 @@ The proof is about a transaction, an account or an asset that the user has looke
 *checkpoint*, a state that a quorum has signed, so anybody with the genesis can verify it offline.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from chainsim.api.chains import block_source, fork_note, stored_summary

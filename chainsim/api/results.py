@@ -5,8 +5,6 @@ A *variation* runs each combination of some settings; a ``Point`` is one combina
 has no exit code. A *sweep* runs one scenario many times under random faults.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final

@@ -4,8 +4,6 @@ Invalid input raises ``Refused`` with the command line's message. A failing chec
 an exception. An external protocol's command may run only during the call that names it.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

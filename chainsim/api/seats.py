@@ -4,8 +4,6 @@ This serves ``chainsim seats`` and ``chainsim.seats``; a *seat* is a place in th
 downtime follows from the failure and repair times in the scenario's table ``[reliability]``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import Any, Final

@@ -5,8 +5,6 @@ outage gives one *row*. Unless the test is ``full``, rows are first *screened*: 
 running the market without consensus. Only the most important are then *confirmed* by full runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from hashlib import sha256

@@ -5,8 +5,6 @@ within the limits of a ``FaultModel``: the numbers of validators (*sizes*), the 
 the Byzantine behaviours. The outcome of the validation is a ``Job``, which the workers run.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

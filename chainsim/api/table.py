@@ -1,7 +1,5 @@
 """A table of results that pandas accepts and Jupyter displays."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from decimal import Decimal
 from html import escape

@@ -5,8 +5,6 @@ For example, the settings ``{"network.loss": 0.05}`` become ``("network.loss=0.0
 ``text`` is the frame as CSV. ``path`` is always the dotted name of a setting, for error messages.
 """
 
-from __future__ import annotations
-
 import datetime
 import os
 from collections import UserString

@@ -5,8 +5,6 @@ That command runs each combination of some settings, and a ``RunRow`` has the fi
 microseconds, and rates per hour. The manual is generated from the lists in the docstrings here.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import re

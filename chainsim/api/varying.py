@@ -5,8 +5,6 @@ figures. Amounts are in minor units, such as cents. A *screened* row is a quick 
 of the market without consensus. The manual is generated from the lists in the docstrings here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 

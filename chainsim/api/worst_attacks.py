@@ -5,8 +5,6 @@ An *attack* is a set of faults of a few validators, added to the scenario's own 
 measured harm. To *shrink* an attack is to simplify it while it does nearly as much harm.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from hashlib import sha256

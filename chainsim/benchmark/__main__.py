@@ -1,8 +1,6 @@
 """Runs one benchmark (a *row* of the table that ``chainsim bench`` prints) in a process of its own,
 and prints the measurement as JSON. Usage: ``python -m chainsim.benchmark NAME``."""
 
-from __future__ import annotations
-
 import sys
 
 import msgspec

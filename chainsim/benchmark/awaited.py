@@ -4,8 +4,6 @@ For comparison, it also times an idle hour, and the same payments as a plain sce
 *script*).
 """
 
-from __future__ import annotations
-
 from chainsim.benchmark.measure import BenchmarkFailed, Work
 from chainsim.runs.build import build
 from chainsim.support import wall_clock

@@ -5,8 +5,6 @@ the agreement on one block with a single transaction. In rows that end in ``-onc
 share one execution of each block (``memoise``); in the others, every validator executes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final

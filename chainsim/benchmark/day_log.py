@@ -4,8 +4,6 @@ It measures a whole run with four validators: loading the file, simulating, trac
 The benchmarks named ``log-N`` replay N payments at 200 a second, in a day shortened to fit.
 """
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 from typing import Final

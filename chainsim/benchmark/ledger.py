@@ -4,8 +4,6 @@ As in a real run, signatures are already verified, requests are already hashed a
 collector is off.
 """
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from datetime import date
 from typing import Final

@@ -1,7 +1,5 @@
 """The benchmark of the dashboard's market view on a day of many payments."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.benchmark.measure import Work

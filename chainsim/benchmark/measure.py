@@ -4,8 +4,6 @@ Each benchmark is also stated relative to a *reference loop*, an event loop that
 pushes heap entries. That makes results comparable between faster and slower machines.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable
 from heapq import heappop, heappush

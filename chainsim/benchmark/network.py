@@ -4,8 +4,6 @@ A *decision* is a block of one transaction. With ``memoise``, the validators sha
 each block. "Fast" signatures are a cheap stand-in for Ed25519.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Benchmarks consensus alone: the cost of a decision without ledger, disk and network."""
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ The rows ``retail-N`` have N investors; those for a million run only by name. Th
 validators with fast signatures, and include loading, trace and all checks.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -1,8 +1,6 @@
 """Runs each row (measurement) of ``chainsim bench`` in a subprocess, and saves and reads
 results."""
 
-from __future__ import annotations
-
 import platform
 import subprocess
 from pathlib import Path

@@ -5,8 +5,6 @@ A *sweep* searches for failures: it runs a base scenario once for each seed, wit
 the optional checks. Each function returns the ``Work`` that was done, with the time that it took.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

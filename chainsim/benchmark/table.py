@@ -1,7 +1,5 @@
 """Formats the output of ``chainsim bench``, including comparisons with saved results."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

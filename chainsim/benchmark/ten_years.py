@@ -3,8 +3,6 @@
 It covers the ten years of a bond's life, in days of 24 virtual hours.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 SCENARIO: Final = """

@@ -4,8 +4,6 @@ The right rows come from executing the blocks again (``chainsim verify``), or fr
 replay (``chainsim replay --verify``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import zip_longest

@@ -4,8 +4,6 @@ Users often have the file open in a database browser. Its lock is ignored, unles
 the middle of an edit. A file that is damaged or cut short is refused.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, suppress

@@ -5,8 +5,6 @@ A *receipt* is the ledger's result of a transaction, with the *postings* that ch
 balance, such as the free or the frozen one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple

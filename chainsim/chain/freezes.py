@@ -5,8 +5,6 @@ It can also freeze a whole account or party. That changes no balance, so only th
 shows it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal
 
@@ -26,7 +24,7 @@ def balances_with_freezes(database: Database) -> Iterator[Row]:
     owner's country, which is empty if it is unknown."""
     try:
         state = read_state(database, read_origin(database))
-    except (NoState, ValueError):  # It is for verification to report any damage.
+    except NoState, ValueError:  # It is for verification to report any damage.
         state = None
     for row in database.rows("balances"):
         account, _, partition, amount = row[:4]

@@ -5,8 +5,6 @@ genesis seems to begin another chain, although nothing is wrong with it. Code th
 hash in a stored genesis therefore appends a hint from this module to its error message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -42,7 +40,7 @@ def hint_for_files(*paths: Path, kind: type[Any] = Genesis) -> str:
     for path in paths:
         try:
             hint = later_release_hint(str(path), with_plain_integers(read_unicode(path)), kind)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             continue  # The caller's own message stands without a hint.
         if hint:
             return hint

@@ -4,8 +4,6 @@ A *receipt* is the ledger's result of a transaction, and a *posting* is one chan
 the conditions of queries, ``r`` is the table of receipts, and ``t`` that of transactions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Final, NamedTuple
 

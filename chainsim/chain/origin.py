@@ -4,8 +4,6 @@ The origin is the only row of the table ``origin``. A ``Declaration`` describes 
 messages; an *opaque* protocol is one whose messages chainsim can't read.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -128,7 +126,7 @@ def read_origin(database: Database) -> Origin | None:
             raise ValueError
         read_extent(database)  # raises if those columns have the wrong types
         return _decode_origin(tuple(row), meta.get("chain"))
-    except (ValueError, TypeError, OverflowError, RecursionError):
+    except ValueError, TypeError, OverflowError, RecursionError:
         raise ValueError("the table origin or meta was changed after it was written") from None
 
 

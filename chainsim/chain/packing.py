@@ -6,8 +6,6 @@ that neither a hash nor a signature covers: an empty batch's time, and a view wi
 The functions that unpack raise ``ValueError``.
 """
 
-from __future__ import annotations
-
 import zlib
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Queries over a whole chain, for the report and the tables of the Python API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

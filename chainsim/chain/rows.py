@@ -4,8 +4,6 @@ A *receipt* is the ledger's result of a request, with the *postings* that change
 receipt* records something that the ledger did by itself. ``schema`` names the columns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
@@ -145,5 +143,5 @@ def _operation_as_json(operation: bytes) -> str:
     """The operation as JSON, or as a quoted hex string if it isn't valid MessagePack."""
     try:
         return _json(msgspec.msgpack.decode(operation))
-    except (msgspec.MsgspecError, UnicodeDecodeError, TypeError, ValueError, RecursionError):
+    except msgspec.MsgspecError, UnicodeDecodeError, TypeError, ValueError, RecursionError:
         return _json(operation.hex())

@@ -7,8 +7,6 @@ The ``Origin`` holds the genesis and the signature scheme. The *extent* records 
 (``tip``) and how many blocks and checkpoints were stored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
@@ -135,7 +133,7 @@ def _row_errors_as_damage(height: int, table: str) -> Iterator[None]:
     """Reports a wrong number of rows, or a cell that can't be converted, as damage."""
     try:
         yield
-    except (ValueError, TypeError, LookupError, OverflowError, RecursionError):
+    except ValueError, TypeError, LookupError, OverflowError, RecursionError:
         raise Damage(height, f"its data in the table {table} is missing or malformed") from None
 
 

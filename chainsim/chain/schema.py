@@ -3,8 +3,6 @@
 Digests are lower-case hex, amounts integer minor units, times microseconds of virtual time.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 # The manual's reference of these tables is generated from the docstrings below. Some of their

@@ -1,7 +1,5 @@
 """The rows of the programme's history by day, which ``browse`` derives and ``export`` writes."""
 
-from __future__ import annotations
-
 import datetime
 from typing import Final, NamedTuple
 

@@ -4,8 +4,6 @@ SQLite looks a name up among the connection's temporary tables and views first. 
 with a table's name hides the later rows from every query, and no reader needs to know of it.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.chain.database import Database

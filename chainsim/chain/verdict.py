@@ -5,8 +5,6 @@ A chain is *intact* if its transactions and their results were checked, and no c
 is a quorum's signatures of the results up to some block. ``walk.py`` makes the checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import StrEnum
 from textwrap import fill

@@ -5,8 +5,6 @@ genesis and whatever else is needed to verify the signatures. ``meta`` is a tabl
 that describe the run.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager

@@ -1,7 +1,5 @@
 """Bounds the memory of checks by pruning heights that every honest validator has passed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Final
 

@@ -5,8 +5,6 @@ that. After a fork, one *branch* counts as the run's chain, and the blocks of ot
 The *trace* is the stream of all the run's events, such as a node's execution of a block.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable, Iterator
 from typing import Final
 
@@ -43,7 +41,7 @@ def outcome_of(result: bytes) -> Outcome | None:
     """The decoded ``Reply.result``, or None when it isn't one."""
     try:
         return _DECODER.decode(result)
-    except (ValueError, RecursionError):  # msgspec's own errors are ValueErrors too
+    except ValueError, RecursionError:  # msgspec's own errors are ValueErrors too
         return None
 
 

@@ -5,8 +5,6 @@ Byzantine. The roster changes its collections in place, so a reader keeps a refe
 copy. A reader that derives state from them registers a callback.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final
 

@@ -4,8 +4,6 @@ A scenario about view changes proves nothing if none occurs. An event is a gener
 the protocol reports (such as "prepared"), or a kind of fault that had an effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -9,8 +9,6 @@ string that stands for a batch of requests. A *working* validator is honest and 
 virtual microseconds, and *recent* means from ``StallFacts.recent_us`` on.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 from msgspec import Struct

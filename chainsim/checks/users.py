@@ -7,8 +7,6 @@ If the chain forks, the *suite* (the set of all checks) judges each branch separ
 check is then restarted, and shown the blocks of the other branch.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from functools import partial
 from typing import Final

@@ -8,8 +8,6 @@ back executes the run again from its start. An *overlay* is a page on top of the
 the help or a menu, and a *prompt* is a line in which the user types.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from functools import partial

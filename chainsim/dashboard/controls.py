@@ -5,8 +5,6 @@ validator. The base class ``Display`` holds the selection, the open overlay and 
 message.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

@@ -4,8 +4,6 @@ The simulation runs in slices, between which keys and signals are polled. Drawin
 share of the time, so slow frames lower the frame rate and not the run's speed.
 """
 
-from __future__ import annotations
-
 import gc
 import signal
 from collections.abc import AsyncIterator

@@ -7,8 +7,6 @@ edited. Mutants live outside the packages (``tests.mutants`` by default), in a m
 ``MUTANTS: dict[int, Mutant]``, and are named by module and number so that workers can apply them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from importlib import import_module

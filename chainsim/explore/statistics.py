@@ -5,8 +5,6 @@ failures are few. It is only approximate for a search that stops at its first fa
 number of runs isn't fixed in advance.
 """
 
-from __future__ import annotations
-
 from math import sqrt
 from statistics import NormalDist
 from typing import Final

@@ -6,8 +6,6 @@ includes receiving one. Each operation is timed after a pause, because a validat
 the network finds its caches cold.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Awaitable, Callable
 from functools import partial

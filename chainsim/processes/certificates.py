@@ -7,8 +7,6 @@ fixed list of authorities can't follow committee changes, so all certificates ar
 publicly known key, which proves nothing.
 """
 
-from __future__ import annotations
-
 import datetime
 import ssl
 import tempfile

@@ -9,8 +9,6 @@ Everything that happens is also written as a *record* to the ``Journal``, the tr
 checks read. The *superblock* is a small file that says how much of each data file is durable.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
 from math import inf

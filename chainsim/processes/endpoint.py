@@ -9,8 +9,6 @@ Messages that overflow a send queue are dropped and counted as ``overflow``, and
 long for a connection as ``down``. A full receive queue pauses reading, and then drops messages.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections import Counter, defaultdict, deque
 from collections.abc import Awaitable, Callable, Collection

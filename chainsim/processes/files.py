@@ -9,8 +9,6 @@ Writes are buffered in memory. ``Files.flush`` hands all of them to a worker thr
 it may understate how much is durable, but never overstate it.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Mapping

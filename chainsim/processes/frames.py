@@ -1,7 +1,5 @@
 """Message framing for streams: a 4-byte big-endian length, then the payload."""
 
-from __future__ import annotations
-
 import struct
 from typing import Final
 

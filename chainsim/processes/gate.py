@@ -13,8 +13,6 @@ still learns the current committee. Only an admitted peer gets anything else, su
 addresses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Annotated, Final
 

@@ -8,8 +8,6 @@ Entries reach the operating system before the messages that they describe are se
 the file therefore covers everything that another node may have received.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterator
 from pathlib import Path

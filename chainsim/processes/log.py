@@ -36,8 +36,6 @@ rest. Lines are also dropped if standard error is a full pipe.
 - ``archive-complete``: The archive has no gap any more.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import logging
@@ -81,7 +79,7 @@ def _is_writable(stream: TextIO) -> bool:
     """Whether a write would not block. A full pipe drops lines instead of stalling the node."""
     try:
         return bool(select.select((), (stream,), (), 0)[1])
-    except (OSError, ValueError):  # not a file of the system
+    except OSError, ValueError:  # not a file of the system
         return True
 
 

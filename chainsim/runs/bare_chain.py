@@ -1,7 +1,5 @@
 """Drives one ledger without a network: makes unsigned requests, and executes them in blocks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -4,8 +4,6 @@ With the setting ``expect.beside``, a run is compared with its baseline to show 
 cost. Studies that try many faults on one scenario share a single baseline.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final, Literal
 

@@ -13,8 +13,6 @@ An *external* protocol runs in a child process, which ``session`` talks to. A fa
 validator when it makes it Byzantine; the checks' *roster* lists who is honest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Final

@@ -8,8 +8,6 @@ A *unit* is something that fails as a whole, such as a city, with all its valida
 node* is a node through which some parties must send, so that they also depend on its uptime.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple

@@ -6,8 +6,6 @@ recorded may replay differently. The replay is then trusted only up to the first
 later forks are read from the recorded trace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 
@@ -97,7 +95,7 @@ def _add_recorded_forks(known: Investigation, folder: Path, divergence: str) -> 
     forks = (*known.findings.forks, *(f for f in forks_of(decided) if f.first.sequence not in seen))
     try:
         stored_lines = from_json((folder / run_folder.SUMMARY).read_bytes()).misbehaviour
-    except (OSError, msgspec.MsgspecError):
+    except OSError, msgspec.MsgspecError:
         stored_lines = ()
     findings = msgspec.structs.replace(known.findings, forks=forks)
     others = tuple(

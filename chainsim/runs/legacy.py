@@ -8,8 +8,6 @@ result, or a saved fork would lose its *culprits*, the validators that were prov
 Since 0.5.0, a forked run stores its culprits, and needs no replay for them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -3,8 +3,6 @@
 Each file keeps the expectations that failed, so its test fails for as long as the bug exists.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from pathlib import Path
 from typing import Final

@@ -5,8 +5,6 @@ the run's digest (the hash of its trace) covers. Records of messages, violations
 protocol's notes are skipped, so that neither the trace level nor debugging affects the result.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -411,7 +409,7 @@ def read_recorded_summary(folder: Path) -> Recorded | None:
     """Reads a run folder's summary; None if it is missing or damaged."""
     try:
         return decode_json((folder / run_folder.SUMMARY).read_bytes(), Recorded)
-    except (OSError, msgspec.MsgspecError):
+    except OSError, msgspec.MsgspecError:
         return None
 
 

@@ -6,8 +6,6 @@ steps for the user, which a ``Teller`` writes. Its ``Notation`` replaces block d
 names, and the findings of the checks are reworded to use the same names.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

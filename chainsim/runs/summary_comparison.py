@@ -4,8 +4,6 @@ No signature protects the summary, yet the command ``show`` relies on some of it
 fields are compared.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec
@@ -18,7 +16,7 @@ def summary_difference(folder: Path, replayed: RunSummary, *, is_same_release: b
     """Names the first field that differs; empty if none does."""
     try:
         stored = from_json((folder / SUMMARY).read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return f"{SUMMARY} is damaged"
     if not is_same_release:
         # Releases correct their measurements, but equal traces either have a fork or don't.

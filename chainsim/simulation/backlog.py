@@ -6,8 +6,6 @@ repetitions. They matter, because it must work through them when it resumes, and
 up room in its queues. So this module queues copies of the sample's messages.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from math import inf
 from typing import Final

@@ -12,8 +12,6 @@ again after that would repeat its old draws, and so be lost again if it was lost
 identity therefore also has an *era*, which changes when the count is dropped.
 """
 
-from __future__ import annotations
-
 import struct
 from functools import cache
 from hashlib import shake_128

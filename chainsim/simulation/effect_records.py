@@ -7,8 +7,6 @@ If an effect depends on a disk write, the host records it only after the fsync. 
 shows a decision that a crash has erased.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

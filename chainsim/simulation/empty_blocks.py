@@ -32,8 +32,6 @@ blocks were decided in this way. Compared with ``skip_idle = false``:
   sample's longest round.
 """
 
-from __future__ import annotations
-
 from heapq import heapify
 from typing import Any, Final, NamedTuple
 

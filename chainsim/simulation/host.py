@@ -8,8 +8,6 @@ The base classes define most attributes. Among them, ``promised`` logs what a re
 itself to, such as its votes, so that a check can tell whether a restart has forgotten any.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import ClassVar, Final
 

@@ -4,8 +4,6 @@
 and the part that the network and the faults work with.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from heapq import heappush
 from typing import Any, Final, Literal, NamedTuple

@@ -18,8 +18,6 @@ senders in round-robin order. Consensus messages queue here, and the others in `
 The high bits of a message's event id identify its sender.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from heapq import heappop, heappush
 from typing import Any, Final

@@ -7,8 +7,6 @@ computed with ``decimal``, whose ``ln`` and ``exp`` are specified to the last di
 converts a quantile to a link's latency.
 """
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Collection
 from decimal import ROUND_HALF_EVEN, Context, Decimal

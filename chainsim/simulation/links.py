@@ -7,8 +7,6 @@ A *word* is a 64-bit random number (see ``draws.py``). A *look-ahead queue* coll
 arrivals, so that the simulator can process them in batches ahead of virtual time (``inbox.py``).
 """
 
-from __future__ import annotations
-
 from typing import Any, Final, Literal
 
 import msgspec

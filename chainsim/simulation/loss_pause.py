@@ -5,8 +5,6 @@ validators there is hardly one. The pause never helps a transaction: it begins o
 waits, and any disk write or fault ends it.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.simulation.cluster import Cluster

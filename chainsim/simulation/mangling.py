@@ -8,8 +8,6 @@ The simulator skips idle time that merely repeats itself. The ``counted`` proper
 fault still treats messages differently by their count or by chance, which prevents such skipping.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from typing import Any, Final

@@ -9,8 +9,6 @@ separated only by short breaks form one congestion. If that lasts for a whole ti
 resource counts as *saturated* during it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import pairwise
 from typing import Final

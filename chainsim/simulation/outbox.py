@@ -6,8 +6,6 @@ are written just before the messages. A fault can be triggered by an effect; if 
 the remaining effects are dropped. ``host.incarnation`` changes whenever that happens.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

@@ -1,8 +1,6 @@
 """Temporarily patches functions in memory, to apply mutants: deliberate bugs that test the
 checks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

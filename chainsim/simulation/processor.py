@@ -15,8 +15,6 @@ Senders take turns at a busy CPU, so that none can starve the others (rule 32 of
 specification). A full queue drops messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from typing import Any, Final, Protocol
 

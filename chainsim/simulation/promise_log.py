@@ -5,8 +5,6 @@ replica has committed itself to. The simulator takes one after each disk write. 
 compares the last snapshot whose writes survived the crash with what the replica has restored.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Final

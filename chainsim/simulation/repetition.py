@@ -5,8 +5,6 @@ period as a *sample*, and jumps over the following ones. This module adds the sa
 counts and busy times to the statistics once for each skipped period.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple

@@ -16,8 +16,6 @@ A replica allows this with its optional attribute ``ignores_repeats``, which is 
 nothing in response to a request that is already in its pool.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

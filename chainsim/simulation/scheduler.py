@@ -13,8 +13,6 @@ A *barrier* is a time at which something may change or inspect the nodes from ou
 the check whether the run may stop. A CPU that works ahead (see ``inbox``) must not pass one.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

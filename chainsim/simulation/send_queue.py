@@ -10,8 +10,6 @@ These rules apply once the sender's queue is longer than 10 ms. A dropped copy c
 ``coalesced``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.encoding import encode

@@ -30,8 +30,6 @@ The period is normally 32 status intervals. Compared with ``skip_idle = false``:
 - One ``skipped`` record replaces the timers and messages in the trace, so the digest differs.
 """
 
-from __future__ import annotations
-
 from heapq import heapify
 from math import lcm
 from typing import Any, Final, NamedTuple

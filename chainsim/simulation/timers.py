@@ -1,7 +1,5 @@
 """The timers of one simulated machine, which follow its clock even if a fault makes that drift."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import nodes.host

@@ -6,8 +6,6 @@ describe something that a crash then undoes. So it waits in ``host.outbox`` unti
 writes are durable, and only then comes back to ``emit`` (see ``effect_records``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, get_args
 

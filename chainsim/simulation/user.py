@@ -9,8 +9,6 @@ its request number before sending, at no simulated cost. A client that has lost 
 next request number from its clock in microseconds, which exceeds all earlier numbers.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

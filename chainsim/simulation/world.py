@@ -19,8 +19,6 @@ A *host* is the simulated machine of one node. A *verb* is a scenario's action, 
 which can bring a new node into a running world. An *outsider* is an attacker that is not a node.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import ClassVar, Final, cast

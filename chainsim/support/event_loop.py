@@ -1,7 +1,5 @@
 """Trio helpers: run the event loop, and limit the number and duration of pending tasks."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Process exit codes, and the exceptions that map to them."""
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

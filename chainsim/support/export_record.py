@@ -5,8 +5,6 @@ place for a checksum, so a hidden file in the export's folder, the *record*, lis
 file that was written. The record only grows, so that concurrent exports lose no line of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from hashlib import file_digest

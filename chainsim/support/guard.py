@@ -9,8 +9,6 @@ The guard catches mistakes, and is no sandbox. A call may use 10 CPU seconds, or
 ``CHAINSIM_EXEC_TIMEOUT`` says. A bare ``except:`` in the user's code defeats that limit.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import sys

@@ -8,8 +8,6 @@ only be written in place.
 Nothing is synced. State that must survive a power cut uses ``chainsim.processes.files``.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

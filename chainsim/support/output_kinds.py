@@ -5,8 +5,6 @@ never an input of its scenario. Pipes and devices hold nothing that could be los
 a file's content, because the user chooses the name.
 """
 
-from __future__ import annotations
-
 import mmap
 import re
 from collections.abc import Callable, Iterable

@@ -10,8 +10,6 @@ In a ``terminable`` block, SIGTERM and SIGHUP raise ``SystemExit`` at once. As t
 the owner of each child process or unfinished folder removes it. On Windows, Ctrl-Break does so.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 import threading

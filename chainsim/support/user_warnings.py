@@ -1,7 +1,5 @@
 """Defines the class of chainsim's warnings, and issues a warning at the user's line."""
 
-from __future__ import annotations
-
 import inspect
 import warnings
 from typing import Final, NamedTuple

@@ -1,8 +1,6 @@
 """The only module that reads the real clock, to time runs and to drive real processes. No simulated
 result depends on it."""
 
-from __future__ import annotations
-
 import os
 import time
 

@@ -9,8 +9,6 @@ replayed to the present. This file has the operations that send transactions and
 classes add those for time, faults and messages. A *verb* is a party's action, such as ``pay``.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from pathlib import Path

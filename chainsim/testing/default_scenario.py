@@ -4,8 +4,6 @@ Unless the test names its own scenario, it gets ``BASE`` with ``n`` validators: 
 short time-outs. The other arguments become overrides of the scenario's fields.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, SupportsIndex

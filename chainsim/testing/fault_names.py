@@ -4,8 +4,6 @@ A test's ``drop``, ``hold`` and ``delay`` all create a fault of the kind ``mangl
 with messages. The test's author may never have seen that name.
 """
 
-from __future__ import annotations
-
 from scenarios.faults import Fault
 from scenarios.faults.network import Mangle
 

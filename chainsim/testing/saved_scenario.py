@@ -1,7 +1,5 @@
 """Writes the file of ``Cluster.save``, without replacing a scenario that the user wrote."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 from typing import Final

@@ -6,8 +6,6 @@ A ``__getattr__`` of the package can't do this: ``from … import`` discards the
 ``AttributeError``, and any other exception would break ``hasattr``.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import Final
 

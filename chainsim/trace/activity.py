@@ -4,8 +4,6 @@ A *step* is one event that a validator handled, with the effects that it returne
 one append for each event. Nothing reads the steps unless a liveness check fails.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable
 from operator import itemgetter

@@ -15,8 +15,6 @@ The sender of planned transactions, the standby sites and the run's statistics a
 ``Availability.obstacles``. Each has its own instance, so that measuring a run can't influence it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Final

@@ -5,8 +5,6 @@ on a batch than on single records between the steps of the simulation. This suit
 read nothing but the trace, and whose results are only read after ``catch_up``.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from chainsim.trace.recorder import Recorder

@@ -4,8 +4,6 @@ After a fork, honest nodes execute different blocks at the same height. Code tha
 chain passes each record here, to learn whether its block belongs to that chain.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.trace.records import Executed, Installed

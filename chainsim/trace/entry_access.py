@@ -5,8 +5,6 @@ the chain. A client gets results as long as one of its entry nodes can do both. 
 calls this module whenever a fault changes a node or a link.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from typing import Literal, NamedTuple
 

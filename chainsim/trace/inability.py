@@ -1,7 +1,5 @@
 """The reasons why a validator can't vote, and their wording."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Final
 

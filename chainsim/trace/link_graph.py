@@ -4,8 +4,6 @@
 uses these functions to work out which validators can still decide a block.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Container, Iterable
 

@@ -11,8 +11,6 @@ Between the first two, progress depends on luck, such as the order in which time
 each other's messages, so any path is as good as a direct link.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 

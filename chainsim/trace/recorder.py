@@ -7,8 +7,6 @@ fixes the digest at the scenario's end; the simulation may then go on until the 
 verdicts.
 """
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Callable, Iterable, Iterator
 from hashlib import sha256

@@ -5,8 +5,6 @@ proposal follows at once, because work waits. After a requested change, there ma
 propose for hours. So such a round counts as begun once a quorum has called for it.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.trace.records import VIEW_CHANGE_REQUESTED, Reached

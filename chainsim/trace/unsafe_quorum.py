@@ -4,8 +4,6 @@ A scenario may lower the quorum on purpose, to show how a fork arises. Outputs m
 setting, and not the validators.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

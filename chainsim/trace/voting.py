@@ -9,8 +9,6 @@ votes with a quorum. A *diverged* validator has a wrong ledger state because of 
 links carry nothing, and *flapping* links alternate between up and down.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping
 from typing import Final

@@ -8,8 +8,6 @@ An honest validator is never proven guilty: it logs what it signs, and refuses t
 message even after a crash. Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 

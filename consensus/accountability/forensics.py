@@ -11,8 +11,6 @@ All functions are pure, and ``consensus.accountability.evidence`` can verify eac
 own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import combinations
 from typing import Any

@@ -9,8 +9,6 @@ A replica never returns to an earlier *stage*: in PBFT, an earlier (epoch, view)
 refuses to sign for past stages, and only has to remember what was signed in the latest one.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import ClassVar, Final
 

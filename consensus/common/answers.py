@@ -5,8 +5,6 @@ again. A requester gets a limited number of items per interval, each once. So an
 replays an honest peer's request uses up only the response to that request. Honest requesters retry.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from consensus.types import NodeId

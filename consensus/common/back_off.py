@@ -13,8 +13,6 @@ replicas that moved on *notify* it: they send it their own STATUS at every tick.
 Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

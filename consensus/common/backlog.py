@@ -11,8 +11,6 @@ Blocks are requested with the same FETCH-STATE message as pieces of state; its *
 item.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.common.core import Core

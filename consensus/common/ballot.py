@@ -5,8 +5,6 @@ proposal, so a ballot takes votes for any digest, and ``matching`` picks those f
 Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any, Final, Generic, TypeVar
 

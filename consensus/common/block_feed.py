@@ -10,8 +10,6 @@ blocks too. The peer can then rejoin the agreement even under continuous load.
 Nodes outside the validator set (*non-members*) send their STATUS without a signature.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from consensus.common.core import Core

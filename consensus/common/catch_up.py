@@ -11,8 +11,6 @@ receiver needn't trust the sender. A peer's unproven statement that it is ahead 
 refer to ``consensus/pbft/README.md``, where rules 16 and 17 describe this module.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from typing import Final, Generic
 

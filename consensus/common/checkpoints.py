@@ -6,8 +6,6 @@ be dropped. The last stable checkpoint is the *low watermark*. Only the *window*
 from there to the *high watermark* may be in progress, which bounds the log.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from consensus.certificates import mask_of

@@ -5,8 +5,6 @@ gets the event ``Executed`` back. Replicas reach equal states only if all execut
 so a batch that was decided early waits for its predecessors.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.common.core import Core

@@ -6,8 +6,6 @@ of a sender for one (type, view, sequence) stays (rule 32). Excess messages are 
 resend them once this replica reports them missing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final, Generic, TypeVar
 

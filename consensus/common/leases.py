@@ -6,8 +6,6 @@ about, for as long as it keeps asking. A node has only one lease, which bounds w
 can make a validator retain.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.messages import FetchState, Status

@@ -11,8 +11,6 @@ should lower the limit. So the pacer allows for the network's own latency, and *
 slow blocks after a lost message.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.protocol import Parameters

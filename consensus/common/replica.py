@@ -8,8 +8,6 @@ PBFT and QBFT build on this class. Users who write a variant of a protocol overr
 has the first three too. Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from typing import Any, Final

@@ -7,8 +7,6 @@ and a working primary is not blamed for a request that it never got.
 Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.common.core import Core

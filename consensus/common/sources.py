@@ -7,8 +7,6 @@ Vegas, their number (the *depth*) grows while a source's answers take about as l
 one, and shrinks once they wait in a queue.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from typing import Final

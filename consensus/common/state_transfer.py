@@ -13,8 +13,6 @@ The chain grows during the transfer. So the sources retain the target and the bl
 A replica also fetches a state if its own is *suspect*: it differs from one that a quorum signed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 
@@ -362,5 +360,5 @@ _STATES: Final = msgspec.msgpack.Decoder(CheckpointState)
 def _decode_state(data: bytes) -> CheckpointState | None:
     try:
         return _STATES.decode(data)
-    except (ValueError, OverflowError, RecursionError):
+    except ValueError, OverflowError, RecursionError:
         return None

@@ -34,8 +34,6 @@ doesn't either: ``Recovery`` reads ``muted`` and ``halted`` from the vote log::
 ``core.may`` follows at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Generic, TypeVar

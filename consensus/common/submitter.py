@@ -9,8 +9,6 @@ gaps between retries grow. It is harmless if a request is ordered twice, because
 it only once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Bounds on time-outs that all protocols share."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.protocol import Parameters

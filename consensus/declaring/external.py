@@ -11,8 +11,6 @@ the program. ``chainsim/users_protocols/external`` runs the process.
 A *milestone* is a named event that a node records in the run's trace.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress

@@ -3,8 +3,6 @@
 If a single vote takes longer than this time-out, validators replace leaders that work correctly.
 """
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from consensus.declaration import Declaration

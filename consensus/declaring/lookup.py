@@ -8,8 +8,6 @@ A name is a key of ``PROTOCOLS``, a user's ``package.module:Name``, or the comma
 from ``consensus.protocol``.
 """
 
-from __future__ import annotations
-
 import operator
 import sys
 from collections.abc import Callable, Container, Iterator

@@ -5,8 +5,6 @@ and its proof of a decision. These protocols are *opaque*: the checks can't read
 judge only their decisions. They have elected leaders, and no signed votes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 import msgspec

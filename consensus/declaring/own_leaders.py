@@ -6,8 +6,6 @@ may leave it at the default, which is PBFT's order. The checks would then report
 wrong. So this module builds a sample replica, and asks it who leads each view.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
 from itertools import product

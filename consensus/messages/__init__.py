@@ -6,8 +6,6 @@ fields. A PRE-PREPARE's batch is left out, because its digest commits to it. In 
 receivers share one message object, so derived values such as ``signing_bytes`` are computed once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, Final, TypeVar, Union
 

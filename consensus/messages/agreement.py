@@ -5,8 +5,6 @@ has the numbered rules. In every message, ``body`` returns the fields that the s
 ``uncovered`` describes any content outside them, which a relay could have added.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 import msgspec

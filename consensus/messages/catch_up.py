@@ -5,8 +5,6 @@ a whole state in pieces. Each response can be verified without trusting its send
 those of ``consensus/pbft/README.md``.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, Generic
 
 import msgspec

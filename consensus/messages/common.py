@@ -5,11 +5,9 @@ is the period in which one set of validators is in force. *Faults* are the failu
 injects, which select messages by type. Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable
 from hashlib import sha256
-from typing import TypeVar, TYPE_CHECKING, Any, ClassVar, Final, Self
+from typing import Any, ClassVar, Final, Self, TypeVar
 
 import msgspec
 

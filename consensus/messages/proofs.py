@@ -8,8 +8,6 @@ As in every ``Message``, ``body`` returns the fields that the signature covers, 
 view and sequence that the message is about. These messages belong to no view, so theirs is 0.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 import msgspec

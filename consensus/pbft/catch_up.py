@@ -9,8 +9,6 @@ A *slot* holds the messages for one sequence number. A replica is *active* unles
 views. ``core.entrance`` has the NEW-VIEWs that the replica has received but not yet fully checked.
 """
 
-from __future__ import annotations
-
 from consensus.certificates import mask_of, mask_to_bytes
 from consensus.common import catch_up
 from consensus.messages import CommitCertificate, SlotStatus, Status

@@ -8,8 +8,6 @@ allows only sequence numbers within the log's window, ``per_node_bound`` only kn
 and ``per_party_bound`` only the ledger's parties. ``inner`` yields the values of a nested table.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus.common.self_checks.containers import (

@@ -6,8 +6,6 @@ then on. Only this module changes these fields of ``Core``, the replica's shared
 It implements rules 12, 15 and 23 of ``README.md`` in this folder.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.pbft.core import Core

@@ -4,8 +4,6 @@ Code outside this package reads the declaration instead of importing PBFT. Messa
 leader rule are not given here, because the defaults of ``Declaration`` are PBFT's.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from consensus.accountability.forensics import Forensics

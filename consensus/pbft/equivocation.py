@@ -6,8 +6,6 @@ digest than the one that this replica holds from the same signer, view and seque
 messages then prove the equivocation. Only digests are compared, and nothing extra is stored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from consensus.common.ballot import compare

@@ -6,8 +6,6 @@ PBFT paper, V is the list of VIEW-CHANGEs that a NEW-VIEW names, and O the propo
 repeats. Rule numbers refer to README.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

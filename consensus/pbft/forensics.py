@@ -11,8 +11,6 @@ had to show a certificate of view v or later at n.
   COMMIT(v, n, d) and a PRE-PREPARE or PREPARE in that certificate is guilty.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from consensus.accountability.forensics import Blame, Decision, Fork

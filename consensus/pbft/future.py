@@ -5,8 +5,6 @@ of sequence numbers that may be in progress) may be ahead of ours. Dropping such
 safe, but the replica would then have to wait for their retransmission.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.common import future

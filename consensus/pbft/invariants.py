@@ -17,8 +17,6 @@ NEW-VIEWs whose views the replica has yet to enter, including its own.
 Rule numbers refer to ``README.md``. The module ``common`` has the checks that QBFT uses too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from itertools import islice

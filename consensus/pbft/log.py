@@ -3,8 +3,6 @@
 Users' tests and subclasses read it as ``replica.log``: a ``LogEntry`` for each sequence number.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from consensus.pbft.slot import Slot

@@ -5,8 +5,6 @@ computation on the same VIEW-CHANGEs, so a Byzantine primary can't drop or repla
 names O, min-s and max-s are those of Castro and Liskov's paper.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any

@@ -6,8 +6,6 @@ every later view to keep the batch. Messages arrive in any order, so each step a
 the votes for the next one are there already. Rule numbers refer to ``README.md`` in this folder.
 """
 
-from __future__ import annotations
-
 from typing import Final, TypeVar
 
 from consensus.common.ballot import Ballot

@@ -6,8 +6,6 @@ control* (``core.pacer``) times the blocks, and limits the *load*: the number of
 proposed but not yet executed. A *slot* is the replica's state for one sequence number.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.common.pacing import MIN_IN_FLIGHT

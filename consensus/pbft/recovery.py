@@ -8,8 +8,6 @@ The base class calls ``read`` for each record, then ``restore``, and then ``resu
 the state of one sequence number, and ``core.slot_view`` is the view that the slots belong to.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from consensus.common import recovery

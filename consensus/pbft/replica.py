@@ -5,8 +5,6 @@ The replica has no protocol logic of its own. Its components share their state t
 the package's README.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 

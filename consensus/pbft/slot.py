@@ -1,7 +1,5 @@
 """The log entry for one sequence number: its proposal, votes and certificates."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Any, Final
 

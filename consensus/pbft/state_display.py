@@ -3,8 +3,6 @@
 The dashboard shows them, through ``Replica.inside``, when the user looks into a validator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

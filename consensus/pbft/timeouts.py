@@ -12,8 +12,6 @@ numbers that may be proposed before the next stable checkpoint. Before the commi
 primary must *fill* the epoch's remaining slots. Rule numbers are those of this package's README.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from typing import Final
 

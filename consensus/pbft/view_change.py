@@ -5,8 +5,6 @@ next primary collects a quorum of these reports, and proposes again every batch 
 decided. ``view_entrance`` checks the resulting NEW-VIEW and enters the view.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

@@ -8,8 +8,6 @@ obtains the checkpoint and the batches. Only then is the view entered.
 Rule numbers refer to this package's README.md. *The invariants* are self-checks of the replica.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 

@@ -8,8 +8,6 @@ PBFT paper, a VIEW-CHANGE has a checkpoint proof C and prepared certificates P.
 To cost nothing during a run, this module keeps no state and reads other components' private tables.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

@@ -6,8 +6,6 @@ round. A quorum of COMMITs, also called *seals*, decides the block. Rule numbers
 ``consensus/qbft/README.md``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from functools import partial
 from typing import Final, TypeVar

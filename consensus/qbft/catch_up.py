@@ -5,8 +5,6 @@ two reports, and a vote is resent only if both lack it. ``view`` is QBFT's round
 quorum of COMMITs that proves a decision. Rule numbers refer to this package's README.md.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.certificates import mask_of, mask_to_bytes

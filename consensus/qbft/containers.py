@@ -4,8 +4,6 @@ The check ``bounded-memory`` tests them during runs. Each ``Bound`` gives some t
 limit in words, and a predicate on a table. See ``consensus.common.self_checks.containers``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

@@ -6,8 +6,6 @@ effect; all other messages are left to their handlers, untouched. Every duplicat
 full path instead, with the same result: ``tests/unit/explore/test_short_ways.py`` compares the two.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from consensus.common.ballot import MORE

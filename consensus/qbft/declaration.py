@@ -5,8 +5,6 @@ names, so ``view`` is QBFT's round, and ``sequence`` the height of the block. Th
 to this package's README.md.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import msgspec

@@ -4,8 +4,6 @@ A faster peer may already vote on the next block, or in a later round (field ``v
 Its messages are handled once this replica gets there. The buffer has a limit for each sender.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.common.future import FutureMessages

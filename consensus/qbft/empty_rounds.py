@@ -6,8 +6,6 @@ timer reaches this code. The block and its certificate are those that round 0 wo
 and the replica executes and checkpoints it like any other.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.common.catch_up import STATUS

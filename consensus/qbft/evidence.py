@@ -4,8 +4,6 @@ An accusation consists of signed messages, so a third party can check it. Each v
 ``yes`` if they prove the accused guilty, else ``no``, with the reason. ``view`` is QBFT's round.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

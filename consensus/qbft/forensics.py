@@ -7,8 +7,6 @@ of them had d prepared, so its ROUND-CHANGE had to name d. Those that name an ol
 are guilty. If they name another block of round r, its PREPAREs show who voted for both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from consensus.accountability.forensics import Blame, Fork

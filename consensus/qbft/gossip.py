@@ -12,8 +12,6 @@ COMMITs, so the others send B the decided block.
 In the code, ``sequence`` is a block height and ``view`` is a round, as in PBFT.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Final
 

@@ -4,8 +4,6 @@ A height may take several rounds, which the code calls ``view``, as for PBFT. Ru
 ``consensus/qbft/README.md``.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import msgspec

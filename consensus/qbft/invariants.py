@@ -9,8 +9,6 @@ Rule numbers are those of ``consensus/qbft/README.md``. In the code, a QBFT roun
 and a height ``sequence``; ``Height.own`` is the replica's own latest ROUND-CHANGE.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus.common.self_checks import invariants as common

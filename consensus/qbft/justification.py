@@ -6,8 +6,6 @@ after round 0 must therefore come with a quorum of reports, its *justification*,
 block that was prepared in the highest round among them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from functools import partial
 

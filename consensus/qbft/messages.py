@@ -5,8 +5,6 @@ returns the fields that are signed. ``uncovered`` is a phrase for any attached d
 signature doesn't cover, or empty. Rule numbers refer to ``consensus/qbft/README.md``.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, Final
 
 import msgspec

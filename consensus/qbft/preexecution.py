@@ -5,8 +5,6 @@ event's messages, and starts its timers, only when all of that event's work is d
 must come after a send is made an event of its own, by a timer without delay.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.effects import Compute, TimerKey

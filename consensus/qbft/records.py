@@ -5,8 +5,6 @@ replica's own PREPAREs and COMMITs are not written: they follow from the accepte
 prepared block, and signing them again gives the same votes.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from consensus.qbft.messages import Prepare, Proposal, RoundChange

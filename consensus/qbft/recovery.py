@@ -9,8 +9,6 @@ QBFT's height and round are called ``sequence`` and ``view`` in the messages, an
 refer to this package's README.md.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from consensus.common import recovery

@@ -3,8 +3,6 @@
 See ``consensus/qbft/__init__.py`` for how the protocol works, and where each part lives.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 

@@ -4,8 +4,6 @@ An example is ``height 7, round 1: PREPAREs, with none yet from v1, v2 (rule 5)`
 to the rules in this package's README.md.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus.common.ballot import Ballot

@@ -9,8 +9,6 @@ under its key. Keys are private to a node, unless the scope is ``cluster``. The 
 - ``at-least``, ``at-most``: the value is only compared with the stored one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus.claims import Rule

@@ -4,8 +4,6 @@ A follower that hears from the leader grants it a *lease*: for the shortest elec
 ignores candidates. Rule numbers are those of ``consensus/raft/README.md``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import Enum
 from typing import Any, Final

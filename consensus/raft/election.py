@@ -6,8 +6,6 @@ entry. Rule numbers refer to ``consensus/raft/README.md``. ``claims.voted`` repo
 simulator's checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The receiver of AppendEntries (rules 11, 12 and 15; the paper's section 5.3)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.raft import claims

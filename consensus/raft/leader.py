@@ -4,8 +4,6 @@ Rule numbers are those of ``README.md`` in this folder. *Claims* are assertions 
 for the simulator to check; they don't affect the protocol.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

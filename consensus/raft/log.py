@@ -5,8 +5,6 @@ records back in the ``Boot`` event after a restart. Rule numbers refer to
 ``consensus/raft/README.md`` (here, rules 3 and 17).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

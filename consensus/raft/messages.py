@@ -5,8 +5,6 @@ All protocols here share PBFT's field names, so the term is called ``view``, and
 ``consensus/raft/README.md``.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from consensus.messages import Message

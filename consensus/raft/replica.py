@@ -3,8 +3,6 @@
 ``view`` is Raft's term. Rule numbers are those of ``consensus/raft/README.md``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar, Final
 

@@ -1,7 +1,5 @@
 """The value of ``Environment.observers`` on a host whose observers change while a replica runs."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from typing import Self
 

@@ -4,8 +4,6 @@ A replica that forgot what it had signed could contradict itself. To test recove
 compares a replica's ``Promises`` after each restart with the last durable ones before the crash.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from consensus.types import Digest, Sequence, View

@@ -3,8 +3,6 @@
 The collector would otherwise take a tenth of the time when many simulations run in a row.
 """
 
-from __future__ import annotations
-
 
 def break_cycles(*owners: object) -> None:
     """Delete all attributes of ``owners``, which are unusable afterwards."""

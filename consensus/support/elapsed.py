@@ -1,7 +1,5 @@
 """Measures elapsed time by a clock that may be set back."""
 
-from __future__ import annotations
-
 
 class Elapsed:
     """Monotonic time from a clock that may be set back: only forward steps are counted."""

@@ -4,8 +4,6 @@ It does what ``functools.cached_property`` does, without the lock that this take
 The lock would be costly, because a simulation creates thousands of messages a second.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Generic, TypeVar, overload
 

@@ -5,8 +5,6 @@ what the honest node receives and rewrites what it sends. Its *traits* are class
 describe it. A scenario names a behaviour from ``BEHAVIOURS``, or a user's own class.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from nodes.byzantine.attacker import Accessory, Attacker, Draws, Options

@@ -5,8 +5,6 @@ wrapper uses this comparison to report what the attack did. Throughout, ``honest
 own effects, and ``done`` are those that the behaviour made of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from operator import eq, is_
 

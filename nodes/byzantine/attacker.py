@@ -8,8 +8,6 @@ so it cannot sign for other nodes. It knows the public chain id, parameters and 
 its own random stream, so adding or removing it changes no other random choice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from collections.abc import Sequence as Items
 from typing import Any, Protocol, TypeVar

@@ -7,8 +7,6 @@ the *traits*, describe the behaviour to scenario validation, to reports, and to 
 over many random runs).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import Any, ClassVar, Final, TypeVar
 

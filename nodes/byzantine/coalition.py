@@ -16,8 +16,6 @@ The members also censor a request to remove one of them. Whether they sign such 
 in ``ByzantineFault``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import ClassVar, Final
 

@@ -5,8 +5,6 @@ validators gets one *main* behaviour (attack), and perhaps additional ones. Ever
 declares a ``Sampling``, which ``chainsim/explore/generate/`` follows.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import Final, Literal
 

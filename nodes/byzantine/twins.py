@@ -4,8 +4,6 @@ After Bano et al., "Twins: BFT Systems Made Robust" (2020): each copy is honest,
 double votes and amnesia follow from the protocol itself.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.effects import Broadcast, CancelTimer, Compute, Effect, Send, SetTimer, TimerKey

@@ -5,8 +5,6 @@ interface of attacks. The two are separate so that internal effects and timers d
 API.
 """
 
-from __future__ import annotations
-
 from bisect import insort
 from collections.abc import Callable, Iterable
 from operator import call, itemgetter

@@ -10,8 +10,6 @@ behaviour let out (``done``). It records the difference in ``touched``, so that 
 whether and how the attack happened.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from operator import is_
 from typing import Any, Protocol

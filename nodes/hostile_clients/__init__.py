@@ -9,8 +9,6 @@ To add one:
    meanwhile, and that the attack succeeds without the guard that stops it.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.hostile_clients.base import Attack, ClientAttacker, Purse, Rogue, Tactics

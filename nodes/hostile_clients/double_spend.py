@@ -1,7 +1,5 @@
 """``double-spend``: pays with the same money again and again."""
 
-from __future__ import annotations
-
 from consensus.effects import Effect, Send
 from nodes.hostile_clients.base import Attack
 

@@ -1,7 +1,5 @@
 """``flood``: more valid requests than the network can order."""
 
-from __future__ import annotations
-
 from consensus.effects import Effect
 from nodes.hostile_clients.base import Attack
 

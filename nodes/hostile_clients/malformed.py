@@ -5,8 +5,6 @@ way. ``attacker.draws`` is the seeded source of random numbers, and ``attacker.p
 attacker's account and other parties' accounts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

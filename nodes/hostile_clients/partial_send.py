@@ -1,7 +1,5 @@
 """``partial-send``: sends requests to some of the validators only, and never again."""
 
-from __future__ import annotations
-
 from consensus.effects import Effect, Send
 from nodes.hostile_clients.base import Attack
 

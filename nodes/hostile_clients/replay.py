@@ -4,8 +4,6 @@ This is an attack of a Byzantine client, which tests that no request is executed
 called periodically, for one *step* of the attack.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -5,8 +5,6 @@ an account of ``owner``, the victim. ``attacker.draws`` is the seeded source of 
 ``attacker.purse`` has the attacker's account and the victims' accounts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -23,8 +23,6 @@ settles them by itself. This list says when each step is due, and what its sende
   remaining holders.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from itertools import takewhile

@@ -13,8 +13,6 @@ Besides the state, the ledger keeps the *reply table*: each party's recently use
 trees, and validators compare their *roots*. "Rule N" refers to the numbered rules of PBFT.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

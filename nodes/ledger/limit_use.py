@@ -8,8 +8,6 @@ example after the limit was lowered. The state doesn't say why, so the reasons f
 found by replaying the series' postings (its changes of balances).
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from decimal import Decimal

@@ -8,8 +8,6 @@ Only honest ledgers write results; a ``GuardedMemo`` lets the others only read. 
 restored from a disk or snapshot does neither, because its entries may not match its roots.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Final, Protocol
 

@@ -1,7 +1,5 @@
 """NOOP: a request that is ordered and answered, for runs that test only consensus."""
 
-from __future__ import annotations
-
 from nodes.ledger.context import TxContext
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.bodies import Body

@@ -10,8 +10,6 @@ Balances and waiting payments are kept in a write-back cache. Call ``store`` bef
 executes a block or is read, and ``load`` after the block.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from typing import Final, Generic, TypeVar

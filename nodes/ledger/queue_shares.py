@@ -6,8 +6,6 @@ queue. From rules version 8 on, the ledger therefore keeps each firm's *share*: 
 that its current customers take.
 """
 
-from __future__ import annotations
-
 from nodes.ledger.context import TxContext
 from nodes.ledger.store.indexes import SEPARATOR
 from nodes.ledger.store.kinds import DVP, PARTY, PAYMENT, QUEUE, QUEUE_SHARE

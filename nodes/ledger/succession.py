@@ -6,8 +6,6 @@ keys. Heights and request numbers begin again. That is safe because each request
 the predecessor's requests can't be replayed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import lru_cache
 

@@ -13,8 +13,6 @@ dates in a scenario take account of the holidays that its script adds, but not o
 the ``market`` workload.
 """
 
-from __future__ import annotations
-
 import datetime
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence

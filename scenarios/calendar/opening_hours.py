@@ -5,8 +5,6 @@ a day takes 24 virtual minutes, ``09:00-15:00`` lasts from its 9th to its 15th m
 *market's clock* are uncompressed, like 09:00; all others are virtual.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import count
 

@@ -9,8 +9,6 @@ that begins on Friday evening may end on Saturday. This applies to scenarios wit
 calendar. An *ordinal* is a date's ``toordinal()``.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator
 

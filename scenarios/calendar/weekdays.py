@@ -1,7 +1,5 @@
 """Converts between the names of weekdays, as scenarios write them, and a ledger's weekend."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final, Literal, get_args
 

@@ -21,8 +21,6 @@ To add a fault:
    change, add it to ``ALONE`` in ``test_faults_heal.py``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from scenarios.faults import (

@@ -8,8 +8,6 @@ A *selector* names the nodes that a fault hits, such as ``v0`` or ``city:karachi
 is a second location at which a node can resume.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Annotated, ClassVar, Final, Literal
 

@@ -7,8 +7,6 @@ keys, and *twins* are two copies of one validator. ``scenarios.faults.base`` exp
 variables and the overridden methods.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Final
 
 import msgspec

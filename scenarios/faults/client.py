@@ -8,8 +8,6 @@ that party's key. An attacking party has no other workload in the scenario.
 duration.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Final
 
 from scenarios.faults.base import NodeFault, Selector

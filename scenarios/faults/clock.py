@@ -8,8 +8,6 @@ rule 8). A validator whose clock is wrong by more than ``CLOCK_DRIFT_US`` counts
 ``Pace`` changes its speed. The base class ``Fault`` explains the upper-case class constants.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.protocol import CLOCK_DRIFT_US

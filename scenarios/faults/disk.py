@@ -9,8 +9,6 @@ upper-case traits, such as ``STEADY``. ``primitives`` returns the simulator's ac
 and ``makes_hostile`` says whether its targets count as Byzantine.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Final, Literal
 
 import msgspec

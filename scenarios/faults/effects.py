@@ -4,8 +4,6 @@
 for every screen, so that none can leave an effect out. Shares and factors are in parts per million.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

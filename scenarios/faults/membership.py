@@ -6,8 +6,6 @@ restart; a change that only sends a transaction has none. A *verb* is a scenario
 ``admit``; in a network that is already running, some of these faults are carried out as verbs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Final, Literal
 

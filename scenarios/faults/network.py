@@ -5,8 +5,6 @@ class variables, and ``primitives()`` returns the basic actions that the simulat
 fault is *steady* if the simulator may skip idle time while it is active.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import asdict, replace

@@ -4,8 +4,6 @@ This module declares the fault ``outsider`` of a scenario's ``[[faults]]``. The 
 class and its field are the text of the user's manual.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from scenarios.faults.base import Fault

@@ -8,8 +8,6 @@ begins. Primitives on the same link, CPU, disk or clock combine regardless of th
 file; see ``docs/reference/faults-and-adversary.md``. Fields ending in ``_ppm`` are millionths.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar, Literal
 
 import msgspec

@@ -4,8 +4,6 @@ Each class is one ``kind`` of a scenario's ``[[faults]]``. ``scenarios.faults.ba
 class variables, and ``primitives()`` returns the basic actions that the simulator carries out.
 """
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 from consensus.declaration import Declaration

@@ -5,8 +5,6 @@ leader is elected (the *cue*), let each validator take two more steps, and then 
 stage.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Final, Literal
 
 import msgspec

@@ -1,7 +1,5 @@
 """The time intervals in which scheduled faults are active."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

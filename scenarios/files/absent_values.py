@@ -5,8 +5,6 @@ as "N/A" to "nil", which means no balance. ``OptionNeeded`` refuses a file, and 
 option to add.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

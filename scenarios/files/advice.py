@@ -7,8 +7,6 @@ into the scenario, and TOML allows each key only once. So if the scenario alread
 A *setting* is the options that would fix one error, such as ``{"ignore": ["Notes"]}``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

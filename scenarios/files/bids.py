@@ -6,8 +6,6 @@ which refuses the file and tells the user which option would settle the doubt. `
 that was read from the file, and ``Raw`` is an unvalidated table of the scenario.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable

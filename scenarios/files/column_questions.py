@@ -8,8 +8,6 @@ The error also carries guessed answers (``examples``), which the user doesn't se
 the file again with these guesses, so that it can report any further problems in the same message.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ Either a weekday in the file contradicts the date, or the column looks as if a s
 swapped day and month.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from datetime import date

@@ -18,8 +18,6 @@ equals no declared one, its form decides:
 Ids are ASCII, so a party may get an id that doesn't resemble its name: ``করিম (party-18)``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy, deepcopy

@@ -6,8 +6,6 @@ the rows may raise more, for example on negative amounts, or on whether 03/04 is
 module predicts those from samples of the cells, so that the user can answer all of them at once.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Collection, Iterator, Sequence

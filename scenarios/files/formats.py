@@ -5,8 +5,6 @@ they cannot, the ambiguity is reported as an error. ``codes`` are the scenario's
 which hint at the language of the names of months and weekdays.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from contextlib import suppress

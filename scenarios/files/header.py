@@ -10,8 +10,6 @@ A text file's separator isn't known in advance, so the file arrives as several `
 one for each candidate separator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import combinations
 from typing import Final

@@ -5,8 +5,6 @@ two common mistakes: a first row that is already data, and columns that are alig
 judge by the form of the cells: whether each is a time, a number or text.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections import Counter

@@ -5,8 +5,6 @@ readers have modules of their own; that of *steps*, a script with one transactio
 here. Amounts in files, including face values, are in major currency units such as rupees.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Callable

@@ -12,8 +12,6 @@ A city's latency to itself applies between its nodes and clients. Names of citie
 letter case. A client whose city isn't in the matrix is placed in the city of the first validator.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable

@@ -6,8 +6,6 @@ looked up in the file's option ``names``, with which the user maps spellings to 
 and tells the user which option to add.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence

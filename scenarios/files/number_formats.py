@@ -6,8 +6,6 @@ section is rendered as the text that a spreadsheet would show, with a 1 in place
 text is then read by the same rules as the text of a cell.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from functools import lru_cache

@@ -6,8 +6,6 @@ the file's settings in the scenario, such as which header holds which field. A *
 multiplier of amounts, such as "million" or "K".
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Callable, Collection

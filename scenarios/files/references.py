@@ -5,8 +5,6 @@ A *document* is a scenario's parsed TOML, before validation. A *reference* in it
 ``substitution.py`` replaces the references by the files' contents.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, Final

@@ -5,8 +5,6 @@ through ``convert_records``, which reports all unreadable rows at once and sugge
 that skips them. ``Remedy.STATED`` marks an error whose message has a remedy already.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, TypeVar
 

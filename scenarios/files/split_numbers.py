@@ -4,8 +4,6 @@ The row ``Bank A,1,500`` has the cells "1" and "500". The mistake can be detecte
 row longer than the header, or if the "500" lands in a column of text.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

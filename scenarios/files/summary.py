@@ -10,8 +10,6 @@ remarks on what the reader assumed. There are three main kinds of remark:
   The run's closing line repeats it too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from datetime import date
 from decimal import Decimal

@@ -21,8 +21,6 @@ Where the file is ambiguous, the code raises ``OptionNeeded``, an error that tel
 option would settle the question. ``options.summary`` collects notes and warnings for the user.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import cache

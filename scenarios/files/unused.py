@@ -9,8 +9,6 @@ oldest format of scenario files (``schema = 1``), it only causes a warning. A co
 name another asset or unit than the one assumed for all rows is an error in every format.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping

@@ -4,8 +4,6 @@ Every table in a data file is read through ``read_chosen_sheet``. A text file al
 of sheets, one for each separator that may split its lines.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from msgspec.structs import replace

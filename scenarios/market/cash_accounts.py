@@ -5,8 +5,6 @@ A scenario need not state that account. The loader then infers it from the accou
 two accounts must have the same owner and the same custodian (the bank that keeps them).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 

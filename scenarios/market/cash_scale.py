@@ -5,8 +5,6 @@ Only the ledger's genesis is scaled. The scenario keeps the stated balances besi
 saved or replayed scenario is never scaled twice.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis

@@ -3,8 +3,6 @@
 It serves code that needs only quorums and leaders, and so avoids building keys and the genesis.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from consensus.types import Committee, Member, NodeId

@@ -1,7 +1,5 @@
 """The exchange rates with which a run's results add up amounts in different currencies."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -6,8 +6,6 @@ policies by name. A *crowd* is a batch of identical accounts. The scenario may s
 values that failed to convert are skipped.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Iterable, Iterator
 from decimal import Decimal

@@ -3,8 +3,6 @@
 A scenario names a group by a *selector*, such as ``city:dubai``, to aim a fault at all its nodes.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from scenarios.schema import Validator

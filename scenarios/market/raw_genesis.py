@@ -4,8 +4,6 @@ The loader needs currencies, series and holidays early, in order to understand a
 data files. Values that the document leaves out come from the shipped genesis that it includes.
 """
 
-from __future__ import annotations
-
 import tomllib
 from contextlib import suppress
 from datetime import date

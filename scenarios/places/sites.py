@@ -5,8 +5,6 @@ them to all validators. A *standby site* is a second location at which a node or
 after a failure.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any, Final
 

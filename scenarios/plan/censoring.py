@@ -3,8 +3,6 @@
 The fault's *members* are Byzantine validators that keep some requests out of blocks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import Final
 

@@ -4,8 +4,6 @@ A *client* is the node that signs and sends one party's transactions. A market c
 parties than a run has room for nodes, so a large one gets clients only where they are needed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Any, Final
 

@@ -6,8 +6,6 @@ that follow a looser limit may need it. Both are the same type of transaction, s
 the limits to tell them apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 The plan names that account as the step's ``fallback``, for when the usual one lacks the money.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx

@@ -1,7 +1,5 @@
 """Gives a scenario the settings that it plans for later, for studies that don't run its plan."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus.settings import Settings

@@ -10,8 +10,6 @@ the
 *secretary*.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final

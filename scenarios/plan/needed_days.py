@@ -9,8 +9,6 @@ Other transactions need a date only if they involve a trade's settlement date, a
 (``ClaimAdd``), a bond's limit on transfers within some days, or its minimum holding period.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from typing import Final

@@ -13,8 +13,6 @@ Other modules follow these conventions for newcomers:
 - A fault that picks its nodes with ``random:`` never picks a newcomer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from operator import attrgetter
 from typing import Final, NamedTuple, cast

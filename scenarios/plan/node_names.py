@@ -6,8 +6,6 @@ so a loaded scenario has no other spellings. An unknown or ambiguous word stays,
 later.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final

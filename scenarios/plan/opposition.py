@@ -7,8 +7,6 @@ This works only if the scenario states the coalition's members and times in adva
 that forms during the run does sign, but then censors the removal, which blocks it at least as well.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec import UNSET

@@ -3,8 +3,6 @@
 Validators with one owner can fail or collude together; a fault names them as ``owner:NAME``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from scenarios.derived_facts import full_observers, seats

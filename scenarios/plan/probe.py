@@ -1,8 +1,6 @@
 """The *probe*: an empty transaction with which the central bank tests that the network is serving,
 before it closes an auction or an offer."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.block import Block

@@ -12,8 +12,6 @@ A step's ``place`` has its ``subjects``: the accounts and the *deal* (trade, pay
 concerns. Administrative steps, such as a licence or a freeze, have none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -6,8 +6,6 @@ of the interval also moves each time-out that neither the file nor a change has 
 only stores values, so the transaction SETTINGS_UPDATE must carry those time-outs too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -6,8 +6,6 @@ or a licence. Entering the planned changes into it, one by one, gives each later
 *retuning* is a change of the consensus settings, by the verb ``configure`` or by a script.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from operator import attrgetter
 from typing import NamedTuple

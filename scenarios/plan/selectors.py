@@ -1,7 +1,5 @@
 """Resolves selectors, such as ``role:exchange`` or ``owner:NAME``, to the nodes of a scenario."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from scenarios.derived_facts import seats

@@ -4,8 +4,6 @@ A *submission* (or *step*) is a planned transaction with its time and sender. A 
 its sender's client when it is due. Its ``ordering`` says which earlier steps it must wait for.
 """
 
-from __future__ import annotations
-
 import datetime
 import heapq
 from collections.abc import Iterable, Iterator, Sequence

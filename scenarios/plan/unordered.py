@@ -10,8 +10,6 @@ With that setting, a step is sent at its time without waiting for earlier result
 These steps wait only for each other, and not for a party that a fault keeps from sending.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger.versions import RULES_V3

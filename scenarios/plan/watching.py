@@ -3,8 +3,6 @@
 A *light observer* is a node that keeps no ledger, and asks for proofs about chosen accounts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

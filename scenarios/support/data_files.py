@@ -1,7 +1,5 @@
 """Access to shipped files: scenarios in ``library/``, everything else in ``data/``."""
 
-from __future__ import annotations
-
 import csv
 import datetime
 from functools import cache

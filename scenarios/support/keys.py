@@ -1,7 +1,5 @@
 """The keys of a run: every one derives from the seed, so the same seed signs the same bytes."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from consensus.crypto import SCHEMES, Scheme, Signer

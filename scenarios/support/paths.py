@@ -1,7 +1,5 @@
 """Reads the paths that users write, with the slashes of either Windows or POSIX."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -6,8 +6,6 @@ of Python. Tests compare its output with stored values. Streams of different nam
 independent: drawing more from one shifts no other.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, MutableSequence, Sequence
 from hashlib import sha256

@@ -7,8 +7,6 @@ Windows has two shells, cmd and PowerShell. Words in double quotes suit both. Wh
 does, as for an environment variable, the command is written for the shell that started chainsim.
 """
 
-from __future__ import annotations
-
 import glob
 import os
 import re

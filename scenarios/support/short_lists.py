@@ -1,7 +1,5 @@
 """Shortens the lists of names in errors, warnings and summaries."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

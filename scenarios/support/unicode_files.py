@@ -1,7 +1,5 @@
 """Reads users' files in any encoding of Unicode. PowerShell 5, for one, redirects to UTF-16."""
 
-from __future__ import annotations
-
 from io import BytesIO, TextIOWrapper
 from pathlib import Path
 from typing import Final

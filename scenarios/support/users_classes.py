@@ -4,8 +4,6 @@ Users subclass ``chainsim.Check`` or ``chainsim.Attack``, override its *hooks* (
 ``on_...``), and name the class in a scenario as ``module:Class``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from inspect import signature
 from typing import TypeVar

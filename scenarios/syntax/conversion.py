@@ -8,8 +8,6 @@ A *unit*, such as "duration", selects the parser of a field (``scenarios.values.
 is a set of table classes, such as all faults, among which the key ``kind`` chooses.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Callable, Iterator, Mapping

@@ -3,8 +3,6 @@
 Python discards them at run time. Parsing the source lets each setting be documented only once.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys
@@ -33,7 +31,7 @@ def _module_field_docs(name: str) -> Mapping[str, dict[str, str]]:
     """Class name -> its own fields' docstrings, of all classes of a module."""
     try:
         tree = ast.parse(inspect.getsource(sys.modules[name]))
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return {}
     classes = (node for node in tree.body if isinstance(node, ast.ClassDef))
     return {node.name: _class_field_docs(node) for node in classes}

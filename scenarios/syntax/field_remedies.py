@@ -4,8 +4,6 @@ wrong shape.
 Each ``for_`` function returns the end of an error message, beginning with "; ", or else "".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from decimal import Decimal

@@ -5,8 +5,6 @@ the text is enough: it follows table headers, and keys that begin a line or stan
 table, and steps over strings, comments and brackets.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

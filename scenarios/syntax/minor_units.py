@@ -6,8 +6,6 @@ where only PKR, USD and AED have decimals. So the loader rewrites "150 EUR" as "
 parsed TOML (the *document*) before it parses amounts, and reverses this when it saves a scenario.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Any, Final
 

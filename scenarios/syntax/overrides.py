@@ -6,8 +6,6 @@ characters is quoted: ``reliability.owners."A Group".mttr``. VALUE is read as TO
 The target need not exist in the file; unknown fields are reported by the validation that follows.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterable
@@ -62,7 +60,7 @@ def parse_value(text: str) -> Any:
     """Parse an override's value as TOML, falling back to a plain string."""
     try:
         document = tomllib.loads(f"value = {text}", parse_float=Decimal)
-    except (ValueError, ArithmeticError, RecursionError):
+    except ValueError, ArithmeticError, RecursionError:
         return text
     return document["value"] if len(document) == 1 else text
 

@@ -4,8 +4,6 @@ Names are equal if their ``name_key`` is. A looser match, such as "Credit SA" fo
 only find something that is declared already, and the user must be shown the match.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections import Counter

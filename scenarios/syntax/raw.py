@@ -3,8 +3,6 @@
 A value of the wrong type counts as absent here, because the later conversion to structs reports it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

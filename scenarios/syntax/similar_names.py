@@ -3,8 +3,6 @@
 The scenario loader uses this to notice that two spellings probably mean the same city or party.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable, Iterator

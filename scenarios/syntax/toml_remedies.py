@@ -1,8 +1,6 @@
 """Adds advice (a *remedy*) to a TOML syntax error, judging by the line on which the parser
 stopped."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ Only the forms that scenarios use are supported. Defaults are written unless ``b
 that a recorded run doesn't depend on the defaults of later versions.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Callable
 from decimal import Decimal

@@ -4,8 +4,6 @@ The protocol gives them as a struct with defaults. Its field ``round_timeout_us`
 ``round_timeout = "1s"``, and ``loss_ppm`` is ``loss = 0.05``; others are written as they are.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec import inspect

@@ -3,8 +3,6 @@
 The fields are those of a scenario file, so the words are TOML's: "table" and "array".
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ Strings are quoted as in TOML. A quote opens a string only where a value can beg
 apostrophe in ``O'Brien`` is a letter. Nothing is split inside a string or inside brackets.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

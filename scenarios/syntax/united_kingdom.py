@@ -3,8 +3,6 @@
 The ledger compares codes as text, so a holder from ``UK`` would count as abroad in ``GB``.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -1,7 +1,5 @@
 """The table of the verb ``configure``: the consensus settings that a running chain can change."""
 
-from __future__ import annotations
-
 from typing import Annotated, Final
 
 import msgspec

@@ -3,8 +3,6 @@
 The manual is generated from the docstrings of the fields.
 """
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 from scenarios.tables.table import Count, Name, Role, Table

@@ -5,8 +5,6 @@ random faults. ``random`` and ``swarm`` are two of its strategies for drawing th
 generated from the docstrings of the fields.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 import msgspec

@@ -6,8 +6,6 @@ own names of roles, such as ``sbp``, are those of Pakistan's institutions. "Sche
 of the file format. The manual is generated from the docstrings of the fields.
 """
 
-from __future__ import annotations
-
 import datetime
 from decimal import Decimal
 from typing import Annotated, Final, Literal, get_args

@@ -5,8 +5,6 @@ differences between schemas are defaults, which ``loading.stage2_convert.migrati
 ordinary settings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final, Literal, get_args
 

@@ -1,8 +1,6 @@
 """Parses the names and values of *figures* (a run's metrics) as users write them in limits, such as
 ``longest outage <= 3s``, and formats the values."""
 
-from __future__ import annotations
-
 import re
 
 from scenarios.errors import did_you_mean, quoted, typo_hint

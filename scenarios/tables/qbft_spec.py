@@ -4,8 +4,6 @@ Besu is an Ethereum client that implements the consensus protocol QBFT. ``protoc
 *preset*: the loader replaces it by chainsim's QBFT, with options that imitate Besu.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated, Any, Final
 

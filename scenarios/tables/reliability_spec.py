@@ -3,8 +3,6 @@
 ``chainsim seats`` computes a network's expected downtime from it. It adds no faults to a run.
 """
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 from scenarios.tables.table import Table

@@ -5,8 +5,6 @@ for a batch of requests. A Byzantine validator can forge a message (a *lie*), or
 of itself with the same key (a *twin*).
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Final, Literal
 
 import msgspec

@@ -6,8 +6,6 @@ example, the field ``timeout_us: int`` becomes ``timeout = "2s"`` in a file. A f
 annotated with ``FIXED`` can't be set in a file, and one with ``OPTIONAL`` defaults to None there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from typing import Any, Final, TypeVar

@@ -1,7 +1,5 @@
 """The table ``standby`` of a validator or party: its second site."""
 
-from __future__ import annotations
-
 from scenarios.tables.table import Table
 from scenarios.values.units import Duration
 

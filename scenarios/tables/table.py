@@ -1,7 +1,5 @@
 """Field types and the base class shared by the TOML tables of a scenario file."""
 
-from __future__ import annotations
-
 from typing import Annotated, Final, Literal, get_args
 
 import msgspec

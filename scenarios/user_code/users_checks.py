@@ -3,8 +3,6 @@
 A check gets copies and immutable values, so it can't change the run that it judges.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 

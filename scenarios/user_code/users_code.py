@@ -1,8 +1,6 @@
 """Lists the code of a user that a scenario names as ``module:Class``: a protocol, behaviours of
 Byzantine nodes, and checks."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import TypeAlias
 

@@ -1,7 +1,5 @@
 """The words for the unit of a commodity, such as "bbl", and the conversion between weights."""
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 from typing import Final

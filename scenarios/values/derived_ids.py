@@ -5,8 +5,6 @@ long, the end of the name is replaced by a hash of the whole name, so that simil
 distinct.
 """
 
-from __future__ import annotations
-
 from base64 import b32encode
 from collections.abc import Iterator
 from hashlib import sha256

@@ -1,7 +1,5 @@
 """Exact decimal arithmetic for the parsers of quantities and amounts."""
 
-from __future__ import annotations
-
 import re
 from decimal import Context, Decimal, Inexact, InvalidOperation, Overflow
 from typing import Any, Final

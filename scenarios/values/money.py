@@ -7,8 +7,6 @@ A file states tokens in major units ("1.63 USDC"), but loading rewrites them to 
 ("163 USDC"). So only code that reads or writes text for people needs to pass ``decimals``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from decimal import Decimal

@@ -4,8 +4,6 @@ A price per unit of face value is near 1, and one per 1,000 is near 1,000. Takin
 would sell a million for 9,850, so such a price must be confirmed with a percent sign.
 """
 
-from __future__ import annotations
-
 from decimal import Decimal, InvalidOperation
 from typing import Final
 

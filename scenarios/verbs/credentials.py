@@ -5,8 +5,6 @@ that gives it its *issuer*. The policy ``claim_topics`` lists the roles and part
 to issue each topic. Only its issuer can revoke a claim.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger.compliance.claims import APPROVAL

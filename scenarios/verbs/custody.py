@@ -9,8 +9,6 @@ move to Bank C, those *leftovers* go to a new account ``ann/bank-c``, but her ho
 home changes only with a move of Ann herself, or of the customers of her current custodian.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

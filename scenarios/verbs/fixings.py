@@ -8,8 +8,6 @@ token's definition, its *series*.
 ``metal`` is the name of any commodity. Names that end in ``_e4`` are in ten-thousandths.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from functools import cached_property

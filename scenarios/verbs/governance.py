@@ -12,8 +12,6 @@ run, ``is_needless`` looks at the real ledger and skips the transactions that ar
 that failed half-way can therefore simply be repeated.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable
 from operator import attrgetter

@@ -9,8 +9,6 @@ Ledger roles: ``sbp`` is the central bank, ``dealer`` a bank and ``vasp`` an exc
 end in ``_e4`` are in ten-thousandths.
 """
 
-from __future__ import annotations
-
 import datetime
 from bisect import bisect_right
 from collections import defaultdict
@@ -266,7 +264,7 @@ class Issues:
             ex = ex_coupons(series, self._days.closed, day)
             try:
                 price_e4 = bonds.price_at_yield_e4(series, day, bid.rate_e4, ex)
-            except (ValueError, ArithmeticError):
+            except ValueError, ArithmeticError:
                 return None
         cash = self._surroundings.cost(series, bid.amount, price_e4, day)
         return Need(bid.cash_account, cash.asset, cash.amount)

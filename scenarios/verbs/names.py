@@ -6,8 +6,6 @@ into 1,000 cents. A party's name stands for its *usual* account for the asset. A
 investor's change of custodian) makes it stand for the new account.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from collections.abc import Iterable

@@ -6,8 +6,6 @@ its *clean-up* transactions try to undo it, and what stays on the ledger is its 
 auction or offer can settle successfully and yet leave out one buyer, whose delivery then *lapses*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from enum import Enum, auto
 from typing import Final, Literal

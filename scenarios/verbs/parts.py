@@ -5,8 +5,6 @@ after its name. Ledger roles: ``sbp`` is the central bank, ``pvara`` the licenso
 ``mof`` the ministry of finance.
 """
 
-from __future__ import annotations
-
 import datetime
 from hashlib import sha256
 from typing import Final

@@ -14,8 +14,6 @@ those with ``wait = false`` are *ordered*.
 A *series* is a bond, a bill or a commodity token, and the verb ``issue`` creates new units of one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress

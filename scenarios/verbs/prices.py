@@ -4,8 +4,6 @@ Scripted actions such as a sale use this to plan their payment, with the same ro
 ledger. Amounts are integers in minor units, such as cents.
 """
 
-from __future__ import annotations
-
 import datetime
 from decimal import Decimal
 from fractions import Fraction

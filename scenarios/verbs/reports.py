@@ -7,8 +7,6 @@ attestation after that would hide a reported shortfall. So the verb ``issue`` an
 workload first look here for a report. If there is one, the vault only confirms the remaining stock.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right, insort
 from collections import defaultdict
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ A user may type a *verb* (an action such as ``halt``) into a running network who
 for it. The verb then upgrades them first, which also brings in every version in between.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

@@ -17,8 +17,6 @@ To add a workload:
    cost is linear.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from scenarios.workload.auction import Auction

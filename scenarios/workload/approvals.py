@@ -4,8 +4,6 @@ Unlike ordinary co-signatures, they travel inside the transaction, and don't dep
 number that its sender's client gives it. A nonce and a deadline limit their use instead.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Final
 
 import msgspec

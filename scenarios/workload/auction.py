@@ -8,8 +8,6 @@ ten-thousandths. The ``_problems`` methods validate the workload while the scena
 there, ``is_fully_converted(x)`` tells whether ``x`` was parsed without errors.
 """
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Iterator
 from decimal import Decimal

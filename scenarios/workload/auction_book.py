@@ -8,8 +8,6 @@ Bids quote either a price or an interest rate. An ``RankedBid`` is a competitive
 negated, so that a higher ``price_e4`` is always better for the issuer.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Final

@@ -7,8 +7,6 @@ written as a decimal, ``price = 95.0711``, and ``deadline_us`` as a time, ``dead
 a name without its suffix is the field's *short* name.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Callable, Iterator
@@ -443,7 +441,7 @@ def _from_cell(type_: inspect.Type, cell: Any) -> Any:
     if isinstance(type_, inspect.IntType):
         try:
             number = Decimal(cell)
-        except (InvalidOperation, TypeError, ValueError):
+        except InvalidOperation, TypeError, ValueError:
             return cell
         return int(number) if number.is_finite() and number == number // 1 else number
     if isinstance(type_, inspect.BoolType):

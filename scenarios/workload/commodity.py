@@ -4,8 +4,6 @@ The vault *attests* (certifies) its bars on the ledger, and the central bank *fi
 price.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress

@@ -4,8 +4,6 @@ A payment to many holders can be split into *pages*, one transaction each. A *se
 bill.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated, Final
 

@@ -1,7 +1,5 @@
 """The workload ``dvp``: random trades of a security against cash, by delivery versus payment."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from decimal import Decimal
 

@@ -4,8 +4,6 @@ This workload plans nothing: a ``Prosecutor`` builds each EVIDENCE transaction d
 party sends nothing else, so planned requests keep their sequence numbers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -11,8 +11,6 @@ deliveries from the other workloads, and overdue ones are added during the run.
   steps, even if a fault delays them. It stops waiting one minute before the day ends.
 """
 
-from __future__ import annotations
-
 import datetime
 from bisect import bisect_left
 from collections import Counter, defaultdict

@@ -5,8 +5,6 @@ them from a user's records, such as an export from an RTGS system. ``problems`` 
 while the scenario is loaded. ``is_fully_converted(x)`` tells whether ``x`` was read without errors.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections import Counter

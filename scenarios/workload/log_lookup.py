@@ -5,8 +5,6 @@ and names such as "Bank A", whereas a transaction needs microseconds since the r
 ids of the genesis (the ledger's initial state). ``Clock`` and ``LogDirectory`` translate them.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterable
 from decimal import Decimal

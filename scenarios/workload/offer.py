@@ -5,8 +5,6 @@ bank, and ``mof`` the ministry of finance. Amounts are in minor units (cents), a
 ten-thousandths. A *crowd* is a group of generated investors with numbered accounts.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator
 from decimal import Decimal

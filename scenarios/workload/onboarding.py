@@ -5,8 +5,6 @@ service providers, the role ``vasp``). A no-objection certificate (NOC) is the r
 preliminary approval.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated
 

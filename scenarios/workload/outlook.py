@@ -5,8 +5,6 @@ when an account may hold an asset, and what it must deliver each day. A *holding
 asset) pair, and a *step* is one planned transaction. Nothing is executed.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections import Counter, defaultdict
 from itertools import chain

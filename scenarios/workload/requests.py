@@ -1,7 +1,5 @@
 """``requests``: plain requests at a steady rate, for runs that test only consensus."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from nodes.ledger.rules import RuleSet

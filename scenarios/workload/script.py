@@ -7,8 +7,6 @@ could not read is still a placeholder. They guard against that with two helpers:
 readable items of an array.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterable, Iterator
 from typing import Annotated, Any, Final

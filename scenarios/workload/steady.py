@@ -5,8 +5,6 @@ Rates are stored per hour, and times in microseconds. Arrivals fall into *period
 market is open: its daily ``hours``, or the business days of ``weeks`` if days last a real 24 hours.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import ClassVar, Final, Literal
 

@@ -9,8 +9,6 @@ holdings to a new custodian, and so to a new account. A *typed* step is one that
 during a live session. Prices with ``_e4`` are in ten-thousandths.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections import Counter, defaultdict
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ An urgent payment goes ahead of its payer's ordinary ones in the ledger's queue.
 queue, and a version of the ledger's rules that knows urgency.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from nodes.ledger.rules import RuleSet

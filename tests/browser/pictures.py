@@ -3,8 +3,6 @@
 Images are reduced to a palette, to keep the files small.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable
 from io import BytesIO

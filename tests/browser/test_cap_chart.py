@@ -1,7 +1,5 @@
 """The report's chart of the cap, in an offline browser."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

@@ -1,7 +1,5 @@
 """The search and the links of the report's explorer, in an offline browser."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 Needs Chromium (Debian's package ``chromium``) and Playwright (the extra ``browser-test``).
 """
 
-from __future__ import annotations
-
 import json
 import re
 import struct

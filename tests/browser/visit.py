@@ -1,7 +1,5 @@
 """Opens a report in Chromium, and locates its messages on the screen."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The functions of the Python API and the tables of their results, from their docstrings."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Table rows about the evidence that Byzantine behaviours leave."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from tests.simulation.attacks.byzantine_cases import PROVEN

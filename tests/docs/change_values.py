@@ -1,7 +1,5 @@
 """Tabulates the values of a Byzantine fault's ``changes``, from the constants that declare them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from itertools import chain
 from types import ModuleType

@@ -1,7 +1,5 @@
 """The manual's lists on stalls, users' checks and claims, from their declarations."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 Each docstring is the text shown on the page; each function returns its last receipt's code.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

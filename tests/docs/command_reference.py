@@ -1,7 +1,5 @@
 """The tables of ``run --vary``, sweeps and timelines, from the docstrings of their code."""
 
-from __future__ import annotations
-
 from chainsim.api import variation_export, varying
 from chainsim.cli.write_and_run import variation_table
 from chainsim.explore.sweep import strategies

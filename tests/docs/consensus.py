@@ -1,7 +1,5 @@
 """Builds the PBFT and QBFT comparison table by running the command in the reference."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Writes the list of contents of a long page from its headings."""
 
-from __future__ import annotations
-
 import re
 
 CONTENTS = re.compile(r"(<!-- generated contents -->\n).*?(<!-- end -->)", re.DOTALL)

@@ -1,7 +1,5 @@
 """The tables of docs/guides/dashboard.md, from the dashboard's declarations."""
 
-from __future__ import annotations
-
 from chainsim.dashboard.actions.command_syntax import COMMAND_LIST
 from chainsim.dashboard.app import KEYS
 from chainsim.dashboard.model.vitals import Health

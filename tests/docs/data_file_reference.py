@@ -1,7 +1,5 @@
 """The options of data files and the columns of a log, for docs/fields/data-files.md."""
 
-from __future__ import annotations
-
 from scenarios.files.logs.log_columns import COLUMNS
 from scenarios.files.options import FileTable
 from tests.docs.fields import section, table

@@ -1,7 +1,5 @@
 """Lists the fields that all faults share, and those that are specific to each kind."""
 
-from __future__ import annotations
-
 from msgspec import structs
 
 from scenarios.faults import FAULTS, Fault, NodeFault

@@ -1,7 +1,5 @@
 """Makes the tables of docs/fields/ from declarations, and refuses a field without a description."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

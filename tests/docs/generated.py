@@ -1,7 +1,5 @@
 """Generates the pages' tables from the code's registries and saved measurements."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections import Counter

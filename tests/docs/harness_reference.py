@@ -1,7 +1,5 @@
 """The manual's lists for the test harness, from the declarations of what tests use."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Callable, Iterable

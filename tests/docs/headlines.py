@@ -1,7 +1,5 @@
 """The README's figures, from the page of measurements and from the saved measurements."""
 
-from __future__ import annotations
-
 import re
 from math import ceil
 

@@ -1,7 +1,5 @@
 """The presets of the instruments, for the page on the ledger."""
 
-from __future__ import annotations
-
 import json
 
 from msgspec.structs import asdict

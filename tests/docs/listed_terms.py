@@ -3,8 +3,6 @@
 An item of such a list begins with its names in double backticks, followed by a colon.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

@@ -4,8 +4,6 @@ These can't have docstrings of their own, so the docstring below their declarati
 form of ``listed_terms``. It must describe each declared name exactly once.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

@@ -1,7 +1,5 @@
 """The tables for operators of real nodes, from the docstrings of their code."""
 
-from __future__ import annotations
-
 import inspect
 import logging
 import re

@@ -1,7 +1,5 @@
 """The fields of the commands' JSON outputs, for docs/fields/results.md."""
 
-from __future__ import annotations
-
 from chainsim.explore.sweep import worst
 from chainsim.explore.sweep.effect import Effect
 from chainsim.explore.sweep.failures import Group

@@ -1,7 +1,5 @@
 """The summary's rows, a run's files and the ways to browse a chain, for the page on outputs."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Callable, Iterator

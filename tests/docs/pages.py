@@ -16,8 +16,6 @@ Wall-clock times are all that may differ. Most of a short command's time goes to
 full size such commands run in a fork of the test's process; ``test_readme.py`` starts real ones.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

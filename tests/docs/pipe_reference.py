@@ -1,7 +1,5 @@
 """The tables of docs/reference/pipe-protocol.md, from the structs of the lines."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 from msgspec import structs

@@ -1,7 +1,5 @@
 """How a scenario file writes each kind of quantity, from the docstrings of the types."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The fields of a run's files, of ``show`` and of exports, for docs/fields/run-folder.md."""
 
-from __future__ import annotations
-
 import json
 
 import msgspec

@@ -1,7 +1,5 @@
 """The figures that the measuring tools saved in ``tests/measured/``."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

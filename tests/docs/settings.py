@@ -1,7 +1,5 @@
 """The tables of a scenario file, for docs/fields/scenario.md."""
 
-from __future__ import annotations
-
 import json
 
 from scenarios.faults import Fault

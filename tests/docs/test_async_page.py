@@ -1,7 +1,5 @@
 """Runs the settlement bot of docs/guides/test-kit.md as a user would."""
 
-from __future__ import annotations
-
 import pytest
 
 # pytester unloads modules first imported by a nested run; these must not be imported twice.

@@ -1,7 +1,5 @@
 """Runs the tests of "A changed rule" in docs/guides/own-attacks.md, with and without each flaw."""
 
-from __future__ import annotations
-
 import re
 import sys
 from types import ModuleType

@@ -1,7 +1,5 @@
 """Every cited page must exist, and so must every module that a README names."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

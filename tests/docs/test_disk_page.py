@@ -1,7 +1,5 @@
 """Reads the disk format with code of its own, and tests the page's hex dump with it."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 

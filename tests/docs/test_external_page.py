@@ -1,7 +1,5 @@
 """The pages and the JSON Schema of the external protocol agree with the wire structs."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The lists of docs/fields/ are complete, and each of their entries has a description."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from enum import StrEnum

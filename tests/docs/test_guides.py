@@ -1,7 +1,5 @@
 """The guides teach the current file format, and show how each of their runs ends."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Runs the examples of the test kit's guide."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.docs.pages import ROOT, blocks

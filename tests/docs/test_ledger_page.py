@@ -1,7 +1,5 @@
 """Compares the documented codes, policies, measures and invariants with the code."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

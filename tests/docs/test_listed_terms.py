@@ -1,7 +1,5 @@
 """A table that is made from a list in a docstring is complete."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.docs.listed_terms import key_table, prose, terms

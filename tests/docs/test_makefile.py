@@ -1,7 +1,5 @@
 """The output of ``make help`` and ``make run``."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

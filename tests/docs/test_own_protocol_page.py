@@ -1,7 +1,5 @@
 """Runs the Python code of docs/guides/own-protocol.md. ``test_pages`` checks its transcripts."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from types import ModuleType

@@ -1,7 +1,5 @@
 """Checks the pages' transcripts, generated tables, commands, links and paths against the code."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs the examples of docs/guides/python.md, and checks the reference's lists of columns."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The comparisons with Raft in guides/load-and-planning.md and reference/measurements.md."""
 
-from __future__ import annotations
-
 import csv
 import re
 from collections.abc import Callable

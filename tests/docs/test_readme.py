@@ -1,7 +1,5 @@
 """Runs the commands in the README's code blocks, in order, as a new user would."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

@@ -1,7 +1,5 @@
 """The page on verbs derives each verb's senders from a transaction that the verb really sends."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

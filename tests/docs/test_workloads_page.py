@@ -1,7 +1,5 @@
 """Compares the page of verbs and workloads with the JSON Schema, which is derived separately."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Every field of every transaction, with its type, unit and default, for the reference page."""
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator
 from decimal import Decimal

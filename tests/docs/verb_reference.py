@@ -1,7 +1,5 @@
 """The examples, the fields and the permitted senders of every verb, for the reference page."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from nodes.ledger.transactions import TYPES

@@ -1,7 +1,5 @@
 """Every field of every workload, with its type, default and meaning, for the reference page."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from scenarios.syntax.conversion import struct_type

@@ -4,8 +4,6 @@ An input that raises is saved in ``tests/fuzz/found/``. Add its bytes to ``FOUND
 ``tests/fuzz/test_programs.py``, and fix the code.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The fuzzer's seed corpus: valid messages of all types, and some programs."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from pathlib import Path
 

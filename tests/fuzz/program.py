@@ -4,8 +4,6 @@
 can sign with every validator's key, so their messages get past the signature checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -294,7 +292,7 @@ class Machine:
         changed = self._changed(raw)
         try:
             message = decode(encode(changed))
-        except (msgspec.DecodeError, OverflowError, TypeError):
+        except msgspec.DecodeError, OverflowError, TypeError:
             return
         self.receive(self.sign(message))
 

@@ -1,7 +1,5 @@
 """No input makes decoding or ``handle`` raise, or a table exceed its limit (rule 32)."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st

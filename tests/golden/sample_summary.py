@@ -1,7 +1,5 @@
 """A hand-written summary of a coupon day with auctions and a partition."""
 
-from __future__ import annotations
-
 from chainsim.results.values.money.market import Auction, AuctionRow, Figure, Settlement
 from chainsim.results.values.summary import (
     Baseline,

@@ -1,7 +1,5 @@
 """Golden frames of the dashboard in typical states and several sizes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

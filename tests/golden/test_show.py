@@ -1,7 +1,5 @@
 """Golden output of ``chainsim show`` for narrow, wide and ASCII-only terminals."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Golden summaries of a passing and a failing run, at two terminal widths."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ After etcd-io/raft's interaction tests: a transcript shows every milestone, deli
 the messages that matter, in order of execution.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Finds processes and temporary files that a command left behind."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path

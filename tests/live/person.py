@@ -1,7 +1,5 @@
 """Drives a process on a pseudo-terminal: sends keys and reads the screen."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import pty

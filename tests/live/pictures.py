@@ -3,8 +3,6 @@
 Each shot runs a scenario on a pseudo-terminal and sends keys; rich renders the screen as SVG.
 """
 
-from __future__ import annotations
-
 import io
 import re
 import sys

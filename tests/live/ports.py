@@ -1,7 +1,5 @@
 """Finds free local ports for real nodes."""
 
-from __future__ import annotations
-
 import os
 import socket
 from contextlib import ExitStack, suppress

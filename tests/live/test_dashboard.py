@@ -1,7 +1,5 @@
 """End-to-end tests of the dashboard on a pseudo-terminal."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import os

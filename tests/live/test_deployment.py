@@ -1,7 +1,5 @@
 """Runs the walkthrough of docs/guides/real-nodes.md in a real shell."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """One fixed sequence of the operators' state machine; ``AREA=operators`` draws more."""
 
-from __future__ import annotations
-
 import resource
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A party pays and reads from Python and the command line, against real validators."""
 
-from __future__ import annotations
-
 import json
 import signal
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Real processes follow ``consensus.leaders``."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

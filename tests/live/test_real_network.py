@@ -3,8 +3,6 @@
 The deadlines are generous: other work may share the cores.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The procedure of docs/guides/recovery.md, with real processes."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Operators replace a killed validator by the deployment guide, while a party keeps paying."""
 
-from __future__ import annotations
-
 import json
 import signal
 from concurrent.futures import ThreadPoolExecutor

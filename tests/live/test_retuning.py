@@ -1,7 +1,5 @@
 """Real nodes change their time-out and their leaders, while others are down or get killed."""
 
-from __future__ import annotations
-
 import json
 import signal
 from contextlib import closing

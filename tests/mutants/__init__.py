@@ -4,8 +4,6 @@
 that swaps in the broken code, and add its row.
 """
 
-from __future__ import annotations
-
 from chainsim.explore.mutants import Mutant
 from tests.mutants import client_and_disk, log, money, transfer, views, votes
 

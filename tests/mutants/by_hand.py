@@ -4,8 +4,6 @@ Each violates a property only with its mutant applied. They use four validators,
 as few faults as possible.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 HEAD: Final = """

@@ -1,7 +1,5 @@
 """Mutants of durability, execution and clients (rules 23, 30 and 31)."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from typing import Any
 

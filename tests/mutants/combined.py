@@ -3,8 +3,6 @@
 Run them with ``python -m chainsim mutants --module tests.mutants.combined``.
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 from chainsim.simulation.patching import swapped

@@ -3,8 +3,6 @@
 Run ``python -m chainsim mutants --module tests.mutants.conformance --set consensus.protocol=qbft``.
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 from chainsim.simulation.patching import swapped

@@ -1,7 +1,5 @@
 """Builds mutant tables, including mutants that edit a function's source in memory."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager

@@ -3,8 +3,6 @@
 Run them with ``python -m chainsim mutants --module tests.mutants.further``.
 """
 
-from __future__ import annotations
-
 from consensus.pbft import new_view
 from tests.mutants import further_patches as patches
 from tests.mutants import left_out, single_checks

@@ -1,7 +1,5 @@
 """The patches of the second table (`further.py`)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any

@@ -3,8 +3,6 @@
 Run them with ``python -m chainsim mutants --module tests.mutants.ledger``.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from nodes.ledger.compliance import claims, conditions, limits

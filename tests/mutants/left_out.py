@@ -4,8 +4,6 @@ Each is an edit of the source of one or two functions, in memory. Most follow mi
 BFT systems had.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.common.catch_up import CatchUp

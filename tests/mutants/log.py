@@ -1,7 +1,5 @@
 """Mutants of checkpoints, watermarks and the log (rules 3, 7 and 9 to 11)."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 from chainsim.simulation.patching import swapped

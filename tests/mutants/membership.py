@@ -5,8 +5,6 @@ Run them with ``python -m chainsim mutants --module tests.mutants.membership``. 
 ``--set consensus.protocol=tests.mutants.membership:Variant``.
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from functools import partial
 

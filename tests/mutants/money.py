@@ -1,7 +1,5 @@
 """Mutants of the ledger."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from typing import Any
 

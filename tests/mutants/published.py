@@ -1,7 +1,5 @@
 """Five published bugs on which the search is developed."""
 
-from __future__ import annotations
-
 from consensus.raft.leader import Leader
 from consensus.raft.log import Log
 from consensus.raft.replica import Replica

@@ -1,7 +1,5 @@
 """Plants published consensus bugs in the built-in Raft and in the Tendermint example."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Five published bugs that measure the search. Don't tune the search on them."""
 
-from __future__ import annotations
-
 from consensus.raft.election import Election
 from consensus.raft.follower import Follower
 from tests.mutants.published_bugs import Bug

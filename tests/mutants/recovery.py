@@ -5,8 +5,6 @@ to 523 are in shared code, 518 and 519 in PBFT. 502 and 508 to 517 need
 ``--set consensus.protocol=qbft``.
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from typing import Any
 

@@ -3,8 +3,6 @@
 Each is an edit of the source of one or two functions, in memory.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus import certificates

@@ -1,7 +1,5 @@
 """Mutants of state transfer (rule 22)."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 from chainsim.simulation.patching import swapped

@@ -1,7 +1,5 @@
 """Mutants of the view change and of the timers (rules 12 to 20)."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 from chainsim.simulation.patching import swapped

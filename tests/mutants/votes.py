@@ -1,7 +1,5 @@
 """Mutants of quorums and of counting votes (rules 1 to 5, 7 and 32)."""
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import AbstractContextManager
 from functools import cached_property

@@ -4,8 +4,6 @@ The dispatcher's only word that counts here is each verb's reported outcome, whi
 compared with the ledger.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections import Counter
 from collections.abc import Callable, Iterator

@@ -8,8 +8,6 @@ Every deal has its own quantity, by which the ledger shows whether it has settle
 thousands, so that no coupon is rounded, however a holding is divided between accounts.
 """
 
-from __future__ import annotations
-
 from datetime import date, datetime, time, timedelta
 from itertools import count
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A relation takes a ``Trial`` and the ``Messages`` of its run. It yields one entr
 which it applies: an empty string if it holds there, or else what is wrong.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator

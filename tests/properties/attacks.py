@@ -5,8 +5,6 @@ chain, and the others go through all behaviours. The market keeps its own faults
 get jitter and conflicting payments, so that their branches overtake and contradict each other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import permutations
 

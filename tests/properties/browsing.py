@@ -3,8 +3,6 @@
 Each function yields one entry for each case: an empty string if it holds, or else what is wrong.
 """
 
-from __future__ import annotations
-
 import io
 import json
 from collections import Counter

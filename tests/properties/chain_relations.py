@@ -1,7 +1,5 @@
 """Relations between the chain of a forked run and the ledgers that its validators held."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.checks.context import CheckContext

@@ -4,8 +4,6 @@ The steps keep one order, so no result depends on timing. Most succeed; none sta
 Coupons, logs and unordered steps bring cash into second accounts, with which investors then buy.
 """
 
-from __future__ import annotations
-
 from datetime import date
 
 from scenarios.support.rng import Stream

@@ -1,7 +1,5 @@
 """Walks through nested scenario documents."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -3,8 +3,6 @@
 True values come from the exported tables of a first run, and from its summary.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections import Counter
 

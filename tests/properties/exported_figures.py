@@ -3,8 +3,6 @@
 It imports nothing from chainsim. All markets have one currency, and no credit.
 """
 
-from __future__ import annotations
-
 import csv
 import math
 from collections import Counter

@@ -1,7 +1,5 @@
 """Metamorphic relations of scenarios in real days, which keep the figures and the money."""
 
-from __future__ import annotations
-
 import re
 from contextlib import AbstractContextManager
 from datetime import date, timedelta

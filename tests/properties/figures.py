@@ -4,8 +4,6 @@
 their scenarios covered. With ``--keep DIR`` it keeps the run folders.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import html

@@ -4,8 +4,6 @@ The product walks back from each validator's last header. This module instead ke
 validator's whole ledger as the trace goes by, and compares the ledgers in pairs.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from itertools import combinations

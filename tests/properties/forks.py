@@ -4,8 +4,6 @@ All but two validators either conspire, or lose their votes in a crash and then 
 of a partition. The second kind lets both branches grow, and also forks Raft.
 """
 
-from __future__ import annotations
-
 from scenarios.support.rng import Stream
 from tests.properties.attacks import add_conflicts
 from tests.properties.settlement_markets import Table

@@ -1,7 +1,5 @@
 """Runs a generated scenario with all checks, and compares the verdict with the one it must get."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ A small model, written from the manual, gives the code of each verb. It holds in
 and only the checks judge the run.
 """
 
-from __future__ import annotations
-
 from datetime import date
 
 from scenarios.support.rng import Stream

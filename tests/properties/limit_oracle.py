@@ -4,8 +4,6 @@ It imports nothing from the ledger or the audit, and keeps no counters. Each fig
 from the accounts, and a holding period is looked up in the list of all that an investor received.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter, defaultdict

@@ -5,8 +5,6 @@ redemption, and faults. All parties have ample cash, and no offer is oversubscri
 lapses only at a limit or at maturity. Amounts are a few units, so that limits are reached exactly.
 """
 
-from __future__ import annotations
-
 from datetime import date
 
 from scenarios.support.rng import Stream

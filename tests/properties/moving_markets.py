@@ -4,8 +4,6 @@ Every market has a twin without its moves. Faces are whole thousands, so that no
 however a holding is divided between accounts.
 """
 
-from __future__ import annotations
-
 from datetime import date
 
 from scenarios.support.rng import Stream

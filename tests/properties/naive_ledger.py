@@ -5,8 +5,6 @@ type and plain fields, and returns a receipt code. ``naive_market`` adds auction
 programme cap and the validator set. Signatures and evidence are not modelled.
 """
 
-from __future__ import annotations
-
 import datetime
 import pickle
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 It shares no code with ``nodes.ledger``, omits keys and evidence, and validates few series terms.
 """
 
-from __future__ import annotations
-
 import datetime
 from decimal import ROUND_HALF_UP, Decimal, localcontext
 from fractions import Fraction

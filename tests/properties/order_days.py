@@ -1,8 +1,6 @@
 """Generates small market days on which an authority's order falls into an outage or an attack, with
 the suspect's payment just behind, and compares what a run says with its chain and its trace."""
 
-from __future__ import annotations
-
 from datetime import date, datetime, time, timedelta
 from random import Random  # noqa: TID251 - seeded
 from typing import Any, NamedTuple

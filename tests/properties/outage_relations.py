@@ -3,8 +3,6 @@
 Finality, messages and views may differ, and so may the few seconds that a recovery takes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

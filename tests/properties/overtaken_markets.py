@@ -4,8 +4,6 @@ The deals are small against the opening balances, and every fault ends a day bef
 So only a move or an absence can make a deal fail, and no step stays open.
 """
 
-from __future__ import annotations
-
 from datetime import date
 
 from scenarios.support.rng import Stream

@@ -1,7 +1,5 @@
 """Draws programs for the kit, and tests what their ``check()`` promises."""
 
-from __future__ import annotations
-
 import warnings
 from contextlib import suppress
 from typing import Any, ClassVar, NamedTuple

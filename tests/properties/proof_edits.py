@@ -1,7 +1,5 @@
 """Edits the JSON of proofs by their structure, as a forger who has the whole chain but no key."""
 
-from __future__ import annotations
-
 import copy
 import json
 

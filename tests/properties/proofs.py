@@ -1,7 +1,5 @@
 """Compares what proofs say about a run with what browsing derives from its tables."""
 
-from __future__ import annotations
-
 import runpy
 from collections.abc import Iterator
 from pathlib import Path

@@ -5,8 +5,6 @@ small pools of values, so that steps which depend on each other meet by chance. 
 may be replaced by the least or the greatest that its type allows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from functools import cache

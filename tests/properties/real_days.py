@@ -1,7 +1,5 @@
 """Generates scenarios as users write them: markets in real days, under every kind of protocol."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 The ledger's trace is kept, so that the checks can also judge each walk.
 """
 
-from __future__ import annotations
-
 import datetime
 from typing import Any
 

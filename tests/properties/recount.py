@@ -13,8 +13,6 @@ only if the trace makes them plausible. The validator set must be fixed, and onl
 ``STOPPING`` and ``CUTTING`` may occur.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

@@ -1,7 +1,5 @@
 """Metamorphic relations: changes to a generated scenario that must not change its verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from decimal import Decimal

@@ -4,8 +4,6 @@ A seed fixes the network and the kind of outage. In every second turn through th
 also crashes for good: the leader at the repair, or early on one whose turn may come then.
 """
 
-from __future__ import annotations
-
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Final
 from consensus.types import max_faulty

@@ -1,7 +1,5 @@
 """Compares the service timeline of generated scenarios with answers computed another way."""
 
-from __future__ import annotations
-
 import random  # noqa: TID251 - seeded
 from itertools import combinations, pairwise
 

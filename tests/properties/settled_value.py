@@ -4,8 +4,6 @@ It follows the kinds of docs/reference/figures.md, and imports nothing from chai
 markets have one currency and no tax, and the id of an account begins with that of its owner.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 from collections import Counter, defaultdict

@@ -1,7 +1,5 @@
 """Generates small markets in real days, with faults, as the tables of a scenario file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta
 from typing import Any

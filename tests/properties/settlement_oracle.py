@@ -3,8 +3,6 @@
 It reads the scenario and the CSV export, and imports nothing from ``chainsim.results``.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 from collections import Counter, defaultdict

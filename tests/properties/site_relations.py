@@ -4,8 +4,6 @@ A relation takes a ``Trial``, and yields one entry for each case to which it app
 string if it holds there, or else what is wrong. It compares typed values, and never sentences.
 """
 
-from __future__ import annotations
-
 import copy
 import shlex
 import tempfile

@@ -4,8 +4,6 @@ Each market draws its protocol, owners, entry nodes, standby sites, business and
 independently, so that every feature meets every other. A new feature joins this generator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, timedelta
 

@@ -1,7 +1,5 @@
 """Compares the deals in a run's statements with its balances and its table of settlements."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -11,8 +11,6 @@ are served meanwhile, and the second run is mostly up, the service is only slow.
 The extra payment's payer has no validator, and no fault names it.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections import Counter
 from collections.abc import Iterable

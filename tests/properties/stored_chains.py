@@ -1,7 +1,5 @@
 """Stores the runs of all kinds of generated scenarios, and verifies their chains."""
 
-from __future__ import annotations
-
 import tempfile
 import warnings
 from functools import partial

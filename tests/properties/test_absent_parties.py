@@ -1,7 +1,5 @@
 """An absence delays a verb or fails it, but doesn't change what it means."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.cases import sized

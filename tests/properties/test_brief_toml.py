@@ -1,7 +1,5 @@
 """A scenario written without its defaults loads as the same scenario, and runs the same."""
 
-from __future__ import annotations
-
 import tomllib
 
 import pytest

@@ -4,8 +4,6 @@ The second run is a simulation of its own. It never makes a later block, and its
 validator's ledger, so it shares nothing with the way in which ``Chain.at`` hides blocks.
 """
 
-from __future__ import annotations
-
 import sqlite3
 import warnings
 from collections.abc import Iterator

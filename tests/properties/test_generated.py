@@ -1,7 +1,5 @@
 """Generated scenarios get the correct verdict, and keep it under the metamorphic relations."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

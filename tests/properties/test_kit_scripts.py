@@ -1,7 +1,5 @@
 """Whatever a test does with the kit, its saved scenario gives the same digest."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from itertools import count
 from pathlib import Path

@@ -4,8 +4,6 @@ The oracle reads the trace file as JSON, and asks of each cell what happened in 
 not in that file: dead links come from their records; leaders, branches and voters from the run.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections import defaultdict

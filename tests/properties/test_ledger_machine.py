@@ -4,8 +4,6 @@ A hypothesis state machine sends random transactions, valid and not, some severa
 and rebuilds balances from postings alone.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

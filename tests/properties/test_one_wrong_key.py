@@ -1,7 +1,5 @@
 """A shipped scenario with one key deleted, misspelt or retyped is valid or refused: no crash."""
 
-from __future__ import annotations
-
 import copy
 import tomllib
 from contextlib import redirect_stderr, redirect_stdout

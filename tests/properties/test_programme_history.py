@@ -4,8 +4,6 @@ The recount reads only exported files. It values each issue by the rates and pri
 transactions fixed, in exact fractions, and never reads the ledger's own count of the cap.
 """
 
-from __future__ import annotations
-
 import csv
 import datetime
 import json

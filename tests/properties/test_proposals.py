@@ -1,7 +1,5 @@
 """The mapping in a refusal never misreads a file, and one round of true answers reads it."""
 
-from __future__ import annotations
-
 import tomllib
 from functools import cache
 from typing import Any

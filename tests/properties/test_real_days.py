@@ -1,7 +1,5 @@
 """Generated scenarios in real days keep their figures and money under the metamorphic relations."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """The ledger, the reference model and the checks agree on coupons around record dates."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

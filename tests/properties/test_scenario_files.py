@@ -1,7 +1,5 @@
 """For any input, the loader returns a scenario or raises ``ScenarioErrors``."""
 
-from __future__ import annotations
-
 import re
 from contextlib import chdir, redirect_stderr, redirect_stdout
 from datetime import date, datetime

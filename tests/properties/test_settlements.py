@@ -1,7 +1,5 @@
 """On generated markets, the table of settlements is complete, and all outputs agree with it."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

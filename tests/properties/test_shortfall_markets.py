@@ -4,8 +4,6 @@ The vaults crash and a validator censors them. The true stock comes from the pla
 the redemptions on the chain, without the audit.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

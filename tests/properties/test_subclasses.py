@@ -1,7 +1,5 @@
 """No fast path bypasses a subclass: one that only records sees each message and changes nothing."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import pytest

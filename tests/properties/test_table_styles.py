@@ -1,7 +1,5 @@
 """A known table, written in any style, gives its values, a refusal or a warning of its scale."""
 
-from __future__ import annotations
-
 import csv
 import io
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """The ledger and its reference model agree on every receipt code and balance."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The ledger and its reference model agree on issuance, the programme cap and the validator set."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """The ledger and its reference model agree on freezes, forced transfers and approvals."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

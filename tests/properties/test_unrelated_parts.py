@@ -1,8 +1,6 @@
 """Under schema 6, no part of a file changes the meaning of an unrelated one, and stopping early
 changes no result."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from datetime import date
 

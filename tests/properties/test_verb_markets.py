@@ -1,7 +1,5 @@
 """Short faults only delay verbs, and a failed verb leaves nothing that its outcome doesn't name."""
 
-from __future__ import annotations
-
 import warnings
 from collections import Counter
 

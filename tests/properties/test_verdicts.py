@@ -1,7 +1,5 @@
 """Under random faults, a run passes only if all work is done."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.cases import sized

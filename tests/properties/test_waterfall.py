@@ -1,7 +1,5 @@
 """Every bar of the dashboard's waterfall follows from the stored trace of a generated run."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

@@ -1,7 +1,5 @@
 """Runs the shipped protocols under drawn faults, and compares what they decide with ``Reach``."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

@@ -1,7 +1,5 @@
 """Runs random valid and invalid transactions on the ledger and its reference model."""
 
-from __future__ import annotations
-
 import csv
 import datetime
 from collections.abc import Callable

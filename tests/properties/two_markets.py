@@ -1,7 +1,5 @@
 """Differential walks over issuance: auctions, sukuk, metal, the programme cap and validators."""
 
-from __future__ import annotations
-
 import datetime
 from fractions import Fraction
 from typing import Any

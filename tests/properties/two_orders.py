@@ -1,7 +1,5 @@
 """Differential walks that concentrate on freezes, forced transfers and approvals."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Policies

@@ -12,8 +12,6 @@ A seed has one of three styles:
 Faults last at most 30 seconds, and end long before any deadline.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import warnings

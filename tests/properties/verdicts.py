@@ -5,8 +5,6 @@ validator without an active fault has caught up. Faults are drawn as by ``explor
 some are made permanent.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from msgspec.structs import replace

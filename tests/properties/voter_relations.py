@@ -1,8 +1,6 @@
 """Generates runs that lose voters, and compares what the outputs say of them with each other and
 with the blocks. ``python -m tests.properties.voter_relations FIRST END`` tries further seeds."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections import Counter

@@ -1,7 +1,5 @@
 """Enforces the marker ``runs_shipped``: a test's own run takes the place of the library's."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """A small base scenario and a run wrapper, for tests of faults."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 

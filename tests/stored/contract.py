@@ -1,7 +1,5 @@
 """Lists the names that today's code offers to programs. ``manual.py`` pins those of a release."""
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import re

@@ -3,8 +3,6 @@
 Keys derive from a fixed seed, so the archives contain no key files; ``restore_keys`` writes them.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

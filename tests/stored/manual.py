@@ -5,8 +5,6 @@ name counts as shown if each of its words occurs in the manual's code, and a par
 also calls its function. So the pin errs on the side of keeping a name.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Lists the fields of JSON, CSV and the API's results, by producing them."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """The stored run folders of all releases."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Finds the public signatures whose annotations ``typing.get_type_hints`` can't resolve."""
 
-from __future__ import annotations
-
 import importlib
 import inspect
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A program that follows the last release's manual finds every name that it uses."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -4,8 +4,6 @@ A client verifies a signature over its own encoding of the answer. That encoding
 which the client's release doesn't know, so such an answer is dropped as forged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

@@ -1,7 +1,5 @@
 """The pages call exactly those rules versions and schemas released that a stored release has."""
 
-from __future__ import annotations
-
 import json
 import re
 import tarfile

@@ -1,7 +1,5 @@
 """Attack tests of releases since 0.11.0, and a run and a sweep with a user's own code."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

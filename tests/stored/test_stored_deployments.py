@@ -3,8 +3,6 @@
 Never record these samples again to make a test pass: a failure means that operators can't upgrade.
 """
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``report``, ``compare`` and the Python API show the figures that a stored run recorded."""
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from collections import Counter

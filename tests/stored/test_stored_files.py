@@ -1,7 +1,5 @@
 """Scenario files, sweep journals and saved benchmarks of earlier releases stay readable."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -3,8 +3,6 @@
 The folders of 0.9.0 have a scenario and a summary, but neither a trace nor a chain.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -4,8 +4,6 @@ That release stored the first block of each height, from whichever branch. Such 
 and every output says that no validator held it.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

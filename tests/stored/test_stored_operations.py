@@ -4,8 +4,6 @@ These are open orders, references in ``submissions.jsonl``, request files, block
 successor definitions. ``deployment.py`` and ``deployment.toml`` describe the stored state.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import shutil

@@ -3,8 +3,6 @@
 Each release's ``command.txt`` has the commands that wrote them.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import shutil

@@ -23,8 +23,6 @@ rules version 11 with a shortfall and a halt, stated leaders, an expectation tha
 a file without ``schema``. Stored samples never change; each release adds a folder.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sqlite3

@@ -4,8 +4,6 @@ In the run of 0.9.0, Islamabad is down from 11:00 to 13:00. Validator v0 and ban
 standby sites. Bank B has a second entry node, and bank A has none besides v2 in Islamabad.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

@@ -4,8 +4,6 @@ A row's figures may be corrected in any release, so only the release that began 
 it. A later one starts again beside it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Scenario files of schemas 5 and 6 that a release ran or saved keep their results."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

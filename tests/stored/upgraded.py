@@ -1,7 +1,5 @@
 """Runs a stored deployment with the current code, as an operator does after an upgrade."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Awaitable, Callable
 from pathlib import Path

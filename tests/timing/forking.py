@@ -5,8 +5,6 @@ memory of a worker. CI therefore gives the files that fork most often a session 
 does with those that often sweep a user's protocol, since each chunk scans the heap for its code.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 Importing them would take many seconds, and some need libraries that ``make test`` doesn't install.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

@@ -3,8 +3,6 @@
 pytest's ``--durations`` lists single cases, so it misses a function with hundreds of short ones.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Generator
 from dataclasses import astuple, dataclass

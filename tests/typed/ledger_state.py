@@ -4,8 +4,6 @@ Each ``type: ignore`` marks a mistake. If mypy ever accepts that line, it report
 unused, and ``make lint`` fails.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import assert_type
 

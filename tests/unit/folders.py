@@ -1,7 +1,5 @@
 """Reads a folder's files, and imitates a full disk."""
 
-from __future__ import annotations
-
 import resource
 from contextlib import contextmanager
 

@@ -4,8 +4,6 @@ The parser joins adjacent literals. In an f-string, ``GAP`` replaces each value.
 as a gap too, since the product seldom spells one out.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator

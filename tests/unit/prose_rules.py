@@ -1,7 +1,5 @@
 """The packages that must not parse English, and the functions that are exempt."""
 
-from __future__ import annotations
-
 from tests.sources import ROOT
 
 SOURCE = ROOT / "chainsim"

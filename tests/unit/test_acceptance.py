@@ -1,7 +1,5 @@
 """Steps, resumption and verdicts of the acceptance areas."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """``AgreedChain`` returns the same blocks from memory and from its spill file."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.results.storage.agreed_chain import AgreedChain

@@ -1,7 +1,5 @@
 """The rules of ``docs/internals/architecture.md`` that no import contract or other test covers."""
 
-from __future__ import annotations
-
 import configparser
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Time without a quorum and leader failures, against formulas, enumeration and simulation."""
 
-from __future__ import annotations
-
 import heapq
 import random  # noqa: TID251  # seeded; the reference shares no code with the product
 from collections import Counter

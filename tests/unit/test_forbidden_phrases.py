@@ -4,8 +4,6 @@ So the source must still be able to write each such phrase. If it can't, assert 
 behind the phrase, or forbid words that one string of the source spells out.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from pathlib import Path

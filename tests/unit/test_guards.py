@@ -1,7 +1,5 @@
 """The measurement of the ledger's guards tells the places that call one guard apart."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

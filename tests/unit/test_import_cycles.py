@@ -1,7 +1,5 @@
 """Modules import each other in one direction only, even inside functions and for type checkers."""
 
-from __future__ import annotations
-
 from graphlib import CycleError, TopologicalSorter
 
 import pytest

@@ -4,8 +4,6 @@ A second copy of the rule, or a committee that is built from ids alone, silently
 leader as soon as a chain restricts its leaders.
 """
 
-from __future__ import annotations
-
 import re
 
 from tests.sources import ROOT, SOURCES

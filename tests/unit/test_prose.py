@@ -10,8 +10,6 @@ stored text. Some sentences are made early and kept: ``Story`` holds the clauses
 opening, and summaries and journals store such texts.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 

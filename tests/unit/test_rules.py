@@ -1,7 +1,5 @@
 """The page of PBFT's rules is complete: each has a section, code that exists, and tests."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Output, exit codes, resumption and cache invalidation of ``make scenarios``."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 from typing import Any

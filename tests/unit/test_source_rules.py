@@ -1,7 +1,5 @@
 """Rules for the source code that the linters can't check."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

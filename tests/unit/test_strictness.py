@@ -1,7 +1,5 @@
 """The suite's own guards: time limits, and no skipped tests in CI."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.sources import ROOT

@@ -1,7 +1,5 @@
 """The selection of quick tests, the list of total times, and the two sessions of CI."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

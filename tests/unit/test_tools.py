@@ -1,7 +1,5 @@
 """The place of ``tools/``: its programs, its imports, and other packages of that name."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

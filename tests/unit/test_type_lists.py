@@ -4,8 +4,6 @@ To select types by a property, use a trait with ``types_with_trait``, a deal wit
 ``RESTRAINTS``. A new type then joins the selection by its own declaration.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 

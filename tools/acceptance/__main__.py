@@ -7,8 +7,6 @@ if a figure misses its target. ``--save`` also writes the figures to ``tests/mea
 manual.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -5,8 +5,6 @@
 One party is absent at a time. The markets have no tax, and no ``pay`` of debt across a record date.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections import Counter

@@ -5,8 +5,6 @@ explore explore-protocol``. Needs Go and etcd's sources. ``--sample N`` runs N s
 correct protocol.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from functools import partial

@@ -1,7 +1,5 @@
 """Compares ``run --limit`` with arithmetic, and repeats its result for ten times as long."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

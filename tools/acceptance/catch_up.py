@@ -5,8 +5,6 @@ most three seconds old, and a light one when it has verified a checkpoint from a
 Exits 1 if a node has not, or if a check fails.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time  # noqa: TID251 - CPU time is reported, never asserted

@@ -3,8 +3,6 @@
 It looks only for false alarms; the suite makes the edits.
 """
 
-from __future__ import annotations
-
 import resource
 import tempfile
 from functools import partial

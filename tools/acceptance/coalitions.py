@@ -3,8 +3,6 @@
 Each market gets one coalition, and no remedies are tried above 16 validators.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable
 from functools import partial

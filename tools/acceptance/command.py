@@ -1,7 +1,5 @@
 """Helpers of all acceptance areas: sample sizes, verdicts, and calls of ``chainsim``."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -5,8 +5,6 @@
 The model has no trades, coupons or deadlines.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections import Counter

@@ -4,8 +4,6 @@ It predicts a market's end from its plan and its outage alone, by the rules in t
 are minutes from the first midnight, and amounts are minor units. Consensus takes no time.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

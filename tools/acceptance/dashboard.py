@@ -3,8 +3,6 @@
 It covers only the scenarios with fewer than ten validators.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 from typing import Any

@@ -4,8 +4,6 @@ Needs Go and etcd's sources. ``--sample N`` runs N seeds of each strategy on the
 adapter.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any, Final
 

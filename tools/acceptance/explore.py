@@ -3,8 +3,6 @@
 ``--sample N`` runs N seeds of each strategy, and N mutants.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any, Final
 

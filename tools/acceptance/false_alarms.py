@@ -3,8 +3,6 @@
 Needs Go and etcd's sources. ``--sample N`` runs N seeds of each kind.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Callable

@@ -6,8 +6,6 @@ those that do take different ways. Where a fork comes of it, forensics must conv
 by proofs that the judge of ``chainsim verify`` accepts; an honest validator never, fork or not.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import msgspec

@@ -4,8 +4,6 @@ Every run is the real command in a process of its own, with real Ed25519 signatu
 run of a seed has another PYTHONHASHSEED. ``--sample N`` runs N of the seeds.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -11,8 +11,6 @@ With ``--days``, it is a small market in one to three real days, with fixed late
 figures can be compared exactly.
 """
 
-from __future__ import annotations
-
 import argparse
 import multiprocessing
 import re

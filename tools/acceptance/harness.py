@@ -7,8 +7,6 @@ run. ``--sample N`` runs N seeds, and N items of each list.
 It takes hours, and no results are published.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Final

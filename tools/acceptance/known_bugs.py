@@ -3,8 +3,6 @@
 The search is tuned on them, so the result is no score. The sweeps are those of ``unseen``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from tests.known_bugs import FLAWED, name_of

@@ -5,8 +5,6 @@ without signature checks, with and without state hashing. ``--sample N`` runs N 
 seeds of each scenario.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -5,8 +5,6 @@ Each seed is drawn and run as by ``chainsim explore``, alternating with the same
 plan runs on one ledger without a network. ``tools.mutation.guards`` measures the guards reached.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Measurements that ``chainsim goals`` rates. Each returns a dict for an acceptance journal."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

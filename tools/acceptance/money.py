@@ -5,8 +5,6 @@
 The independent calculation starts from chainsim's table of settlements.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ This is a second implementation of their definitions in the manual, so it import
 chainsim. It takes the runs with and without faults as two tables, and ignores their joined columns.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from fractions import Fraction

@@ -6,8 +6,6 @@ sequences. The released sources come from ``git archive``, so this needs the rep
 At most one validator fails at a time, and a file-size limit stands in for a full disk.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import tempfile

@@ -5,8 +5,6 @@ A confirmed cause is true and connected to the difference; where several such ca
 module does not decide between them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from functools import cache

@@ -4,8 +4,6 @@ The tables have no receipts of the ledger's own entries, so this module infers f
 deadlines how each trade and queued payment ended. It shares no code with the product's comparison.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter, defaultdict
 from collections.abc import Iterator

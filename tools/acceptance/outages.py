@@ -10,8 +10,6 @@ transactions. Under dense unordered load, a refusal that follows only indirectly
 still be called a race.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections import Counter

@@ -1,7 +1,5 @@
 """Goodput under overload, recovery under load, and capacity, for both protocols."""
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import product
 from typing import Any

@@ -1,7 +1,5 @@
 """Prints the predictions of docs/reference/measurements.md beside the published figures."""
 
-from __future__ import annotations
-
 import argparse
 from collections import defaultdict
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 ``--sample N`` runs N seeds of each strategy, and N mutants.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from tests.mutants.qbft import MUTANTS

@@ -4,8 +4,6 @@ Each run must pass and leave nothing behind except its run folder. Times are wal
 other load on the machine affects them. ``--sample N`` makes N runs of each kind.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

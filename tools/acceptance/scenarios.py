@@ -4,8 +4,6 @@
 table. Results are kept until the code or the scenario changes, so an interrupted run resumes.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Iterable, Iterator, Sequence

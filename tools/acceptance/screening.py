@@ -5,8 +5,6 @@ step of 4 keeps to one network. With ``paths`` before the seeds, it compares the
 screening with the ordinary one instead, on busier markets.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections import Counter

@@ -4,8 +4,6 @@ still screened with its full run.
 ``python -m tools.acceptance.screening_orders FIRST END`` prints the comparison for other seeds.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from functools import partial

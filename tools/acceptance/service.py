@@ -1,7 +1,5 @@
 """Compares the timeline and figures of generated scenarios with independently computed answers."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 from typing import Any

@@ -3,8 +3,6 @@
 Each market is compared with only one of report, dashboard, ``--vary`` and ``stress``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 from typing import Final

@@ -3,8 +3,6 @@
 ``--sample N`` compares N seeds of each strategy, and skips the long benchmarks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any, Final

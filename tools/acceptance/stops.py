@@ -6,8 +6,6 @@ third of them, the first fault is a censor. Missed stops have no target: a fault
 meets leaves no evidence in the trace.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 from typing import Final

@@ -1,8 +1,6 @@
 """The test suite at full size: all that ``tests.cases.sized`` and the mark ``acceptance`` leave out
 of ``make test`` and CI. Each test file that is affected is one measurement."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Steps and verdicts that acceptance areas share: seed sweeps and mutation runs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import Any, Final

@@ -6,8 +6,6 @@ Nodes keep their files in memory, so that other users of the disk can't delay th
 uses the default CPU costs. ``--sample N`` sends N payments a run, at two of the loss rates.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@ All members ran on one machine, behind a TCP proxy on loopback. Their tail laten
 to use.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from statistics import median

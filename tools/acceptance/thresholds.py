@@ -4,8 +4,6 @@ The network is quiet, and each attempt has two minutes. The attackers were devel
 market and sizes, so the result is no score.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

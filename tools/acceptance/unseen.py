@@ -4,8 +4,6 @@ Each bug gets three sweeps of ``chainsim explore explore-protocol``, of 45 CPU s
 ``--sample N`` takes N bugs.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import count
 from pathlib import Path

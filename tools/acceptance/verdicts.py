@@ -3,8 +3,6 @@
 ``--sample N`` runs N seeds. The comparison is in ``tests/properties/verdicts.py``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial

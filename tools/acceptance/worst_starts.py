@@ -3,8 +3,6 @@
 ``python -m tools.acceptance.worst_starts FIRST END`` prints the comparison for other seeds.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile

@@ -4,8 +4,6 @@ Every mutant gets its first sweep before any gets its second, so an interrupted 
 many as possible. A campaign with equal settings resumes from the journal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Executor
 from contextlib import AbstractContextManager

@@ -1,7 +1,5 @@
 """Formats the mutation table for the terminal and the manual."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from rich.console import Group as Lines

@@ -4,8 +4,6 @@ A sweep runs a range of seeds up to the first failure. Sweeps over disjoint rang
 so several of them estimate how many seeds detection takes.
 """
 
-from __future__ import annotations
-
 from concurrent.futures import Executor
 from math import inf
 

@@ -4,8 +4,6 @@ Each detection records every violated check, so the table can show which mutants
 without a given check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from math import inf
 from statistics import median

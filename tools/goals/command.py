@@ -1,7 +1,5 @@
 """The body of ``chainsim goals``."""
 
-from __future__ import annotations
-
 from collections import Counter
 from importlib import import_module
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Rates acceptance measurements and mutation results against the targets of ``chainsim goals``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 from pathlib import Path
@@ -35,7 +33,11 @@ GOALS: Final = {
     "clean": ("correct code", "no alarm in 100,000 seeds of all strategies", HARNESS),
     "speed": ("speed", "at least 35 seeds/s/core, median at least 400 deliveries", BENCH),
     "twins": ("speed", "Twins: at least 100 schedules/s/core", BENCH),
-    "twice": ("determinism", "10,000 seeds twice, another hash seed, Python 3.14 and 3.15", HARNESS),
+    "twice": (
+        "determinism",
+        "10,000 seeds twice, another hash seed, Python 3.14, 3.15",
+        HARNESS,
+    ),
     "shrink": ("shrinking", "within 1.5 times the scenario by hand, at most 60 s", HARNESS),
     "exhaust": ("exhaustive", "n = 4, 1 request: view 0 with an equivocator; two views", HARNESS),
     "states": ("exhaustive", "at least 50,000 states/min/core", HARNESS),
@@ -87,7 +89,7 @@ def read_table(path: Path) -> BugTable | None:
     """Reads a file of ``mutants --save``; returns None if it is missing or invalid."""
     try:
         return decode_json(path.read_bytes(), BugTable)
-    except (OSError, msgspec.DecodeError):
+    except OSError, msgspec.DecodeError:
         return None
 
 

@@ -1,7 +1,5 @@
 """``chainsim bench --growth``: measures rows in subprocesses, and prints and saves the table."""
 
-from __future__ import annotations
-
 import os
 import platform
 import subprocess

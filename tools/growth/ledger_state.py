@@ -4,8 +4,6 @@ The benchmark compares the cost of one unit of work in a small and a large run. 
 a scenario with ``n`` units, and its docstring names the unit for the printed table.
 """
 
-from __future__ import annotations
-
 import datetime
 
 from tools.growth.parts import (

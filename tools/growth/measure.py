@@ -5,8 +5,6 @@ small runs are repeated beside the large one on the same core, so that a change 
 speed affects all sizes alike.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

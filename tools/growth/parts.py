@@ -1,7 +1,5 @@
 """The parts from which the rows build their scenarios, as TOML text."""
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Callable, Iterable
 from typing import Final

@@ -5,8 +5,6 @@ A row is a function from a size to a scenario, and the first line of its docstri
 Entries accumulate over many blocks or days, so that a scan of them in each makes a row quadratic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -5,8 +5,6 @@ source changes. In the saved file, give each survivor of both an ``added_test`` 
 an ``explanation``.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

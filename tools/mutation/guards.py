@@ -11,8 +11,6 @@ never reached: invalid sealed bids, invalid envelopes of a rules upgrade, and a 
 pass on a coupon. Refusals that end no ``if`` are not counted, and the time includes observing.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import inspect

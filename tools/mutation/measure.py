@@ -8,8 +8,6 @@ run, but the time of the others counts. A mutant that exceeds 60 s of CPU in one
 doesn't count as found. Mutants of code that runs only during an import always survive.
 """
 
-from __future__ import annotations
-
 import gc
 import resource
 import signal

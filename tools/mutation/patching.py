@@ -4,8 +4,6 @@ A probe leaves the behaviour unchanged, and notes when its mutant would first ac
 in which it notes nothing is the same with the mutant.
 """
 
-from __future__ import annotations
-
 import ast
 import gc
 import sys

@@ -5,8 +5,6 @@ to it from a transaction's handler or from the cycle that settles queues. The li
 source, so it includes places that can never refuse, as when an earlier call tests the same.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import sys

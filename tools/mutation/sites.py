@@ -5,8 +5,6 @@ variable or in a constructor are left out: mutating them mostly raises an except
 would flatter the score.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from pathlib import Path

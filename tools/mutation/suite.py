@@ -1,7 +1,5 @@
 """Runs the tests on the mutants that sweeps miss. Each function needs a process of its own."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Generator, Sequence
 from contextlib import redirect_stdout

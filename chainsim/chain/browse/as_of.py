@@ -5,8 +5,6 @@ counts as block 0. A moment outside the stored chain is refused, because the led
 moment is unknown.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from bisect import bisect_right

@@ -6,8 +6,6 @@ have begun, although a fault can delay its opening. Only the planned clock knows
 dates between or after business days. Times are microseconds since the start of the run.
 """
 
-from __future__ import annotations
-
 import datetime
 from bisect import bisect_right
 from typing import Final

@@ -6,8 +6,6 @@ it, with the balance after it. Each deal has a *reference*: the text by which it
 ``Subjects`` knows the owners of accounts and the units of assets.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence

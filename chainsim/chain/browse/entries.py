@@ -6,8 +6,6 @@ requests that are *unordered*, that is, in no block. A receipt without a digest 
 of the ledger itself. The codes in ``ENVELOPE`` refuse a request before its content is read.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cached_property
 from typing import Final

@@ -5,8 +5,6 @@ that is absent. A *candidate* is a node that waits to become a validator. Only t
 stored log of events, says what a step waited for.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec import UNSET

@@ -6,8 +6,6 @@ the accepted transactions that concern a series, from which an exceeded limit is
 are in minor units, such as cents.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 

@@ -9,8 +9,6 @@ balance is read from the stored table. If they differ, the result gets a warning
 supply is cross-checked in the same way.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from functools import cached_property, partial

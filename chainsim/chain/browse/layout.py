@@ -5,8 +5,6 @@ block. Widths are counted in terminal cells, of which a wide character takes two
 makes untrusted text safe to print on one line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 

@@ -10,8 +10,6 @@ are shown, because the trace doesn't list the requests of other batches. A chain
 real validator's folder has no clients' records, so there a life begins with its block.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -11,8 +11,6 @@ and can cancel trades and orders. The attribute ``receipt.order`` is unrelated: 
 position in the sequence of execution.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import cached_property

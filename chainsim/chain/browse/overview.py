@@ -5,8 +5,6 @@ suggests what to open next. A ``link`` is a cell that names another screen. ``En
 run's transactions with their outcomes, and its ``source`` is the stored chain.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -6,8 +6,6 @@ custody for investors. It is computed from a ledger's state, so it works for a l
 stored chain.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from decimal import Decimal
 from functools import partial

@@ -5,8 +5,6 @@ the first rows and the number omitted. In a ``Section``, a column whose name beg
 right-aligned. An amount has a ``major`` form (as in dollars) and a ``minor`` one (cents).
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal

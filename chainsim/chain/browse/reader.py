@@ -6,8 +6,6 @@ timeline, from when it was sent until it was final. ``GivesHints`` suggests the 
 mistyped attribute.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cached_property
 from itertools import filterfalse

@@ -8,8 +8,6 @@ Quantities are in minor units. A parameter ``amount`` is a function that convert
 the caller's type, such as ``Amount``. "ppm" is parts per million.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 

@@ -5,8 +5,6 @@ party out of the market), an unverified identity, the licence of an exchange (ro
 pause of the whole ledger, and a halt or a shortfall of a token that it holds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from functools import cached_property, partial
 from typing import Final, NamedTuple

@@ -7,8 +7,6 @@ right-aligned, and a ``Link`` names another screen. A transaction's *life* is it
 progress from due to final, and the faults and view changes during that time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from decimal import Decimal
 from typing import Any

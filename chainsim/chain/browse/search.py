@@ -13,8 +13,6 @@ Each *finder*, such as ``_height`` or ``_find_by_hash``, tries one meaning, and 
 doesn't apply.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from difflib import get_close_matches

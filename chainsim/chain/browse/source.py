@@ -9,8 +9,6 @@ The terms of series, licences, names and business days are read from the ledger'
 releases before 0.12.0 didn't store all of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import date, datetime

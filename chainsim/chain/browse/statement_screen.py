@@ -5,8 +5,6 @@ changed the balance. A second table lists the amounts that unsettled trades and 
 column whose name begins with ">" is right-aligned.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 

@@ -6,8 +6,6 @@ auction. A balance has *partitions*: its free, reserved, frozen and pledged part
 those such as cents, and major units those such as dollars.
 """
 
-from __future__ import annotations
-
 import datetime
 from decimal import Decimal
 from typing import Literal

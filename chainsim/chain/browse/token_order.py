@@ -5,8 +5,6 @@ last. Within each group, the token with the highest outstanding value comes firs
 latest prices and exchange rates. A token that the ledger can't value follows those that it can.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 from chainsim.chain.browse.reserves import LastStatements, recorded_backing, refused_backing

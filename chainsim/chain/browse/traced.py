@@ -5,8 +5,6 @@ order of time (``at_us``). It can be huge, so its bytes are searched with a regu
 first.
 """
 
-from __future__ import annotations
-
 import gzip
 import re
 import zlib

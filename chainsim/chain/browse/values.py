@@ -10,8 +10,6 @@ A *screen* is a value's printed form. A transaction's *line* is a sentence on wh
 # The values of statements are imported from here too.
 # mypy: implicit-reexport
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Callable, Iterator
 from typing import Any, Final, Literal

@@ -5,8 +5,6 @@ They format times, names, amounts and lists of transactions. ``Source`` is the s
 whose name begins with ">" is right-aligned.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import TypeVar
 

@@ -9,8 +9,6 @@ pledged part. Each taxed coupon or redemption gets a ``custom`` entry, with ``ou
 ``tax`` and ``net``.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Callable, Iterable, Iterator

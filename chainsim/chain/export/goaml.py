@@ -11,8 +11,6 @@ summary, HTML report or ``chain.sqlite`` reveals that they exist. The rules are 
 ``goaml_xml`` writes the format.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial

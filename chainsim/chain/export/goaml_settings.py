@@ -5,8 +5,6 @@ threshold and their authority's codes in a TOML file. Major units are whole rupe
 euros.
 """
 
-from __future__ import annotations
-
 import tomllib
 from decimal import Decimal
 from pathlib import Path

@@ -5,8 +5,6 @@ their maximum lengths. It also requires personal data that the ledger lacks. The
 the placeholders ``UNKNOWN`` and ``UNKNOWN_DAY`` before filing. Codes come from ``goaml_settings``.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """Exports the tables of a run's ``chain.sqlite`` as CSV files, for programs and statistics."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack

@@ -3,8 +3,6 @@
 Unlike CSV, a workbook has typed cells, so an account called ``3-4`` isn't read as a date.
 """
 
-from __future__ import annotations
-
 import datetime
 import zipfile
 import zlib
@@ -55,7 +53,7 @@ def _is_unedited_export(path: Path) -> bool:
     try:
         with zipfile.ZipFile(path) as archive:
             properties = archive.read("docProps/core.xml")
-    except (zipfile.BadZipFile, KeyError, zlib.error, RuntimeError):
+    except zipfile.BadZipFile, KeyError, zlib.error, RuntimeError:
         return False
     return f">{_CREATED:%Y-%m-%dT%H:%M:%SZ}</dcterms:modified>".encode() in properties
 

@@ -10,8 +10,6 @@ therefore invalidate existing proofs. It needs a new version of the file format,
 ``optional``, the lookup that tolerates a missing entry.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections import Counter
 from collections.abc import Callable, Sequence

@@ -5,8 +5,6 @@ checkpoints (a block's results, signed by a quorum), and of Merkle paths from th
 the transaction's receipt or the account's entry in the ledger's state.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

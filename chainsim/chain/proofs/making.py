@@ -8,8 +8,6 @@ A transaction is proven as of the first checkpoint at which its outcome is final
 payment, trade or bid that has not ended, are proven as of the last checkpoint.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final, NamedTuple

@@ -5,8 +5,6 @@ account named "x, and bank-a owes 5" could otherwise add a false clause. The sen
 ids, which are single words, and accounts only if their owner is proven.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

@@ -8,8 +8,6 @@ transaction's ``proven_line`` and ``proven_reason`` are its description and its 
 without such text. Its *deal* is the queued payment, trade (``Instruction``) or bid it belongs to.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

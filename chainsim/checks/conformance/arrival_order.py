@@ -5,8 +5,6 @@ message at once. So a vote that arrives between a commit and its fsync precedes 
 trace. The specification check must not let that vote justify the commit.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Final
 

@@ -8,8 +8,6 @@ The functions ``duties.owes_…`` count a reminder, and return a description if 
 Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Any, Final
 

@@ -8,8 +8,6 @@ A validator's step appears in the trace only once its disk write is durable, so 
 message may be traced before it. ``ArrivalOrder`` holds such messages back until the step appears.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 

@@ -7,8 +7,6 @@ brings the node's lag to a new minimum. A transfer that keeps restarting therefo
 deadline.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.types import Sequence

@@ -6,8 +6,6 @@ blamed merely because it was active. A wait is *overdue* if it exceeds the *prog
 time that a correct protocol may need. A fault *impairs* a node or link if it slows or disturbs it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from textwrap import shorten
 from typing import Final, NamedTuple

@@ -8,8 +8,6 @@ The *committee* is the validator set. An *entry node* relays a client's requests
 validators relay each other's messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 

@@ -11,8 +11,6 @@ module also checks that a PBFT primary names itself in that batch (PBFT rule 27)
 ``safety/round_proposals.py`` checks the proposer of every batch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -14,8 +14,6 @@ quorum*: a quorum of honest, running validators that no fault impairs. ``Conditi
 time to send and process one message.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator
 from operator import attrgetter

@@ -15,8 +15,6 @@ them. A fault or lost messages could do the same to a correct variant. So harm c
 arose while the validator had lossless links to a quorum of honest, unimpaired validators.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 

@@ -16,8 +16,6 @@ one message, and p is the share of messages lost. Delay and loss extend the boun
 it: a protocol whose time-outs are too short for its network fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

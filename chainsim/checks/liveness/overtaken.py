@@ -13,8 +13,6 @@ it serves meanwhile. A request is judged whenever a later one overtakes it, and 
 found room in the validators' request pools and no message was lost at random.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from chainsim.checks.base import Finding, format_exact_time, seconds

@@ -13,8 +13,6 @@ votes of an earlier phase to it, such as PREPAREs, because the decision may reac
 # could have voted. The *status interval* is the period of the STATUS heartbeat, which makes peers
 # resend lost messages. Rule numbers refer to consensus/pbft/README.md.
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Mapping
 from typing import Final

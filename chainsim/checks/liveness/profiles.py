@@ -6,8 +6,6 @@ is for any protocol whose leader stays until a view change, and ``ROUNDS`` for a
 changes with each block. ``PBFT`` and ``QBFT`` add the rules of those two protocols.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from chainsim.checks.liveness.causes import (

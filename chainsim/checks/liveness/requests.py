@@ -5,8 +5,6 @@ number, a block *orders* it, and it is *closed* when the client has a result or 
 client acts for one party (a bank, say), and may send through *entry nodes* that relay for it.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap, Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final

@@ -5,8 +5,6 @@ A subclass of ``LivenessRules`` subscribes to records of the run's trace, and re
 module also has the simplest one, ``Invariants``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -10,8 +10,6 @@ This part of the liveness check tests rules 17 and 22 of the project's PBFT spec
 ``progress.py`` judges the laggards that can reach a quorum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

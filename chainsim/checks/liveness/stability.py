@@ -13,8 +13,6 @@ The conditions assume nothing about elections or timers, so they are stricter th
 Delay and loss don't make a cluster unstable. They only extend the time allowed for progress.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.liveness.cluster import ClusterState

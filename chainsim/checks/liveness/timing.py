@@ -10,8 +10,6 @@ spans a change gets the longer of the two time-outs, and a later wait gets only 
   gets a result in the new epoch.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from typing import Final, NamedTuple
 

@@ -10,8 +10,6 @@ This module follows the trace. The causes are judged in ``view_causes.py`` for P
 ``round_changes.py`` for QBFT.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.base import Text

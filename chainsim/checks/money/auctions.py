@@ -12,8 +12,6 @@ of the market (``books``). A bid's ``worth`` ranks it: its price, or minus its r
 non-competitive bid. Names ending in ``_e4`` are scaled by 10,000.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from decimal import Decimal
 from fractions import Fraction

@@ -9,8 +9,6 @@ The ledger also acts by itself, in *system receipts*: it expires trades before a
 transactions, and settles queued payments and matched trades in a *cycle* after them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final
 

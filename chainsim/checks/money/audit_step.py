@@ -7,8 +7,6 @@ yields an ``Objection`` for each reason to refuse the transaction, and notes in 
 or pledged part of a balance.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from datetime import date
 from fractions import Fraction

@@ -9,8 +9,6 @@ placed by an investor's custodian, and is limited in size. A sealed bid is first
 hash, and revealed after the closing time. Names ending in ``_e4`` are scaled by 10,000.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Final
 

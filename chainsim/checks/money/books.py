@@ -8,8 +8,6 @@ A *series* is one bond, bill or commodity token. Each balance is split into ``PA
 is cancelled. Amounts are in minor units, and names ending in ``_e4`` are scaled by 10,000.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping
 from datetime import date, timedelta

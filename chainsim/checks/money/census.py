@@ -8,8 +8,6 @@ built from the balance changes in the chain's receipts (or, on a recovered chain
 balances), and never from the ledger's own counts. Amounts are in minor units.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import MutableMapping
 from typing import Final

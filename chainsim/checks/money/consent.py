@@ -16,8 +16,6 @@ their own. Each function in ``RULES`` yields *objections*, reasons why the ledge
 refused the transaction, and notes the expected postings in ``step``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.money import eligibility

@@ -6,8 +6,6 @@ asset they must sum to what was minted less what was burned. No supply may fall 
 final balances must match the postings (ledger invariants 1 to 3).
 """
 
-from __future__ import annotations
-
 from itertools import chain
 
 from chainsim.checks.base import Text

@@ -10,8 +10,6 @@ Functions that take an ``AuditStep`` note in it the balance changes that the tra
 must have, and yield *objections*: reasons why the ledger should have refused the transaction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date, timedelta
 from fractions import Fraction

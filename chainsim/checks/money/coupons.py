@@ -5,8 +5,6 @@ Coupons are declared once and then paid, in order and not before their payment d
 ``entitlements.py`` tests the order and the day, and whether each amount is right.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

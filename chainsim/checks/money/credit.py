@@ -8,8 +8,6 @@ Each function in ``RULES`` audits one transaction type. It yields *objections* (
 ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from fractions import Fraction
 from math import floor

@@ -8,8 +8,6 @@ The check ``authority`` uses this to test that dual control really takes two par
 whether the ledger's rules allowed a key to be registered, and follows only who signed for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final, NamedTuple
 

@@ -11,8 +11,6 @@ ledger should have refused it), and notes the expected postings (balance changes
 transaction.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

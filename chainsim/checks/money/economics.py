@@ -12,8 +12,6 @@ out, and so are accounts whose coupons were seized. Versions 1 and 2 of the ledg
 unfair outcomes, so under them a finding is only a note.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator

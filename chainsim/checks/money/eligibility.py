@@ -14,8 +14,6 @@ that waits although it fits violates ``no-wrongful-refusal``.
 The functions yield *objections*: reasons why the ledger should have refused a transaction.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Final
 

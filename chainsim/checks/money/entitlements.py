@@ -9,8 +9,6 @@ Each function in ``RULES`` audits one transaction type. It yields *objections* (
 ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from itertools import islice
 from typing import Final

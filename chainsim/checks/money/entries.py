@@ -9,8 +9,6 @@ trade was due by the record date but settled later. Long lists of holders or ord
 Amounts are in minor units, and names ending in ``_e4`` are scaled by 10,000.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from fractions import Fraction
 from typing import Literal, NamedTuple, TypeAlias

@@ -9,8 +9,6 @@ This module covers SERIES_HALT, SERIES_RESUME, and the requests that open or adv
 ``eligibility.may_transfer`` covers the movements between owners.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.money.audit_step import RESTRAINTS, AuditStep, Objection, Objections, Rule

@@ -10,8 +10,6 @@ A series can lawfully be above a limit, for example after the limit was lowered 
 So a movement is forbidden only if it raises a figure, and leaves that figure above its limit.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Final
 

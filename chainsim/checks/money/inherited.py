@@ -8,8 +8,6 @@ are listed in ``nodes.ledger.store.kinds``. Each private function translates the
 subject into the audit's own types.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from fractions import Fraction

@@ -9,8 +9,6 @@ ledger's rules, a difference is a note and no violation (nodes/ledger/README.md,
 The code that lists a run's obligations calls ``SettledObligations.compare`` for each receipt.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import Final, TypeAlias

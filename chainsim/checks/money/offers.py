@@ -13,8 +13,6 @@ ledger should have refused it), and notes the expected postings (balance changes
 chain's version of the ledger rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from fractions import Fraction

@@ -6,8 +6,6 @@ computes in exact fractions, so the ledger's total may differ from its own by on
 (ledger invariant 4). A passing check shows the ledger's total.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from fractions import Fraction

@@ -15,8 +15,6 @@ Retrying every item after every block would be slow. So a blocked item registers
 for the event that could unblock it, and is retried only after ``wake`` has *rung* that event.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator
 from typing import Final

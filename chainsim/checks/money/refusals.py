@@ -8,8 +8,6 @@ issue that is within rounding of the programme cap.
 # ``audit.py`` does the work: it reports each refused transaction to which its own copy of the rules
 # has no objection. The *programme cap* limits the dollar value of outstanding securities.
 
-from __future__ import annotations
-
 from chainsim.checks.money.audit_step import REFUSALS, MoneyProperty
 
 

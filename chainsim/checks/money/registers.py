@@ -10,8 +10,6 @@ Each function in ``RULES`` audits one transaction type. It yields *objections* (
 ledger should have refused it), and updates the audit's own *books* if the transaction succeeded.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from typing import Final

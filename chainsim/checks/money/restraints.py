@@ -14,8 +14,6 @@ function in ``RULES`` does so for one transaction type. It yields *objections* (
 ledger should have refused it), and notes the expected postings (balance changes) in ``step``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import Final

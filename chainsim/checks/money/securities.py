@@ -15,8 +15,6 @@ of the ledger's state. It yields *objections* (reasons why the ledger should hav
 transaction), and notes the expected postings (balance changes) in ``step``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from fractions import Fraction

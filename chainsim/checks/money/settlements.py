@@ -10,8 +10,6 @@ were owed.
 # The *table of settlements* is a part of a run's results, with a row for each payment, delivery or
 # coupon. *Postings* are the balance changes in the ledger's receipts.
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 

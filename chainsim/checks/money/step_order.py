@@ -16,8 +16,6 @@ A ``configure`` with ``at`` need only wait for changes of the validators, settin
 Unordered cash transfers, and the steps of a script with ``wait = false``, are not checked.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict, deque
 from collections.abc import Iterator

@@ -9,8 +9,6 @@ for the ledger's entries. The ``_expected_…`` functions yield (key, fact) from
 fact means that the entry must not exist; hence expressions such as ``issued and (issued, ...)``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from itertools import chain

@@ -8,8 +8,6 @@ that take an ``AuditStep`` note in it the balance changes (*postings*) that the 
 receipt must have. Rates ending in ``_e4`` are percentages scaled by 10,000.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from fractions import Fraction

@@ -8,8 +8,6 @@ Payments are exact fractions of face value. Prices and yields are floats, so cal
 rounding. Names ending in ``_e4`` are percentages scaled by 10,000.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from calendar import isleap, monthrange

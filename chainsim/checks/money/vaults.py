@@ -11,8 +11,6 @@ ledger should have refused it), and updates the books if the transaction succeed
 and ``step.results`` note the balance changes and values that the ledger's receipt must show.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -6,8 +6,6 @@ flag for each change of behaviour, and ``readable`` refuses transactions that ar
 written from nodes/ledger/README.md and share no code with the ledger, so a bug there shows up here.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from functools import cache
 from typing import Final

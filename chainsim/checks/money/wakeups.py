@@ -9,8 +9,6 @@ two helpers pick the items worth trying. Picking too many only costs time.
   B owes A 10, although neither has any cash.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import defaultdict, deque
 from collections.abc import Hashable, Iterable, Mapping

@@ -21,8 +21,6 @@ Two assumptions keep the safety rules small:
 ``chainsim.checks.conformance`` feeds the specification with the trace of a run.
 """
 
-from __future__ import annotations
-
 from chainsim.checks.pbft_specification.chain import Block, Request
 from chainsim.checks.pbft_specification.facts import (
     Certificate,

@@ -21,8 +21,6 @@ view is active), ``left`` is the (epoch, view) of its last VIEW-CHANGE, and an *
 validator set.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.pbft_specification.facts import (

@@ -10,8 +10,6 @@ Liskov's paper. Even the quorum arithmetic is written again here, so that it sha
 ``consensus/``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 from typing import Final, NamedTuple

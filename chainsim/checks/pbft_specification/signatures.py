@@ -5,8 +5,6 @@ with a valid signature. The signed bytes are rebuilt here, without the protocol'
 that the two share no bug. A ``Statement`` is (kind, epoch, view, sequence, digest).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Final
 

@@ -11,8 +11,6 @@ is the tuple (epoch, view, whether the view is active). The place is None after 
 every epoch is tried. ``node.wanted`` holds the view that each peer has asked for, by epoch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 

@@ -12,8 +12,6 @@ Its ``left`` is the highest (epoch, view) for which it has sent a VIEW-CHANGE. A
 vote's content, and is ``justified`` once the validator has taken the step that permits it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 

@@ -8,8 +8,6 @@ such as "rule 3: ". If any one of several rules could have allowed the step, the
 all, as in "rules 18 to 20: ".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import wraps
 from typing import Concatenate, ParamSpec

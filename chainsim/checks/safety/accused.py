@@ -3,8 +3,6 @@
 # An *accusation* is a validator's report of misbehaviour, usually with two conflicting signed
 # messages as evidence. The rule number refers to consensus/pbft/README.md.
 
-from __future__ import annotations
-
 from chainsim.checks.base import Check, Text
 from chainsim.checks.context import CheckContext, RunEnd
 from chainsim.trace.records import Accused, NodeChanged, Record, Signed

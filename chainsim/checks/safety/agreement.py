@@ -10,8 +10,6 @@ at the index before.
 # an *index* and a view a *term*. At each height, the *first* decision or header is the one that
 # appeared first in the trace; all later ones are compared with it.
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

@@ -9,8 +9,6 @@ Buffers for early votes and proposals have a limit per sender, derived from `con
 unless the protocol declares one. Their peak size is checked, across restarts too.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

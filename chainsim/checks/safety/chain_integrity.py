@@ -11,8 +11,6 @@ clocks for opaque or crash-tolerant ones.
 # period with one validator set. "Rule N" refers to the project's PBFT specification. Each
 # ``_…_problem`` method returns the description of a violation, or "".
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from chainsim.checks.base import Check, CheckResult, Text, Words, format_exact_time, short

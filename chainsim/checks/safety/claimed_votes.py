@@ -8,8 +8,6 @@ Memory is bounded, so old votes are evicted. If a key's votes may be gone, every
 counted, which avoids false alarms.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Callable, Collection
 from typing import Final

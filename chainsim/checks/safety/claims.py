@@ -10,8 +10,6 @@ Each claim has a key, a value and a *rule*. The rule ``same`` forbids another va
 need a quorum of claimed votes (``claimed_votes.py``).
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter, OrderedDict

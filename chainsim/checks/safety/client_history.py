@@ -17,8 +17,6 @@ a result is judged when that block arrives.
 # - The fault ``diverge`` makes an honest validator miscalculate a block.
 # - After a fork, the run's *chain* is one of the branches; the others are its *rivals*.
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 

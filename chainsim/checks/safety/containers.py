@@ -8,8 +8,6 @@ The consensus replica inside a validator supplies its own bounds, by its method 
 ``tests/unit/checks/test_containers.py`` fails for any container without a bound or an exemption.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus.common.core import Core

@@ -4,8 +4,6 @@ The safety checks use this to say more than "the hashes differ": they name the f
 field that differ or, if all receipts are equal, a balance.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from itertools import zip_longest
 from typing import Any, Final

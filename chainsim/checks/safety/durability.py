@@ -13,8 +13,6 @@ durable if they have executed it, and they or an honest validator have its block
 # through which a client sends, and whose single reply it trusts. Rule numbers refer to
 # consensus/pbft/README.md.
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection
 

@@ -6,8 +6,6 @@ forgets its term or its vote in a restart. It applies if the protocol is crash-t
 or reports the milestone ``leader-elected``.
 """
 
-from __future__ import annotations
-
 from chainsim.checks.base import Check, Text, format_exact_time
 from chainsim.checks.context import CheckContext
 from chainsim.trace.records import Reached, Record

@@ -6,8 +6,6 @@ and can't open an envelope. So their findings stand, but say what they may have 
 setting helps.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 A client's request numbers restart when its lost key is replaced.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final
 

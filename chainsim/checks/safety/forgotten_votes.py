@@ -5,8 +5,6 @@ may then contradict its earlier vote, so it counts as faulty there. ``ForgottenV
 explains when such validators and the Byzantine ones together exceed f.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.base import Check

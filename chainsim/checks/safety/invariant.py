@@ -6,8 +6,6 @@ A protocol without that method doesn't list this property.
 # Users who write their own protocol as a ``chainsim.Node`` can define that method. The simulator
 # calls it, and puts each result into the trace as an ``InvariantTested`` record.
 
-from __future__ import annotations
-
 from chainsim.checks.base import Check
 from chainsim.checks.context import CheckContext
 from chainsim.support.text.quantities import plural

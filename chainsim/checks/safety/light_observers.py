@@ -13,8 +13,6 @@ its last block is too old to trust.
 # record, whose ``what`` is "blocks", "receipt" or "balance". ``context.watchers`` are the
 # observers.
 
-from __future__ import annotations
-
 from collections import Counter
 
 from chainsim.checks.base import Check, Text, Words, short

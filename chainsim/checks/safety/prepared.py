@@ -3,8 +3,6 @@
 This check reads the prepared certificates, and so finds a flaw before it causes a fork.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.base import Check, Text, short

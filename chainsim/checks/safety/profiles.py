@@ -4,8 +4,6 @@ ones.
 A user's own protocol gets the generic ones, unless it declares that it follows PBFT or QBFT.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from chainsim.checks.context import CheckContext

@@ -6,8 +6,6 @@ moved on. So each promise must be either restored, or superseded, for example by
 ``recovery_rules.py`` reports a promise that is neither as the violation ``broken-promise``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.checks.base import Text, Words

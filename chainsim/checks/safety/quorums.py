@@ -5,8 +5,6 @@ The steps are taking a checkpoint as stable (PBFT rule 10) and, under QBFT, send
 ``profiles.py`` selects the class for the run's protocol.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.base import Check, Text, one

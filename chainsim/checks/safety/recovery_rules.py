@@ -9,8 +9,6 @@ instead check the state after each boot, and every message that can reveal a los
 heartbeat with an earlier view. Rule numbers refer to each protocol's README.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final, cast
 

@@ -9,8 +9,6 @@ prepared view in those messages. Under QBFT, the check fully verifies each propo
 validators accept or send, and each ROUND-CHANGE that they send.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final, cast
 

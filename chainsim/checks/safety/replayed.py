@@ -3,8 +3,6 @@
 The replay uses a separate ledger that shares no state with the run (ledger invariant 11).
 """
 
-from __future__ import annotations
-
 from chainsim.checks.base import Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.results import ChainProperty

@@ -4,8 +4,6 @@ A check owns such helpers and lets them follow the run's trace. For example, ``R
 owns ``Justifications``, whose violations are reported under that check's name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -8,8 +8,6 @@ with that key again (rule 25). Without ``remember_round``, a restarted QBFT vali
 votes, so its earlier votes are not compared.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ A validator's state may differ if the fault ``diverge`` made it miscalculate. Th
 then stop voting once a stable checkpoint contradicts its state (PBFT rule 11).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from chainsim.checks.base import AtHeight, Check, Text, Words, one, short

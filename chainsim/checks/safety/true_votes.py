@@ -5,8 +5,6 @@ could pass as a COMMIT, and every signature would verify. The check also fails i
 becomes stable, or a QBFT validator sends a COMMIT, before a quorum could have voted.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.base import Check, Text, one, short

@@ -5,8 +5,6 @@ validators, a block's time is never earlier than the submission of its requests 
 allowed clock drift.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from chainsim.checks.base import Text

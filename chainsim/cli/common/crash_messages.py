@@ -4,8 +4,6 @@ The bug may be in chainsim, or in a user's own protocol or check. If a run was u
 exception is a ``RunFailed``, which wraps the real error and names the run's partial folder.
 """
 
-from __future__ import annotations
-
 import tempfile
 import traceback
 from pathlib import Path

@@ -4,8 +4,6 @@ chainsim consists of four top-level packages, which a user's file of the same na
 package ``tools`` is not installed; it exists only in a clone of the repository.
 """
 
-from __future__ import annotations
-
 import sys
 from importlib import import_module
 from pathlib import Path

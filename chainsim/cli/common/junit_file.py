@@ -1,7 +1,5 @@
 """Writes the file of ``--junit``, even if the command fails."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

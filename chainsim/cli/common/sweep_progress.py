@@ -4,8 +4,6 @@ A *sweep* runs a scenario under random faults, once for each seed, and groups si
 *Shrinking* then looks for a smaller scenario that still fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial

@@ -5,8 +5,6 @@ alone. If its simulated run is known, the keys are derived from that run's seed 
 signatures are a simulation's cheap substitute for real ones, and need such derived keys.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

@@ -4,8 +4,6 @@ A *proof* shows that a quorum signed a fact, such as a payment. *Evidence* shows
 misbehaved. The command tells from its argument which of the three it is given.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

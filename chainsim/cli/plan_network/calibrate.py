@@ -1,7 +1,5 @@
 """``chainsim calibrate``: measures this machine's CPU, disk and network costs for scenarios."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

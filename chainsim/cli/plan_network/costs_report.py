@@ -5,8 +5,6 @@ hours; ``ALWAYS_OPEN`` is the default, one year around the clock. A column whose
 ">" is aligned to the right.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from decimal import Decimal
 from typing import Final

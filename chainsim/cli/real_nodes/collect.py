@@ -4,8 +4,6 @@ Each real node records its own events in a *trace*. The merged traces are checke
 like a simulated run, and notes say what could not be judged because some are incomplete.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import rich_click as click

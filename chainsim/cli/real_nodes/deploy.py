@@ -4,8 +4,6 @@ The command also adds an institution to a running network (``--join``). If a net
 quorum for good, three further options start a *successor*: a new chain that continues its state.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import rich_click as click

@@ -1,7 +1,5 @@
 """``chainsim node``: runs one validator of a deployed network, or renews its key."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

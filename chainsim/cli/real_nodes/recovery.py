@@ -5,8 +5,6 @@ certified state. ``--replace`` makes keys for an institution whose folder was de
 ``--recover`` writes the successor's definition, and ``--apply`` moves each folder over to it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final

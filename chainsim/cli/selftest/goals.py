@@ -4,8 +4,6 @@ It compares the results of long acceptance runs with those targets. The work is 
 which only a clone of the repository has.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import rich_click as click

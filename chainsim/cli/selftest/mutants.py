@@ -4,8 +4,6 @@ A *mutant* is a deliberate bug. A *sweep* runs many seeds with random faults, wh
 draws. The work is done in ``tools/``, which only a clone of the repository has.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """``chainsim show``: browses a stored chain, or describes a scenario without running it."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from pathlib import Path
 

@@ -8,8 +8,6 @@ A scenario with a ``schedule`` runs the protocol without a ledger. Its summary a
 description of each step (its *account*), which is printed unless the user gives a filter.
 """
 
-from __future__ import annotations
-
 import textwrap
 from pathlib import Path
 from typing import Final

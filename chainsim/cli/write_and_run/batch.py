@@ -1,7 +1,5 @@
 """``chainsim run`` with several files, a folder or several seeds: one line per run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Both become *overrides*, the ``PATH=VALUE`` texts of ``--set``, under special pa
 and ``FAULT``) that the scenario loader understands.
 """
 
-from __future__ import annotations
-
 import os
 import textwrap
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Fits columns of text into a table of a given width."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from itertools import accumulate
 

@@ -4,8 +4,6 @@ The titles themselves can't be shortened: a title is part of the hash that ident
 of ``chainsim explore``, so ``--resume`` would fail. Give a new scenario a short title instead.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 CAPTIONS: Final = {

@@ -4,8 +4,6 @@ Both become *overrides*, the ``PATH=VALUE`` texts of ``--set``. A list of rates 
 becomes a ``--vary``, and a range (``500..5000``) a search for the highest rate that meets a limit.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """``chainsim new``: a commented scenario to start from."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from string import Template
 

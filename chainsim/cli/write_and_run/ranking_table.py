@@ -4,8 +4,6 @@ In a stress test, each run takes one *target*, such as a city or a bank, down at
 ``Grid`` is one table, with columns of labels and of figures; each column begins with its heading.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

@@ -4,8 +4,6 @@ Such a run follows the wall clock, so this module also says how long it will tak
 ``expect.beside``, a scenario is followed by its *baseline*, the same run without faults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from math import ceil

@@ -1,7 +1,5 @@
 """The options of ``chainsim run`` as one value, which each of its modes reads."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

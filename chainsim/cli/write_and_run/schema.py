@@ -1,7 +1,5 @@
 """``chainsim schema``: prints the JSON Schema of scenario files, for editor completion."""
 
-from __future__ import annotations
-
 import msgspec
 import rich_click as click
 

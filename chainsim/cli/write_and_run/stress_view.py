@@ -8,8 +8,6 @@ The results have a section for each asset, and a ``Wording`` supplies its senten
 is shown in full.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from io import StringIO
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``chainsim validate``: lists all errors in scenario files without running them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import rich_click as click

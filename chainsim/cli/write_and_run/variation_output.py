@@ -5,8 +5,6 @@ which may run with several seeds. A *capacity search* varies the rate of request
 highest that the network can serve.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

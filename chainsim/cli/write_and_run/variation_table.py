@@ -24,8 +24,6 @@ A column that is not listed here shows the figure with that label.
   including those of replies and requests.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import chain, groupby

@@ -10,8 +10,6 @@ The form of the values selects one of three modes:
 A ``Point`` is one combination of settings, as ``PATH=VALUE`` texts. A ``RunRow`` is a run's result.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import cache, partial

@@ -4,8 +4,6 @@ It gives the same page as ``chainsim show`` gives for a finished run (a party, a
 but for the present state of the run that is being watched.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from tempfile import TemporaryDirectory
 

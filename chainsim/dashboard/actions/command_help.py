@@ -5,8 +5,6 @@ as ``pay 10 USD from a to b``. Its *form* is its usage line, in which *placehold
 ``PARTY`` stand for values.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import msgspec

@@ -4,8 +4,6 @@ A line holds commands, separated by semicolons. A *verb* is a command that acts 
 as ``pay 10 USD from a to b``. It becomes the same ``Verb`` as a step in a scenario file does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 from itertools import chain
 from typing import Any, Final

@@ -6,8 +6,6 @@ with a *receipt*. Every command is added to the run's scenario, so that the run 
 repeated.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from chainsim.dashboard.actions.command_syntax import (

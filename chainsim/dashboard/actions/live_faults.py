@@ -5,8 +5,6 @@ A *behaviour* is one way in which a Byzantine validator attacks, such as equivoc
 Choosing an active fault again ends it. To offer another fault, add it to ``LIVE_FAULTS``.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from string import ascii_letters, ascii_uppercase, digits

@@ -4,8 +4,6 @@ The file includes the faults and the *verbs* (actions such as ``pay``) that the 
 watching. Two runs are identical if they have the same *digest*, the hash of all their events.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from pathlib import Path

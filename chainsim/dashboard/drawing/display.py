@@ -10,8 +10,6 @@ the methods here. ``scene`` gathers the data to show, and ``frame`` draws it.
   of bars. A *verb* is an action such as ``pay`` that the user types.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache, partial
 from typing import Final

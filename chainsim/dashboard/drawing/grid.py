@@ -12,8 +12,6 @@ below 80 by 24, the boxes are dropped first, and then the charts. The waterfall'
 "votes".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final, NamedTuple
 

@@ -11,8 +11,6 @@ marked ``GROWS`` takes the remaining rows. ``panels.PANELS`` maps the names to t
 functions.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

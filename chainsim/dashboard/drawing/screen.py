@@ -4,8 +4,6 @@ To avoid flicker, only changed rows are written, in one synchronized update (DEC
 which terminals without support ignore).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

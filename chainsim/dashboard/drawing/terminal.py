@@ -1,7 +1,5 @@
 """The dashboard's terminal: raw mode that is always restored, capabilities, and key decoding."""
 
-from __future__ import annotations
-
 import codecs
 import os
 import sys

@@ -7,8 +7,6 @@ reports, such as "prepared". A validator's *bar* is a chart of how long it waite
 The ``on_*`` handlers receive trace records on the simulation's hot path, so they only store.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 import msgspec

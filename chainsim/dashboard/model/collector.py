@@ -5,8 +5,6 @@ when that key changes. Most keys include ``run.executions``, which grows wheneve
 and the run is executed again from its start.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from chainsim.dashboard.model.live_run import LiveRun

@@ -4,8 +4,6 @@
 on the ledger, *observers* are nodes that don't vote, and the *committee* is the validator set.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final, Literal
 

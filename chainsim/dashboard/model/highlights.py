@@ -3,8 +3,6 @@
 The dashboard's playback slows down at these events, and the key ``n`` jumps to the next one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

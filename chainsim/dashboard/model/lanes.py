@@ -9,8 +9,6 @@ The handlers are on the simulation's hot path, so they only append times. A cell
 bisection, and a frame costs the same however long the run is.
 """
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_left, bisect_right
 from collections import defaultdict, deque

@@ -11,8 +11,6 @@ one. Either way, running ``scenario`` afresh gives exactly the same events.
 The simulation advances in *slices* of a few milliseconds, so that the screen stays responsive.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Collection
 from typing import ClassVar, Final

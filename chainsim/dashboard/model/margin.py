@@ -4,8 +4,6 @@ It asks ``Reach``, the model of who can decide, about ever larger sets of failur
 halts if none of the validators in ``consensus.leaders`` is able to lead.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from math import comb
 from typing import Final

@@ -5,8 +5,6 @@ A *receipt* is the result of a transaction, and its *postings* are the changes o
 compared with the issued supply. It also tracks delivery-versus-payment (DvP) trades.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Container, Iterable, Mapping
 from functools import lru_cache

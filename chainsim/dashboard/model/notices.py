@@ -4,8 +4,6 @@ They report transactions, and changes of a firm's licence, the validator set or 
 trace records, they begin with a time and a node; the node is empty if they concern no single one.
 """
 
-from __future__ import annotations
-
 from chainsim.dashboard.model.facts import RunInfo
 from chainsim.report.wording.network.permissions import licence_template, seats_clause
 from chainsim.report.wording.network.settings_changes import setting_clauses

@@ -4,8 +4,6 @@ It covers state that the run's trace lacks, such as CPU and disk queues and the 
 currently cut. It is taken between two events, and changes nothing.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

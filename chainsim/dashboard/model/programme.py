@@ -5,8 +5,6 @@ a class, such as "commodity". A vault's *statements* report the stock that backs
 The values are the same as in ``chainsim show``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The dashboard's one-line text prompt, with editing keys, completion and history."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Callable, Sequence

@@ -5,8 +5,6 @@ with a row for each request and each settlement. That is slow in a large run, so
 serves many frames, and its successor is computed in stages, a few in each frame.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

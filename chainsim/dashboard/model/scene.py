@@ -11,8 +11,6 @@ panel asks for them. Some terms:
 - A *check* tests one property of the run, such as agreement.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections import Counter
 from collections.abc import Callable, Iterable

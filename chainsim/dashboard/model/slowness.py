@@ -4,8 +4,6 @@ The others outvote such a validator, so it does no harm until its vote is needed
 a block that waited for it in each step would outlast a time-out, or if it loses many messages.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.liveness.bounds import STEPS

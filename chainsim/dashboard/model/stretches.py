@@ -5,8 +5,6 @@ A ``Stretch`` is a time interval in which a node has one state, such as down or 
 status row and the network's health from the same stretches, so they can't contradict each other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -7,8 +7,6 @@ The record handlers are on the simulation's hot path: they only count and store,
 formatting and sorting to the panels.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Any, Final

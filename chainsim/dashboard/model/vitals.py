@@ -6,8 +6,6 @@ current validator set, and a *trouble* is a period in which a member is down, cu
 impaired. ``scene.margin`` says how many more failures would halt the network.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import Final, NamedTuple
 

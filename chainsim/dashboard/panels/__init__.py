@@ -4,8 +4,6 @@ Each panel is a pure function from a ``Scene`` (the data of one frame) and a siz
 text. Each ``_*_key`` function returns the parts of the scene on which a panel's rows depend.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

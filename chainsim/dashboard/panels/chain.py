@@ -5,8 +5,6 @@ by itself, such as letting a trade expire. ``Subjects`` knows the assets and acc
 descriptions mention.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import Final, NamedTuple
 

@@ -4,8 +4,6 @@ They stand below the *lanes* (the validators' timelines), and share their time a
 drawn as a *band*, a labelled strip in the bottom row of the first chart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import groupby, pairwise
 from math import ceil

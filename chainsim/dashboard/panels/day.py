@@ -3,8 +3,6 @@
 It has a gauge and a chart of that, the auctions and offers that are open, and the run's totals.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.dashboard.model.market.day import INTERVALS

@@ -6,8 +6,6 @@ width is shown. ``Subjects`` knows the assets and accounts that a line mentions,
 holds the state of the run for one frame.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final, Literal, NamedTuple

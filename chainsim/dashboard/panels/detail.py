@@ -3,8 +3,6 @@
 Unlike the other panels, it reads the simulated node directly. The *host* is the node's machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.dashboard.model.facts import RunInfo

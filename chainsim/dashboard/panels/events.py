@@ -4,8 +4,6 @@ A check tests one *property* of the run, such as agreement. It passes, is violat
 judged* because nothing relevant has happened yet.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import islice

@@ -5,8 +5,6 @@ of *hints*: keys with what they do. The ``Scene`` is the state that is drawn. A 
 of the terminal, made of spans of text that each have a style name, such as "dim".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from rich.cells import cell_len

@@ -1,8 +1,6 @@
 """The dashboard's panel for a fork: a tree of its branches, and the balances on which they
 differ."""
 
-from __future__ import annotations
-
 from chainsim.dashboard.model.scene import Scene
 from chainsim.dashboard.panels.rows import Row, cells, row, span, wrap_lines
 from chainsim.support.text.columns import column_widths

@@ -5,8 +5,6 @@ stand below the *tiles*, the four boxes with the main figures. A ``Scene`` has t
 frame, and ``scene.mode`` is the state of the playback, one of the keys of ``MARKS``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

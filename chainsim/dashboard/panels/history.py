@@ -5,8 +5,6 @@ that the first page has those that matter most, and each page is then sorted by 
 holds all that the dashboard knows at one moment; its mode is "OVER" once the run has ended.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from enum import IntEnum, auto

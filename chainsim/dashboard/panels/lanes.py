@@ -8,8 +8,6 @@ A ``Scene`` holds the data of one frame. A *side* is one part of a partitioned n
 *branch* one chain of a fork.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import groupby

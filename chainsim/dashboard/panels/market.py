@@ -6,8 +6,6 @@ The ``Scene`` has all the data for one frame. A ``Row`` is a line on the screen,
 ``item.rows`` are the item's settlements. A *note* is the text at the end of an item's line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from itertools import groupby

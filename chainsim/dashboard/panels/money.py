@@ -5,8 +5,6 @@ issuing tokens (the *cap*) is used. A *series* is one bond or commodity token. A
 state of the run for one frame, and a ``Row`` is one line of styled text.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.dashboard.model.market import wording as market_wording

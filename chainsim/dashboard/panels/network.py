@@ -3,8 +3,6 @@
 In the matrix, a link is open (·), cut (✗) or impaired (~).
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.dashboard.model.scene import Scene

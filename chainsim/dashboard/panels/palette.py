@@ -8,8 +8,6 @@ plain, ``ok.bold`` bold, ``ok.pill`` a solid label, ``ok.soft`` faint, and ``ok.
 border. ``ok.word`` and ``ok.fill`` are the label and the rest of a tinted strip in a timeline.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 HUES: Final = {

@@ -5,8 +5,6 @@ series are summed up by *class*. The *cap* limits the value that may be issued. 
 *backed* by the stock that a vault reports. Exchanges need a licence to take part.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final

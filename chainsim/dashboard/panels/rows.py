@@ -4,8 +4,6 @@ A row is a tuple of (text, style name) pairs, so frames are easy to compare and 
 No information is conveyed by colour alone.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterable

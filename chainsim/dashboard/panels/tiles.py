@@ -6,8 +6,6 @@ A tile is a small box for the network, the quorum, the money or the speed. It ha
 draws them. A *hue* is the name of a colour, such as ``warn``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple

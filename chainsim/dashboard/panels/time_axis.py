@@ -4,8 +4,6 @@ It chooses how much time a column of the screen covers, *folds* each long idle t
 column, and draws the labels.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from itertools import pairwise
 from typing import Final, NamedTuple

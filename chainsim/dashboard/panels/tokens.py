@@ -4,8 +4,6 @@ Its title shows how much of the *cap* on issuance is used. After a fork, the box
 balances on which the branches disagree. A ``Row`` is one screen line, made of (text, style) spans.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -5,8 +5,6 @@ as prepare. If a Byzantine leader proposes several *versions* of the block, each
 the cells say who voted for which. ``scene.callers`` are the validators that want a new view.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import count

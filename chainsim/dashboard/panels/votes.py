@@ -9,8 +9,6 @@ A ``Scene`` is the state to draw, and its ``ballot`` holds the votes on the chos
 cells.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -5,8 +5,6 @@ from a *ballot*, the voting on the block in one view. If a Byzantine leader has 
 *versions* of the block, letters beside the bar say which ones the validator has seen.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from rich.cells import cell_len

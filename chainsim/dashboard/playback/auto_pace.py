@@ -4,8 +4,6 @@ It slows down after a *notable* event, such as a fault or an auction. It goes fa
 scenario's *steps* (planned transactions), and fastest through quiet gaps and closed hours.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from typing import Final, NamedTuple
 

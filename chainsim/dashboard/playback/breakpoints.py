@@ -4,8 +4,6 @@ A breakpoint becomes a ``Condition``: a test of each record in the run's trace, 
 when it is true.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 

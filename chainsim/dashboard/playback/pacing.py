@@ -1,7 +1,5 @@
 """Paces virtual time against the real clock."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from typing import Final

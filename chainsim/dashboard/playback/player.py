@@ -4,8 +4,6 @@ A *seek* runs at full speed to the time in ``run.goal``. To go back, it executes
 the start. A *notable* event is one that the user can jump to, such as a fault or an auction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

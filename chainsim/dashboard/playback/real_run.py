@@ -4,8 +4,6 @@ They accept faults, but can't be paused or rewound. So this subclass of ``LiveRu
 change for which a simulation would be executed again from its start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final, Protocol
 

@@ -3,8 +3,6 @@
 The run's folder has its main events (*milestones*) and its *digest*, the hash of all its events.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

@@ -8,8 +8,6 @@ causes it, and ``why`` it can't vote, if so. A *deed* is what a Byzantine valida
 done.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.dashboard.model.lanes import LaneState, Mark

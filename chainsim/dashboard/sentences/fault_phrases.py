@@ -5,8 +5,6 @@ in which ``{who}`` stands for the nodes. A ``FaultLine`` is one period in which 
 and its ``deeds`` count what each Byzantine node really did in that period.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

@@ -10,8 +10,6 @@ the validators are to losing their quorum. *Members* are the validators of the c
 *history* is the dashboard's list of past events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto
 from textwrap import shorten

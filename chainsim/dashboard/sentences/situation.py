@@ -6,8 +6,6 @@ proposed content of the block, so an equivocating leader makes several. ``info.s
 template, and replaces PBFT's terms by those of the run's protocol.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

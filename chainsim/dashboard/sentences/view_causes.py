@@ -1,7 +1,5 @@
 """Explains a view change by the fault that affected the previous leader."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.dashboard.model.scene import Scene

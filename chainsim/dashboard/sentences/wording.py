@@ -5,8 +5,6 @@ a ``Reached`` record, in which a replica reports a state such as "prepared". Amo
 minor units, such as cents.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any, Final

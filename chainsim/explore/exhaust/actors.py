@@ -11,8 +11,6 @@ content of a message or state without its signatures; things with equal labels c
 (symmetry reduction).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cache

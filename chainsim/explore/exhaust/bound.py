@@ -5,8 +5,6 @@ The search tries every order of events in the agreement on one block. That is fi
 *equivocator*, a fixed set of conflicting messages of which any may arrive at any time.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import permutations
 from typing import Any

@@ -5,8 +5,6 @@ prepares and executes, and notices violations that show in one replica alone. A 
 such as (view, sequence), for which an honest replica signs only one message of a type.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final, NamedTuple
 
 import msgspec

@@ -6,8 +6,6 @@ A replica's label covers all its fields, except those that are constant or don't
 behaviour.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Mapping
 from enum import Enum
@@ -115,7 +113,7 @@ class Labels:
         """Label the attributes that a subclass adds to a replica. Raises ``Refused``."""
         try:
             return self.of(attributes)
-        except (TypeError, RecursionError):
+        except TypeError, RecursionError:
             raise Refused(
                 f"exhaust can't compare the replica's own attributes ({', '.join(attributes)}); "
                 "keep only numbers, strings, messages and containers of them there"

@@ -5,8 +5,6 @@ time-outs in order. A message is identified by its content, and must have been s
 delivered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final

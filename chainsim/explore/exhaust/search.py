@@ -10,8 +10,6 @@ or with the NEW-VIEW that names it. The option ``--plain`` turns this off, and t
 modes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from enum import Enum
 from operator import add, sub

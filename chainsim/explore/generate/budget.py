@@ -18,8 +18,6 @@ A base may exceed the budget by itself. Then drawn faults must not make it worse
 its quorum or all its leaders, only safety is required.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace

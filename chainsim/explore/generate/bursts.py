@@ -9,8 +9,6 @@ and they are then shifted to its real time. Most seeds end soon after it; see ``
 A *moment* is a time at which something is planned. Lengths are counted in the protocol's time-outs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
 from typing import Final, NamedTuple

@@ -6,8 +6,6 @@ protocol is *opaque* if the simulator can't read its messages. Of the imported g
 ``ATTACKS`` come from a malicious client, and ``NEED_CRASH`` are faults of disks.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from chainsim.explore.generate.budget import CantDraw

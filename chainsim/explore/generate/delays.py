@@ -4,8 +4,6 @@ Which events can overtake one another depends on ratios: of an fsync to a messag
 to a time-out. Fixed delays would leave most of these orders untried.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

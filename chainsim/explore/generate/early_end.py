@@ -4,8 +4,6 @@ The result is an ordinary valid scenario with a shorter duration and fewer trans
 failure reproduces by itself, and the checks judge it like any other run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

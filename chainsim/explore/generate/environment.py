@@ -6,8 +6,6 @@ takes a scenario and returns a changed copy. The *base* is the scenario that the
 correct protocol must survive. Probabilities are in parts per million.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final
 

@@ -5,8 +5,6 @@ A user's protocol need not declare this. It is then inferred from whether its re
 ``states_since``, the method that proves past validator sets to other nodes.
 """
 
-from __future__ import annotations
-
 import gc
 from types import FunctionType, ModuleType
 from typing import Final

@@ -3,8 +3,6 @@
 It also keeps a scenario's own list valid when the search drops nodes.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -8,8 +8,6 @@ The *load* is the traffic that the scenario's clients send. The *progress bound*
 that the liveness check sets, and a *piece* is one message's part of a state transfer.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec.structs import asdict, replace

@@ -14,8 +14,6 @@ validators: their ``ids``, the number ``f`` that may fail, and the length of a t
 Probabilities are in parts per million (ppm).
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec.structs import replace

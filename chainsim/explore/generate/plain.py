@@ -5,8 +5,6 @@ Plain requests move no assets. Four ways of searching for failures (named ``stag
 protocol. A scenario's *cast* is its validators, protocol and time scales.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

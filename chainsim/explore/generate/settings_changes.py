@@ -9,8 +9,6 @@ A ``Draw`` holds the random stream, the validators (``cast``) and the fault ``mo
 what ``explore`` may draw. Probabilities are in parts per million (ppm).
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec.structs import replace

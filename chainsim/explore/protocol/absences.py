@@ -7,8 +7,6 @@ directions. If one node decides before all others, the adversary may keep that d
 in the hope that the others decide differently.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.explore.protocol.rounds import mask_of

@@ -21,8 +21,6 @@ lost only for a few rounds, called the *storm*, so that the nodes can decide aft
 - **Lies**, which are forged messages, are in ``forger.py``.
 """
 
-from __future__ import annotations
-
 from heapq import heapify
 from typing import Final
 

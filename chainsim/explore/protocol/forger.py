@@ -14,8 +14,6 @@ message that a liar may change. ``has_secret`` means that just one honest node h
 which is when a lie is most likely to cause a fork.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from typing import Final

@@ -7,8 +7,6 @@ link behaves like a TCP connection. The inherited ``plan(delay, method, process,
 schedules a call; a method that needs no argument takes ``_nothing``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.explore.protocol.moves import PERCENT, Moves

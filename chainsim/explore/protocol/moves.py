@@ -9,8 +9,6 @@ Each run uses only a few kinds of move (swarm testing; Groce et al., ISSTA 2012)
 several decisions, and a run in which everything goes wrong reaches none.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

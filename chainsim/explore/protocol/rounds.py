@@ -11,8 +11,6 @@ A Byzantine validator may run as *twins*: two honest processes with one key, whi
 other if they hear different things. Sets of processes are bit masks, for speed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 

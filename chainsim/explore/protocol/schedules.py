@@ -10,8 +10,6 @@ A *move* is a kind of fault that a run may use. For example, ``twins`` runs a By
 two copies, and ``secret`` lets one node decide unknown to the others.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Iterator
 from itertools import accumulate, count

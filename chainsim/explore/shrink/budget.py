@@ -3,8 +3,6 @@
 The main limit counts simulated events, so that the result doesn't depend on the machine's speed.
 """
 
-from __future__ import annotations
-
 from math import inf
 from typing import Final
 

@@ -4,8 +4,6 @@ A fault that affected nothing probably didn't cause the failure, nor did a fault
 workload that came after it. Removing all of these at once saves many trial runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -9,8 +9,6 @@ can't simply be deleted, because the second decision builds on their messages. B
 becomes healthy instead, the other nodes often reach a conflicting decision in fewer steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final

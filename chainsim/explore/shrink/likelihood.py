@@ -8,8 +8,6 @@ A scenario with a ``schedule`` runs the protocol alone, through a fixed list of 
 time-outs. Its list is kept up to that time, and the rest is drawn again (``redraw.py``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Executor, wait
 from typing import Final
@@ -140,7 +138,7 @@ def failure_likelihood(
         # First measure evenly over the whole run, then more densely where the curve rises most.
         measure_at(coarse)
         measure_at(_times_between(*curve().rise, extra))
-    except (Interrupted, Abandoned):
+    except Interrupted, Abandoned:
         if not point_at:
             raise
         interrupted = True

@@ -8,8 +8,6 @@ a ``schedule`` of message deliveries and time-outs, which is shown as a narrativ
 did.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

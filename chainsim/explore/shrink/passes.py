@@ -7,8 +7,6 @@ Faults are of many classes, so the passes look up their fields by name. ``for_``
 the keys ``for`` and ``from`` of a scenario file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final, TypeVar
 

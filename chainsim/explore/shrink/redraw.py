@@ -6,8 +6,6 @@ has those). It is a list of *steps*, such as deliveries and time-outs, which a `
 An ``Adversary`` chooses the new steps; its *moves* are the kinds of fault that it may use.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

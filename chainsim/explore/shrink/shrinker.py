@@ -7,8 +7,6 @@ so must every candidate. A scenario with a ``schedule``, a fixed list of deliver
 has no faults to remove, and is left to ``StepShrinker``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from math import inf

@@ -7,8 +7,6 @@ Steps at different nodes commute, unless one delivers what the other has sent. S
 without changing the run. Swapping two steps of one node may change it, and needs a replay.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from graphlib import CycleError, TopologicalSorter
 from itertools import pairwise

@@ -8,8 +8,6 @@ After a success, a pass skips the candidates that it has already tried. Starting
 ``Shrinker`` does for the few faults of a full scenario, would be too slow for hundreds of steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from hashlib import sha256
 from itertools import chain, islice

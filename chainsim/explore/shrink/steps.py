@@ -10,8 +10,6 @@ fail. A replay skips the steps that have become impossible, and those are then d
 removing one step also removes all that depended on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Final
 

@@ -8,8 +8,6 @@ into the scenario, which then runs again without the aimer. Only the outcome of 
 counts, so every reported failure can be replayed from a scenario file.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from chainsim.explore.generate.strategies.aimed import DECIDED, Aimer, Sending

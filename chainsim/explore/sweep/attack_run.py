@@ -6,8 +6,6 @@ If a request waits in such a gap, the pause may have shortened its wait. So the 
 an attack that *bridges* that gap, which means that it goes on through it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

@@ -6,8 +6,6 @@ message that one honest validator refused from another. These are facts, not a d
 validator also refuses messages, for example while it lags behind.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Container

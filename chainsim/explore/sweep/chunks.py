@@ -5,8 +5,6 @@ saves each finished chunk, so that the sweep can be resumed. The result doesn't 
 worker runs the chunk, or when.
 """
 
-from __future__ import annotations
-
 import gc
 from collections import Counter
 from collections.abc import Sequence

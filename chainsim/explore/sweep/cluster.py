@@ -4,8 +4,6 @@ The scheduler of the cluster hands chunks of seeds to workers, and again to othe
 Only workers with the same code as this process may take part (``cluster_code.py``).
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor

@@ -5,8 +5,6 @@ So both sides compare *fingerprints*, which are hashes of the source files. They
 joins (``admitted``), and again before each task (``call_verified``).
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable, Mapping
 from concurrent.futures import BrokenExecutor

@@ -8,8 +8,6 @@ in its main thread, where a signal can interrupt a protocol that loops forever.
 ``WithoutMain`` keeps the child from executing the parent's ``__main__`` module.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import BrokenExecutor, Executor, wait
 from multiprocessing import current_process

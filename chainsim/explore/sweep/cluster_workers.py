@@ -5,8 +5,6 @@ the chunks of lost workers are resubmitted. Pending chunks fail with ``BrokenExe
 scheduler or all workers are lost, or if a chunk kills more workers than ``allowed-failures``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from concurrent.futures import BrokenExecutor, Executor, Future
 from itertools import count

@@ -4,8 +4,6 @@ Each kind of event has a *coverage name*, such as ``view-change``, ``fault:crash
 The classes here collect these names from the records of a run's trace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cache
 from typing import Final

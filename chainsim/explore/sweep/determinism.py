@@ -6,8 +6,6 @@ PYTHONHASHSEED, unless the protocol may rely on a fixed one. So the digests diff
 on the order of a set, an earlier run, a clock or an address.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import Executor, Future
 from typing import Any, Final

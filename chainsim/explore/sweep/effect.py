@@ -7,8 +7,6 @@ Each run has a *budget* of simulated events. To stay within it, an attack on a l
 in the gaps between transactions. A gap is *bridged* if the attack goes on through it.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from chainsim.report.wording.settlements import money as wording

@@ -8,8 +8,6 @@ a Byzantine behaviour. The argument ``drawn`` lists the behaviours that the sear
 scenarios at random.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator
 from concurrent.futures import Executor, Future

@@ -5,8 +5,6 @@ the details of its first failure only. To *shrink* a failure is to find a smalle
 fails in the same way. ``Node`` is the base class of users' own protocols.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 

@@ -3,8 +3,6 @@
 For example, the search for the worst attack varies the attacks that have done the most harm so far.
 """
 
-from __future__ import annotations
-
 from typing import Protocol, TypeVar
 
 from scenarios.schema import Scenario

@@ -3,8 +3,6 @@
 A sweep (``chainsim explore``) runs one *base* scenario under many seeds, each with its own faults.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from chainsim.explore.generate.model import FaultModel

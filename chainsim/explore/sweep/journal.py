@@ -11,8 +11,6 @@ seed has been run again. The same goes for a journal of an earlier release, whos
 differs because that release wrote scenarios differently.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from pathlib import Path
 from typing import Final, Literal

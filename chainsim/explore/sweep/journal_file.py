@@ -5,8 +5,6 @@ A process that is killed can therefore leave only its last line incomplete. That
 its work is done again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path

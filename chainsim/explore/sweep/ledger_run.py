@@ -10,8 +10,6 @@ honest client sends. In some seeds, one validator also signs conflicting message
 are seeded by their block's time, so they stay the same when a failure is shrunk by removing blocks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from enum import StrEnum
 from itertools import groupby

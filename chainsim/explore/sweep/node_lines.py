@@ -12,8 +12,6 @@ they use. The list can miss unexecuted code:
   differs from its file, as when pytest rewrites an ``assert``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import lru_cache

@@ -10,8 +10,6 @@ round, which a check verifies. The *specification* is a second implementation of
 run can be compared.
 """
 
-from __future__ import annotations
-
 import sys
 import traceback
 from collections import Counter

@@ -4,8 +4,6 @@
 import the same code as their parent, and never outlive it.
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 import os

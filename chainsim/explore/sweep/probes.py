@@ -7,8 +7,6 @@ nothing and moves no line, so tracebacks, debuggers and coverage tools see the f
 ``sys.settrace``, which slows the simulator too, probes are cheap enough for every run.
 """
 
-from __future__ import annotations
-
 import ast
 import gc
 import sys

@@ -5,8 +5,6 @@ and restarts, which an adversary draws from its *moves* (kinds of disturbance). 
 that a Byzantine node has forged.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -8,8 +8,6 @@ A search copies nodes to try alternatives, and steers some runs towards a fork. 
 what prevented either. A *journal* is the file from which an interrupted search resumes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TypeVar
 

@@ -8,8 +8,6 @@ Some advice concerns *claims*. A node calls ``claim(key, value)`` to tell the ch
 so that they can detect a second, different vote under the same key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -9,8 +9,6 @@ passes. If it can't be loaded any more, the failure stands, marked with the rele
 (``recorded_by``).
 """
 
-from __future__ import annotations
-
 import glob
 import json
 from contextlib import suppress

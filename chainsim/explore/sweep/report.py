@@ -12,8 +12,6 @@ random faults. Terms:
 - The *journal* is the file from which an interrupted sweep resumes.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from chainsim.checks.suite import SPECIFICATION

@@ -9,8 +9,6 @@ interrupted, the finished chunks are kept, and the seeds of the others are liste
 broken executor ends a sweep in the same way.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import (

@@ -17,8 +17,6 @@ To keep runs fast in a scenario of over an hour, attacks pause between the plann
 each run has a budget of events. So the search misses harm that builds up over idle hours.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from contextlib import suppress
 from itertools import combinations

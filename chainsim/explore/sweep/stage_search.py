@@ -12,8 +12,6 @@ Distributed Systems" (ModelFuzz, 2024).
 Each seed is a short search of its own, so that its result doesn't depend on other seeds.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple

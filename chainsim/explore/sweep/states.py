@@ -8,8 +8,6 @@ down. Validators with the same progress count once, so names, sequence numbers a
 committee make no difference.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Any, Final
 

@@ -7,8 +7,6 @@ To add one, write its generator in ``generate/`` and its entry in ``STRATEGIES``
 compares the name of a strategy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from hashlib import sha256

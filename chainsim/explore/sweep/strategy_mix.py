@@ -10,8 +10,6 @@ faster. The fault kind ``mangle`` drops or delays the messages of chosen rounds,
 protocol whose messages chainsim can read.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.explore.generate.declared import excluded_kinds

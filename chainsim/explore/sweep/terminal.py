@@ -8,8 +8,6 @@ The failures follow, in one *group* for each apparent bug, with commands that re
 output ends with what the sweep did not test, so that "nothing found" isn't trusted too far.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -8,8 +8,6 @@ A *claim* is a promise that a user's protocol makes to the checks, such as one v
 *opaque* protocol is one whose messages chainsim can't read. A *behaviour* is a Byzantine attack.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.explore.generate.budget import Budget

@@ -4,8 +4,6 @@ A timer signal interrupts the run at regular *ticks* of CPU time. If the run's v
 still for too many ticks, the signal's handler raises ``EndlessLoop``.
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable
 from contextlib import AbstractContextManager

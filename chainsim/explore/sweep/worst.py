@@ -5,8 +5,6 @@ as its latency. Each attack is then *shrunk* to its essential faults. Value *esc
 although an authority's order, such as a freeze, would have stopped it without the attack.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -9,8 +9,6 @@ A ``History`` is one node's trace. Its ``access`` is the latest entry that state
 node holds, and the observers that it admits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import permutations
 from typing import Final

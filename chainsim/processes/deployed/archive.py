@@ -6,8 +6,6 @@ Records are in any order, because gaps are filled later; the last record for a h
 After damage, reading resumes at the next marker, so that only the damaged blocks are lost.
 """
 
-from __future__ import annotations
-
 import mmap
 import os
 import struct

@@ -5,8 +5,6 @@ Each block is synced to ``archive/blocks`` before it is deleted from there. A va
 blocks by fetching a state has a gap in its archive, which ``Backfill`` fills from peers.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import trio

@@ -8,8 +8,6 @@ no other message has. They go only to peers that announced an archive in their h
 others would close the connection.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Annotated, Final

@@ -10,8 +10,6 @@ If no quorum reports a new node as current, ``chainsim submit`` warns, and waits
 Ctrl-C before it asks for the seat. ``chainsim.Party`` doesn't warn.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from typing import Final

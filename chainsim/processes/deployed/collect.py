@@ -30,8 +30,6 @@ lie in the past, a payment is late only once the ledger opens the next business 
 real date.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -7,8 +7,6 @@ The data is in two *areas*, each a file of checksummed records (``wal``): the vo
 store. The *superblock* records how much of each is durable.
 """
 
-from __future__ import annotations
-
 import datetime
 import tomllib
 from collections.abc import Iterator

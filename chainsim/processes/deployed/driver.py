@@ -4,8 +4,6 @@ To the event loop in ``Driver``, this adds the folder's lock, the connections to
 and periodic status reports. These go to the *journal*, a trace file that is new for each start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from functools import partial

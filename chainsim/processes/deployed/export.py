@@ -5,8 +5,6 @@ A ``Walk`` verifies and executes the stored blocks one by one. A *gap* is a rang
 validator lacks.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

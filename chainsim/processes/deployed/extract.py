@@ -6,8 +6,6 @@ the validators, parties, accounts and assets, which it needs to name them in tra
 of an extract isn't the chain's id, so the extract states that id, and can verify nothing.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import msgspec

@@ -9,8 +9,6 @@ blocks (``restore``), and for the results of a client's requests (``close_settle
 iterates ``records`` once to find the gaps, calls those methods, and then iterates it again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Final

@@ -15,8 +15,6 @@ The ledger answers a repeated reference with ``E_DUP``, whose detail has the fir
 version 1 of its rules it stores no references, and only this file detects a repetition.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -165,7 +163,7 @@ class Intents:
         for number, line in enumerate(lines, 1):
             try:
                 self._apply(_DECODER.decode(line))
-            except (ValueError, KeyError):
+            except ValueError, KeyError:
                 remedy = "check the receipts of your last payments, then delete the line"
                 raise Unusable(f"{self._path}, line {number} is damaged: {remedy}") from None
 

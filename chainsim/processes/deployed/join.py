@@ -4,8 +4,6 @@ It copies the network's public files into a new *folder*, the directory from whi
 runs its client and node, and generates keys there. The members still have to admit those keys.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ until the ledger accepts a KEY_ROTATE transaction. The *node key* signs a valida
 the owner can read these files.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey

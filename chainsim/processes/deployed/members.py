@@ -8,8 +8,6 @@ A later validator dials all original nodes itself, so only clients and other lat
 it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ Its last line names the chainsim release, and the versions of the ledger's rules
 and in force. ``/metrics`` has gauges and counters in the OpenMetrics text format.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

@@ -5,8 +5,6 @@ is that a party knows only the *series* (bonds and commodities) of the genesis. 
 series must therefore show its own scale: by its currency, or as the ledger's *minor units*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, Final

@@ -4,8 +4,6 @@ The body is written like the table of the verb ``configure``, and gets the same 
 The ledger checks much less: it would accept a value under which no block could undo the change.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from chainsim.processes.deployed.folder import Unusable

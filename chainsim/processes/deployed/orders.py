@@ -9,8 +9,6 @@ The ledger counts in *minor units*, such as cents, and in microseconds since the
 amounts and times are converted.
 """
 
-from __future__ import annotations
-
 import base64
 import datetime
 import json
@@ -248,7 +246,7 @@ def _parse_body(body: str) -> Any:
         return _read_json(table, "--body")
     try:
         return tomllib.loads(f"body = {table}", parse_float=Decimal)["body"]
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         example = """'source = "a/cash", target = "b/cash", amount = "10.00 PKR"'"""
         raise Unusable(f"--body: expected JSON, or fields in TOML like {example}") from None
 

@@ -13,8 +13,6 @@ A repetition moves no money. ``chainsim export`` shows the ledger's view of it: 
 or ``E_DUP`` if a relative time made its content differ.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -8,8 +8,6 @@ that they send to help it catch up.
 Such a validator could contradict its own earlier votes, so ``chainsim node`` stops it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

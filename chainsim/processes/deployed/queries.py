@@ -13,8 +13,6 @@ their height is a lower bound.
 Queries share the connections of consensus messages, but never reach the consensus code.
 """
 
-from __future__ import annotations
-
 import datetime
 import secrets  # noqa: TID251 (a nonce must be unpredictable; no simulation gets here)
 from collections import Counter

@@ -9,8 +9,6 @@ validators don't answer, the result stored in the folder is returned instead, an
 ``unanswered`` says why.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

@@ -8,8 +8,6 @@ A validator that missed an upgrade repairs its blocks when it boots with a newer
 two functions support that repair.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from typing import Final

@@ -9,8 +9,6 @@ listed. Sending the same file twice then has no further effect, while a later li
 refused step a new reference, and thus another chance.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 from typing import Any, Final

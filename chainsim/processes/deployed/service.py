@@ -6,8 +6,6 @@ metrics, answers to queries and retries on a full disk. It also stops for good i
 the record of what it has signed, proves to be outdated, as after restoring a backup.
 """
 
-from __future__ import annotations
-
 import logging
 import signal
 from collections import Counter

@@ -9,8 +9,6 @@ yet queued is sent only by the retry. For one that was queued, the retry waits f
 result.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
 from typing import Final

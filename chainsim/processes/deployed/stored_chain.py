@@ -5,8 +5,6 @@ latest snapshot and the recent blocks, from which the validator boots. The *trac
 journals, have spare copies. No key is needed, and nothing is written.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Final

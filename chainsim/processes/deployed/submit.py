@@ -10,8 +10,6 @@ itself refuses a second use of it.
 A chain is *retired* if it lost its quorum, and a recovery has replaced it with a successor.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
 from contextlib import ExitStack

@@ -9,8 +9,6 @@ sent it). An effect without a cause shows a gap in a trace; one before its cause
 Both have the key ``("sent", client, request number)`` or ``("voted", validator, height)``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Final

@@ -12,8 +12,6 @@ To unblock them, repeat the request with its reference (idempotency key), or cal
 That method must not return another thread's results, so each thread's last submission is kept here.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager

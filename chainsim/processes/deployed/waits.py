@@ -10,8 +10,6 @@ without service, by how long running clients waited for results. That misses two
   block came much later, there may have been an outage, and the period is reported as "unknown".
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import Final

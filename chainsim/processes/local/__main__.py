@@ -1,7 +1,5 @@
 """Entry point of the child processes in which ``chainsim run --real`` runs its nodes."""
 
-from __future__ import annotations
-
 import ctypes
 import gc
 import signal

@@ -4,8 +4,6 @@ The parent sends commands to the child's standard input, and reads the child's *
 file). The child has its own process group, so that Ctrl-C reaches only the parent, which ends it.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import subprocess

@@ -10,8 +10,6 @@ process's ``Conditions``, which apply the scenario's latencies and faults.
 If the parent dies, standard input closes; the child then removes the network's files and exits.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import pickle

@@ -6,8 +6,6 @@ commands can follow ``Open`` at any time.
 Commands are pickled: the pipe is private, and both ends run the same code.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final, NamedTuple
 

@@ -10,8 +10,6 @@ The parent process decides when faults begin and end, and the child reports back
 ``touched`` counts its effects, such as dropped messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 

@@ -8,8 +8,6 @@ that changes whenever the node rewrites the file. A length or a corruption that 
 earlier generation no longer applies.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Mapping

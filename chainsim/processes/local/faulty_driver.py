@@ -7,8 +7,6 @@ holds what a fault can change: the node's clock, its speed and its event handler
 The driver writes its trace to a ``Journal``, which the parent process reads and checks.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable

@@ -9,8 +9,6 @@ Real processes, including deployed ones, also can't route clients through entry 
 restart a node at a standby site.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

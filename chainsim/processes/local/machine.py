@@ -4,8 +4,6 @@ The simulator's fault code acts on hosts. ``Machine`` is such a host, but it kil
 process, and damages real files. ``Remote`` stands in for the node on that host.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

@@ -5,8 +5,6 @@ so causes precede effects. A record is released once every *source* (running pro
 up to its time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from heapq import heappop, heappush
 from typing import Final

@@ -16,8 +16,6 @@ The process of a node that joins during the run starts with all the others, but 
 the scenario admits the node.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager

@@ -5,8 +5,6 @@ node's boot time excludes Python's start-up. The listening sockets belong to the
 stay the same and no other program takes one.
 """
 
-from __future__ import annotations
-
 import signal
 import socket
 from collections.abc import Callable, Iterable

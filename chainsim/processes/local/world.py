@@ -8,8 +8,6 @@ The parent tells the children which fault *windows* (periods in which a fault is
 It reads their *journals* (trace files) for results, and for events that trigger further faults.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from pathlib import Path

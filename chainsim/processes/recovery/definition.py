@@ -6,8 +6,6 @@ applies to its *folder* of keys and data. An institution that lost its folder su
 keys in a ``member.json``. The old chain is marked as *retired*, so that no survivor restarts it.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager

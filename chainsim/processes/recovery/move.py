@@ -8,8 +8,6 @@ The keys stay where they are, and the old chain's files go into a subfolder. ``g
 replaced last: until then the folder can't run, and an interrupted move can be repeated.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

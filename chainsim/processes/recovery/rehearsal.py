@@ -4,8 +4,6 @@ It repeats a stored simulated run to get the validators' disks, and recovers the
 they prove. From that state it writes a *successor*: a real network that is ready to start.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Sequence
 from pathlib import Path

@@ -6,8 +6,6 @@ most recent requests. This module compares it with the party's own record of its
 (``Intents``).
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from chainsim.checks.results import outcome_of

@@ -4,8 +4,6 @@ When two runs are compared, their stored settings and their settlement results a
 side. Amounts are stored in minor units (cents) or in millions; here they become readable text.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ Two runs are compared: one *before* and one *after* a change of settings. An *ou
 which a run's network served no requests. Outages of the two runs that overlap count as one *halt*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import msgspec

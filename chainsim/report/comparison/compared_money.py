@@ -5,8 +5,6 @@ Its *baseline* is the same run without faults. A settlement is *blocked* if an a
 such as a freeze, rightly stopped it; it *escaped* if a fault let it get past that order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

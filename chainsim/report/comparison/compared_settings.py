@@ -9,8 +9,6 @@ if they have the same kind and targets; workloads and validators go by their kin
 keep their numbers from the first run.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

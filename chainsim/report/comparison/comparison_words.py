@@ -5,8 +5,6 @@ text then says which payments failed or were late, what was changed, and whether
 Other comparisons, such as of three runs or of two seeds, only state the differences.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -8,8 +8,6 @@ The traces of two runs of the same scenario are also compared, up to their first
 *milestones* count: records of progress, such as an executed block, but not of single messages.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
@@ -341,7 +339,7 @@ def _scenario(folder: Path) -> dict[str, Any]:
     """The document of the resolved scenario; empty if it can't be read."""
     try:
         return tomllib.loads((folder / run_folder.SCENARIO).read_text(encoding="utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
 
 

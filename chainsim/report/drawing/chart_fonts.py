@@ -4,8 +4,6 @@
 collected, and ``reporting_missing_glyphs`` gives the user one warning about them.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

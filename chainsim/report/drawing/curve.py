@@ -7,8 +7,6 @@ Horizontal positions are percentages, so the chart fits any width while its text
 The legend is HTML, so a label of any length wraps instead of covering the lines.
 """
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Saves Matplotlib figures reproducibly: equal figures give identical files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from io import BytesIO

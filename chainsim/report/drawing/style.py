@@ -4,8 +4,6 @@ The colours are safe for colour-blind readers, and each is paired with a dash or
 the Bokeh figure that they draw on as ``drawn``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 It imports neither Bokeh nor Matplotlib, so it works without the optional extra ``report``.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from importlib.resources import files
 

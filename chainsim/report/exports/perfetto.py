@@ -9,8 +9,6 @@ Format: "Trace Event Format" (Chromium project), with version 2 flows (``bind_id
 ``flow_in``), which may have many ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ requests answered within a given wait. Each has a one-sentence caption. Matplotl
 browser is needed.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from itertools import accumulate, cycle

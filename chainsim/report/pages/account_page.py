@@ -5,8 +5,6 @@ such as "v1 and v2 send a vote". Beside it is a sequence diagram, with a vertica
 node. A Byzantine validator may have a *twin*, a second process with its key and its own lane.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from markupsafe import Markup

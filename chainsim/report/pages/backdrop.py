@@ -4,8 +4,6 @@ In that diagram, time runs to the right, and each node has a horizontal *lane*, 
 messages are drawn. ``main`` is its Bokeh figure, and ``observed`` holds the data of the run.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from chainsim.report.drawing import style

@@ -4,8 +4,6 @@ The cap is the limit in USD on all issued tokens together. Each token, or class 
 *layer* of a stacked area. Lines mark each day's peak and the cap itself.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections import Counter
 from typing import Any, Final

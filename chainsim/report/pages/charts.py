@@ -4,8 +4,6 @@ Each public function takes the data of a run (``Observed``) and returns a figure
 request's *finality* is the time that it took to become final.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import chain, cycle
 from math import log10

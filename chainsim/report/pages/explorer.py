@@ -10,8 +10,6 @@ filled with the most interesting screens first; a note says what is left out. Th
 nothing, and doesn't appear in a printout.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections import Counter
 from collections.abc import Iterable, Iterator

@@ -4,8 +4,6 @@ That is the number of receipts by result code, the balances, and the *programme*
 issued *series* (bonds, bills and the like) and their holders.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

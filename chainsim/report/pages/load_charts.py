@@ -1,7 +1,5 @@
 """Draws the HTML report's Bokeh charts of a run's message traffic and CPU load."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import numpy as np

@@ -6,8 +6,6 @@ due, and how much of that was on time, late, failed or still open. A cell may ad
 harm that also occurs in the same run without faults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import groupby

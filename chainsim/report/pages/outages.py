@@ -3,8 +3,6 @@
 The HTML report shows the worst of these days at its top, in place of the whole run's uptime.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator
 from typing import NamedTuple

@@ -12,8 +12,6 @@ never the only cue. Text and tables work without JavaScript, except in the *expl
 built-in browser for blocks and transactions.
 """
 
-from __future__ import annotations
-
 import gzip
 from base64 import b64encode
 from collections.abc import Iterator, Sequence

@@ -8,8 +8,6 @@ from the *recording* (the stored trace), which may only say what each node signe
 ``lost/TYPE`` lost ones, and ``signed/TYPE`` signatures if the recording has no messages.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import msgspec

@@ -5,8 +5,6 @@ A *figure* is one measured number of a run, such as its uptime or its median fin
 Each number from ``summary.json`` carries its path in that file, so that tests can compare the two.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import msgspec

@@ -14,8 +14,6 @@ such groups, so that routine traffic doesn't crowd them out.
 A validator's *twin* is a second process with its key. The twin of v1 is drawn as the node v1'.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Mapping
@@ -288,5 +286,5 @@ def _operation_to_json(operation: bytes) -> Any:
     """Decodes a request's operation for display; hex if it isn't valid MessagePack."""
     try:
         return to_display_json(msgspec.msgpack.decode(operation), 1)
-    except (msgspec.MsgspecError, UnicodeDecodeError, TypeError, ValueError, RecursionError):
+    except msgspec.MsgspecError, UnicodeDecodeError, TypeError, ValueError, RecursionError:
         return to_display_json(operation)

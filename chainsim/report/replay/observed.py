@@ -9,8 +9,6 @@ A run with thousands of blocks has far more messages than a page can draw. Its d
 it is read from the recording too, and only the start of the run is replayed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial

@@ -6,8 +6,6 @@ messages only if the user asked for them. Without messages, the report's diagram
 dot for each message that a node signed.
 """
 
-from __future__ import annotations
-
 from itertools import chain
 from pathlib import Path
 from typing import Final

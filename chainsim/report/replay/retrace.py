@@ -4,8 +4,6 @@ The run's folder already has the verdicts and figures, so this skips the work th
 spends on them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 

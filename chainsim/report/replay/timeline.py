@@ -4,8 +4,6 @@
 it for their charts of heights and views, and for their lists of events.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

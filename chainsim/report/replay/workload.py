@@ -3,8 +3,6 @@
 The run's length is divided into equal *bins*, and each amount is counted per bin and in total.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final

@@ -4,8 +4,6 @@ Such a run has no ledger or clients. Its *account* is a list of sentences on wha
 such as sending, crashing and deciding. A margin on the left names the round.
 """
 
-from __future__ import annotations
-
 import textwrap
 from typing import Final
 

@@ -6,8 +6,6 @@ is then shown beside the one that the central bank published, and the row is mar
 Amounts are in millions, as published. A narrow terminal omits columns, so that no number is cut.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

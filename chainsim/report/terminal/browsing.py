@@ -1,7 +1,5 @@
 """Prints a *screen*: the tables that ``chainsim show FOLDER`` gives on a block, account or list."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from rich.console import Console, ConsoleOptions, RenderResult

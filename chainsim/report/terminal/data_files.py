@@ -7,8 +7,6 @@ The sentences come from the genesis and the transactions that a run would use, n
 of the file, so they can't disagree with the run.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator

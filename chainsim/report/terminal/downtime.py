@@ -5,8 +5,6 @@ to repair (MTTR). It consists mainly of the time without a quorum, and of *failo
 a failed leader is replaced. Each row is (label, time per year, explanation).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from math import floor, log10
 from typing import Final

@@ -4,8 +4,6 @@
 *branches* as a tree, followed by the findings and by the balances that differ between branches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from io import StringIO
 

@@ -8,8 +8,6 @@ The timeline has a *lane* for the network's service, and one for each fault. A l
 Faults that don't fit into ``MAX_LINES`` share the lane ``others``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from textwrap import wrap
 from typing import Final

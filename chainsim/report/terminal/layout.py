@@ -1,7 +1,5 @@
 """The elements that all terminal output shares: status symbols, borderless tables and sections."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import accumulate
 from typing import Final

@@ -4,8 +4,6 @@ The sections list its participants, the groups of validators that could halt or 
 its planned load and faults, and the results that it expects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from operator import attrgetter
 from typing import Final

@@ -5,8 +5,6 @@ enough validators to halt the network (by staying silent) or to fork it (by coll
 PBFT validators, for example, any city that hosts two of them can halt it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final

@@ -4,8 +4,6 @@ It shows what was due in each asset and how much of it was on time, late or fail
 caused, and which payers fell short.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -8,8 +8,6 @@ Each table shows its worst rows, and counts the rest. Violations, forks and paym
 their full text, even if the summary then scrolls. A fork's branches are drawn above the verdict.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple

@@ -3,8 +3,6 @@
 A run's summary shows them with the failed liveness check, as clues to the cause.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from rich.console import RenderableType, group

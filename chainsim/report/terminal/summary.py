@@ -5,8 +5,6 @@ consensus protocol alone, without ledger and clients, has ``summary.schedule`` s
 shorter layout. Every verdict is also readable without colour.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

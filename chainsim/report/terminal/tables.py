@@ -1,7 +1,5 @@
 """Turns the rows and tables of ``report.wording``, which suit any medium, into terminal output."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

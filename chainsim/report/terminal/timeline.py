@@ -5,8 +5,6 @@ This module provides the chart's rows (``Load`` and ``Planned``) and the ticks o
 or from a *trigger*, such as "when height 12 at any node".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 

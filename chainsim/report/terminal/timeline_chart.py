@@ -6,8 +6,6 @@ when it is active. Faults that an event triggers have no fixed time, and are lis
 Each line is a table row with a fixed-width chart column, so that notes wrap beside the chart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ It is one table of labelled rows: messages, transactions, waits, view changes an
 resources.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -4,8 +4,6 @@
 in a scenario, such as ``pay``, that sends all the transactions that it needs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 from typing import Final
 

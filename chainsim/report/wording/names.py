@@ -5,8 +5,6 @@ run a validator. ``Names`` looks up the parties of a finished run, and puts thei
 phrases for faults and causes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final

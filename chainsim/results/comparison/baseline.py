@@ -9,8 +9,6 @@ The effect is "lost" (the row settles only without faults), "extra" (only with t
 but counts as no failure, for example because the scenario expects its refusal.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator

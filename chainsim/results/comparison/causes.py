@@ -38,8 +38,6 @@ shares a key (``relations``). These rules are applied until they lead to a fault
 the amounts.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property

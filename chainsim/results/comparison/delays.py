@@ -16,8 +16,6 @@ search follows everything that a step depends on:
 Only the time up to a deadline counts, because later faults can't have made a step miss it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

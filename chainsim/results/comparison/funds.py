@@ -7,8 +7,6 @@ The input is a list of ``Pair`` objects. Each has the outcomes, with and without
 planned transaction (a *step*) or of a trade or queued payment that the step opened (a *deal*).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping

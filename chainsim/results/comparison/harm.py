@@ -9,8 +9,6 @@ else a single row. The harm is the amount by which a business settles less, or l
 in the baseline. Sales are measured in face value, so a worse price doesn't count as harm.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from fractions import Fraction
 from typing import Final, NamedTuple

@@ -8,8 +8,6 @@ between the run with faults (*disturbed*) and the run without them (*undisturbed
 A deal is a list of ``Pair``: each has one planned transaction, with its outcome in both runs.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence

@@ -5,8 +5,6 @@ later. A deal's *fate* is to be settled, cancelled or expired. The module ``pair
 ``Outcomes`` of a run with those of the same run without faults, to show what the faults changed.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple

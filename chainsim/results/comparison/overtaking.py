@@ -8,8 +8,6 @@ The ``swapped_by_`` functions decide whether a Byzantine leader caused a swap. T
 first without faults, and ``fast`` overtook it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence

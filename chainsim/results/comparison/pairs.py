@@ -7,8 +7,6 @@ if the ledger ends it without any step, as when it expires. A step's ``StepPlace
 and accounts it concerns.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -14,8 +14,6 @@ A *deal* is a trade or queued payment. ``limited`` is the set of series that lim
 them. A step's ``place`` says which deal and accounts it concerns.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple

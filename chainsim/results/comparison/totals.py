@@ -4,8 +4,6 @@ The run with faults is called *disturbed*, and the other *undisturbed*. ``compar
 ``Changes`` that the run's summary shows, with at most ``MAX_ROWS`` rows in each list.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar

@@ -10,8 +10,6 @@ The *baseline* is the same run without faults, and *ppm* means parts per million
 ``tests/properties/test_exported_figures.py`` recomputes the figures from the exported tables.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from fractions import Fraction
 from functools import partial

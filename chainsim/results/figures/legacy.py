@@ -5,8 +5,6 @@ settlement. Its ``baseline`` is the same settlement in the run without faults, a
 happens *anyway* occurs in that run too. A ``Setback`` is a group of failed or late rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import cast, get_args
 

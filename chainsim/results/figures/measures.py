@@ -4,8 +4,6 @@ A *figure* is one named number, such as ``finality_p99`` (see ``formulas``). The
 for each request, settlement and period of service. ``RunResult.measures`` holds the ``Measures``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import pairwise
 from typing import Any, Final

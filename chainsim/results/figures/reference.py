@@ -1,8 +1,6 @@
 """Keeps only what is needed of a *baseline*, a scenario's run without faults, to compare it with
 the run that has them."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from msgspec.structs import replace

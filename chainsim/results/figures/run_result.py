@@ -5,8 +5,6 @@ transaction, an *order* an authority's instruction such as a freeze, and an *obl
 that is owed, such as a coupon.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

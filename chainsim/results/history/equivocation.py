@@ -4,8 +4,6 @@ The simulator's trace shows every proposal that Byzantine validators send. Each 
 kept as a proof of misbehaviour, and later written to an evidence file.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.context import CheckContext

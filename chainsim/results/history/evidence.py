@@ -8,8 +8,6 @@ with one committee and one order of leaders. Under a false order, an honest vali
 could look bogus, so a later epoch's order comes from the signed checkpoint that began the epoch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import partial
 from hashlib import sha256

@@ -4,8 +4,6 @@ summary.
 Most results come from the run's trace. This module instead looks directly at the simulated nodes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Container, Mapping, Sequence
 from functools import cache

@@ -4,8 +4,6 @@ A *light observer* (or *watcher*) keeps no ledger. It asks validators for proofs
 and balances, and verifies them. A *liar* is a validator that it caught giving a false answer.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Reversible
 from typing import Final

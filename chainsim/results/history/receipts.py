@@ -1,7 +1,5 @@
 """Iterates over the receipts of a run's chain: the ledger's result for each transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

@@ -7,8 +7,6 @@ request is *final* once its client has accepted a result. After a fork, the *agr
 branch that the run's results follow. Throughput and waiting times are computed from these rows.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container
 from sys import intern

@@ -9,8 +9,6 @@ It covers three kinds of protocol: with views (PBFT), with rounds that restart a
 and one choice of consensus settings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from itertools import takewhile
 from typing import Final

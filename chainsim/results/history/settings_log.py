@@ -4,8 +4,6 @@ An *epoch* is a period with one ``Committee`` (validator set) and fixed settings
 only the values that were changed, and ``Parameters`` all values that are in force.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from operator import attrgetter
 from typing import Final, NamedTuple

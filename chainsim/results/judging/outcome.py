@@ -5,8 +5,6 @@ An ``Outcome`` has a *tone* (good, warning or bad), the kinds of check that were
 long outage. It can be derived from a fresh ``RunResult`` or from a stored ``RunSummary``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final, get_args
 

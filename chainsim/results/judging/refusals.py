@@ -12,8 +12,6 @@ or order that missed the close because of a fault: those are results of the run,
 the scenario. "report" also tolerates the refusals of a script.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

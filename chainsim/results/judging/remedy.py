@@ -13,8 +13,6 @@ A settlement is *open* if the run ended before it settled or failed. The figures
 bounds, which the ``at_least`` flags mark.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from typing import Final, Literal

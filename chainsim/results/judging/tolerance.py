@@ -4,8 +4,6 @@ The set can change during a run; ``Voters`` records it over time. Reports use th
 attack stayed within the protocol's bound.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from chainsim.results.figures.legacy import legacy_voters

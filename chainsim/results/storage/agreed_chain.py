@@ -3,8 +3,6 @@
 A long run has more blocks than fit in memory, so old ones are moved to a temporary file.
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 import weakref

@@ -3,8 +3,6 @@
 With that record, a command such as ``export`` can refuse to overwrite one of the run's inputs.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import suppress

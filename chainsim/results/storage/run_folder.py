@@ -4,8 +4,6 @@ A folder is called NAME-SEED-DIGEST8: the scenario's name, its seed, and the sta
 hash.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Collection
@@ -119,7 +117,7 @@ def _version(folder: Path, field: str) -> int | None:
     """Reads a version field from a run's summary: 1 if absent, None if the file is unreadable."""
     try:
         summary = json.loads((folder / SUMMARY).read_bytes())
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return None
     version = summary.get(field, 1) if isinstance(summary, dict) else None
     return version if isinstance(version, int) else None

@@ -5,8 +5,6 @@ checkpoints. PBFT and QBFT make one every ``consensus.checkpoint_interval`` bloc
 leave a run's last blocks without proofs. ``add_final_votes`` closes that gap.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from typing import Final

@@ -4,8 +4,6 @@
 condenses it for the run's summary.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Iterable, Iterator
 from typing import Final

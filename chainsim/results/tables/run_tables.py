@@ -5,8 +5,6 @@ was up or down, and ``settlements`` for each movement of value. A *workload* is 
 planned transactions in the scenario; a *load* is a workload with a steady rate.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 

@@ -8,8 +8,6 @@ A *limit on holders* restricts who may hold how much of a *series* (a bond or ot
 example by capping foreign ownership.
 """
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Final, Literal
 

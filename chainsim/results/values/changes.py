@@ -7,8 +7,6 @@ maximum number of investors, still allows. A *censor* is a validator that ignore
 requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final, Literal
 

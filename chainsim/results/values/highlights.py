@@ -11,8 +11,6 @@
 Old summaries must still load. "Unset up to release X" means that those releases lack the field.
 """
 
-from __future__ import annotations
-
 import datetime
 from typing import Literal
 

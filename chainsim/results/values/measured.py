@@ -4,8 +4,6 @@ A *figure* is a named measurement, such as ``finality_p99``, and its *metric* de
 unit. While requests are still open, a figure may be only a lower bound ("at least 3 s").
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 

@@ -5,8 +5,6 @@ without voting, and a *light* one (a *watcher*) only verifies proofs. *Deeds* ar
 misbehaviour of one Byzantine validator. A field that an earlier release didn't store is ``UNSET``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

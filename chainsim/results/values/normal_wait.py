@@ -3,8 +3,6 @@
 It follows from the block interval and the time-out, which a running chain can change.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from typing import Final
 

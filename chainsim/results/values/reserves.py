@@ -4,8 +4,6 @@ Tokens such as gold stand for metal in a vault. The ledger knows the stock only 
 it. A *shortfall* is a period in which that stock is less than the tokens.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Generic, TypeVar
 

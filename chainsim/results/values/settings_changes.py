@@ -3,8 +3,6 @@
 A *wait* is the time that a request took to become final, and a *stop* is an outage.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from chainsim.results.values.work import Wait

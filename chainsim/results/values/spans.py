@@ -4,8 +4,6 @@
 is 10, the time that the intervals cover between 5 and 25.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
 from itertools import accumulate

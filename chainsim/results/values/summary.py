@@ -9,8 +9,6 @@ an *order* is an authority's ruling, such as a freeze. A *run of the protocol al
 and no clients. A struct whose name ends in ``Line`` is one row of a list in the summary.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal, get_args
 
 import msgspec

@@ -4,8 +4,6 @@ A *branch* is one of the conflicting chains after a fork. The figures of money f
 them, so outputs must say which.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final
 

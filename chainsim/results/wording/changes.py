@@ -7,8 +7,6 @@ A *move* is an investor's change of custodian, which empties the old accounts. I
 sale out of such an account, the move may *overtake* it, and the sale then fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -4,8 +4,6 @@ The command ``chainsim seats``, which assesses a validator set, and the expectat
 ``max_downtime_per_year`` use this.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.results.figures.downtime.yearly import Contributor

@@ -4,8 +4,6 @@ Such a run has no ledger or clients, and follows a saved list of *steps*, such a
 time-outs. A *lie* is a step in which a Byzantine validator forges a message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from chainsim.results.values.schedule import (

@@ -3,8 +3,6 @@
 The results of a scenario's expectations store these texts in the run's summary.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.results.values.money.obligations import (

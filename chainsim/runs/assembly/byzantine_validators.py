@@ -6,8 +6,6 @@ the start. Most scenarios name them. If a fault's target depends on the run (who
 after five seconds), a dry run without checks finds it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from chainsim.simulation.world import World

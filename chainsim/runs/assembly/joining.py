@@ -8,8 +8,6 @@ A verb comes from the scenario file, or is typed by a user during the run. Newco
 in both cases, so that a run with a typed verb has the same trace as a replay of its saved scenario.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Refuses a run whose planned transactions can't fit into memory, before they are generated."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.support.exit_codes import Refused

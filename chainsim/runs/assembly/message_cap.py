@@ -5,8 +5,6 @@ far too short for a link, that can take a huge number of messages. The run is th
 liveness is not judged.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.suite import CheckSuite

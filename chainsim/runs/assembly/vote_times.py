@@ -1,7 +1,5 @@
 """Estimates the time of a vote from a scenario's links and disks, and warns of short time-outs."""
 
-from __future__ import annotations
-
 from chainsim.simulation.latency import QUANTILES, model_of
 from chainsim.support.text.quantities import seconds
 from consensus.declaring.leader_timeout import leader_timeout

@@ -5,8 +5,6 @@ broke the protocol. The findings are stored with the run, because a later releas
 seed differently and so could not reproduce them.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Generic, Literal
 
@@ -96,7 +94,7 @@ def stored_forks(folder: Path, scenario: Scenario) -> Investigation | None:
             for epoch, members in stored.committees.items()
         }
         f = committees[0].f
-    except (OSError, msgspec.MsgspecError, ValueError, KeyError, RecursionError, OverflowError):
+    except OSError, msgspec.MsgspecError, ValueError, KeyError, RecursionError, OverflowError:
         return None
     keys = Keys(scenario.seed, settings.signatures)
     for id_ in {id_ for committee in committees.values() for id_ in committee.ids}:

@@ -3,8 +3,6 @@
 A *check* tests one property of a run, such as agreement. Each violation is a *finding*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

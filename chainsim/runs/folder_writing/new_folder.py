@@ -4,8 +4,6 @@ A run writes to a hidden folder that is renamed once the digest is known; a kill
 hidden one. A folder is never overwritten: a repeat gets ``.2``.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator

@@ -11,8 +11,6 @@ leaves something useful, and nothing misleading:
 5. Write the summary last, because it contains the folder's final path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from functools import partial
@@ -200,7 +198,7 @@ def record(
             load = _with_bottlenecks(played, progress)
             with gc_disabled():
                 summary = _save(folder, played, wall_s, code, load)
-        except (RunFailed, new_folder.Unwritable):
+        except RunFailed, new_folder.Unwritable:
             raise  # The handler below would rename a folder that is renamed already, or can't be.
         except BaseException as error:
             # A crash is when the output matters most, so keep it. A full disk must not hide the

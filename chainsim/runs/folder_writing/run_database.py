@@ -3,8 +3,6 @@
 The file goes into the run's folder. A replay writes one too, to compare it with the original.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path

@@ -9,8 +9,6 @@ deployment or a run with 24-hour days, the business date if days are shortened, 
 otherwise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 from typing import Final

@@ -6,8 +6,6 @@ repeat this run exactly. So the new steps get the positions in the plan that the
 That renumbers only steps that are not yet due, to which no trace record refers yet.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from chainsim.runs.build import Simulation

@@ -5,8 +5,6 @@ more transactions. Each addition is kept as a fault, script step or verb with it
 saved scenario reproduces the run event by event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import chain
 from typing import Any, Final

@@ -7,8 +7,6 @@ setting is *relieved* (a capacity doubled or a cost halved) and throughput rises
 a ``Bottleneck`` lists the candidates, and a ``--vary`` option with which the user can test one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 

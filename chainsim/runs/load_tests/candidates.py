@@ -8,8 +8,6 @@ look like limits too. The module ``relief`` therefore tests the candidates in th
 each setting in another run. A poor order may make it miss the limit, but never name a wrong one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from functools import reduce

@@ -6,8 +6,6 @@ capacity roughly, and a *long* run to confirm it. ``SteadyLoad`` computes the du
 runs, and ``SteadyLoad.lasting`` builds the scenario for a duration.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -10,8 +10,6 @@ Runs of real processes, runs in the dashboard and interrupted runs get no probe.
 recorded verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final

@@ -6,8 +6,6 @@ limiting setting. Each further probe *relieves* one candidate: it doubles it, or
 a cost. Requests arrive evenly, so that chance decides little. All probes together are a *trial*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from fractions import Fraction
 from typing import Any, Final, NamedTuple

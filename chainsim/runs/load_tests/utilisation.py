@@ -6,8 +6,6 @@ card when sending (*link*) and receiving (*downlink*); a link to one peer that a
 and a TCP window. Shares are in parts per million (ppm).
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import Final

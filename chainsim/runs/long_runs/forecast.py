@@ -9,8 +9,6 @@ A *baseline* is a second run without faults, for comparison. It branches off fro
 at ``from_us``, and runs either in parallel or afterwards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final, NamedTuple
 

@@ -6,8 +6,6 @@ estimate here is a lower bound from the settings. Once the run is under way, ``f
 its real speed.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from chainsim.support.text.quantities import long_duration, seconds

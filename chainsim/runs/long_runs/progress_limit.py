@@ -4,8 +4,6 @@ A *sweep* makes many runs with random faults within a time limit. One stalled ru
 external protocol could use up all of that time, so it is interrupted instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

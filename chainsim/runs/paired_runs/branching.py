@@ -9,8 +9,6 @@ The result must equal that of two separate runs, and the functions here test whe
 fault changes how the run is built, as a Byzantine validator does, nothing is shared.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import tempfile
@@ -107,7 +105,7 @@ class BaselineFile:
         try:
             dump(reference, self._file, reducers)
             self._file.flush()
-        except (pickle.PicklingError, AttributeError, TypeError, OSError):
+        except pickle.PicklingError, AttributeError, TypeError, OSError:
             # The disk is full, or a user's protocol has values that can't leave their process.
             os.ftruncate(self._file.fileno(), 0)
         self._announcer.send(None)

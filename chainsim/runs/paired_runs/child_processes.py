@@ -5,8 +5,6 @@ as long as running it; the operating system copies only the pages that a child w
 computes, so it needs no lock that another thread may hold.
 """
 
-from __future__ import annotations
-
 import copyreg
 import io
 import os
@@ -238,7 +236,7 @@ def _has_exited(pid: int) -> bool:
 def _receive_result(reader: Connection) -> Any:
     try:
         result = reader.recv()
-    except (EOFError, OSError):  # killed before or while it sent its result
+    except EOFError, OSError:  # killed before or while it sent its result
         raise BrokenProcessPool("a worker was killed") from None
     if isinstance(result, BaseException):
         raise result

@@ -9,8 +9,6 @@ sleeps until the run has ended. The child only saves time: if it fails for any r
 simulates the baseline itself, and so raises any error that the child had.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -5,8 +5,6 @@ protocol puts its own block hash there, they would report a safety violation. Th
 clear error about the interface instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -4,8 +4,6 @@ A subclass may change PBFT's rules on purpose. So it doesn't inherit ``Declarati
 flag by which a protocol promises to follow them, and the checks that rely on the flag are off.
 """
 
-from __future__ import annotations
-
 from consensus.declaring.lookup import declaration_of, find_protocol, is_external
 
 

@@ -4,8 +4,6 @@ A run stores a *fingerprint* (hash) of each such class. A replay compares them, 
 would explain a different outcome.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
@@ -44,7 +42,7 @@ def code_fingerprints(scenario: Scenario) -> dict[str, str]:
         if command_of(name) is None:
             try:
                 digests[name] = running_digest(name)
-            except (ConfigurationError, Refused):
+            except ConfigurationError, Refused:
                 digests[name] = ""
     return digests
 

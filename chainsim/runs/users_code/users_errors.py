@@ -4,8 +4,6 @@ The error message can then point into the user's code, instead of into chainsim.
 the name of each such class (``module:Class``) to its kind, such as "check".
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

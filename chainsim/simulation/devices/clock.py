@@ -5,8 +5,6 @@ by an offset (``skew``, ``jump``) or by a rate (``drift``). A node without such 
 ``Clock``. If a clock jumps back, its node treats the negative elapsed time as zero.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

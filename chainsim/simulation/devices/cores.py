@@ -8,8 +8,6 @@ transaction, and a single signature is no faster than on one core.
 Utilisation is the share of all cores, with execution counted as using them all.
 """
 
-from __future__ import annotations
-
 from heapq import heapreplace
 from typing import Final, NamedTuple
 

@@ -4,8 +4,6 @@
 of priority: the node's own, consensus messages, and client requests.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from typing import Any, Final

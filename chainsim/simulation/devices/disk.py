@@ -12,8 +12,6 @@ A write moves through ``_buffered``, ``_pending`` and ``_cached`` into its file.
 counts the writes that are ``appended``, and those whose fsync has ``started`` or is ``synced``.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping, Sequence
 from typing import Final, Literal

@@ -7,8 +7,6 @@ A *frame* is one encoded record, and the *mark* is the position up to which the 
 compaction replaces the file by one of the next *generation*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

@@ -7,8 +7,6 @@ sender's uplink.
 The bandwidth isn't shared fairly among senders, not even where the links simulate TCP.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.simulation.meter import Meter

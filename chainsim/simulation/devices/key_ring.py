@@ -3,8 +3,6 @@
 A key is derived from its *generation*, a sequence number, so only those numbers are stored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

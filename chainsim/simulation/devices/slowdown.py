@@ -4,8 +4,6 @@ Work is timed when it begins, at the device's speed of that moment. The part tha
 fault ends runs faster again.
 """
 
-from __future__ import annotations
-
 from scenarios.support.rng import PPM
 
 Recoveries = tuple[tuple[int, int], ...]

@@ -13,8 +13,6 @@ offline, or has only just returned, overtakes no deferred step. Thus clients tha
 don't race.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

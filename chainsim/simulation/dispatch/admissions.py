@@ -12,8 +12,6 @@ registered.) If the node is late, the admission fails, as it would have anyway. 
 ``at``, or with ``wait = true``, runs after the admission instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

@@ -8,8 +8,6 @@ So the dispatcher, which sends the planned transactions (*steps*), has ``Arrears
 each draw just before it is sent. Likewise, a repayment is told which securities to release first.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections import Counter, defaultdict
 from typing import Final, NamedTuple

@@ -10,8 +10,6 @@ again. Alice's step is *displaced* if later steps have meanwhile spent her funds
 only once some step has been deferred (``waiting.is_disturbed``). ``resending`` finds the remedies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Final
 

@@ -9,8 +9,6 @@ sells as much as both allow. A scripted close with ``wait = false``, or one that
 is sent as written.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final
 

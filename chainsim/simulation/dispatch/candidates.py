@@ -10,8 +10,6 @@ A ``VerbRun`` is one action in progress, and each of its transactions is a ``Dis
 ``patience_us`` a candidate counts as late, and after ``CATCH_UP_US`` its time is up.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Final
 

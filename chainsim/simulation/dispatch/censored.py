@@ -9,8 +9,6 @@ Censorship takes more than f validators; fewer only cost a change of leader. A r
 through one particular *entry node* can also be kept out by that node alone.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final

@@ -15,8 +15,6 @@ a queue of bids. The close then waits for that queue.
 Probes are in the chain, but are not counted as requests.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 from typing import Final, Literal

@@ -5,8 +5,6 @@ client is unresponsive, or that are outside the plan's order. A repayment can't.
 the cash for late payments, and leave a debt that a late payment is about to cover.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from typing import Final
 

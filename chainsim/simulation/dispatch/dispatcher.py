@@ -14,8 +14,6 @@ The dispatcher does no I/O: ``handle`` takes an event and returns effects, so th
 real runs share it. README.md has the rules.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final

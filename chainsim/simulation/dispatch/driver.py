@@ -6,8 +6,6 @@ the dispatcher's events. A *verb* is a scenario's action of several steps, and a
 node that follows the chain until it becomes a validator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Final, Protocol
 

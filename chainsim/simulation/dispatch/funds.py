@@ -7,8 +7,6 @@ the load. So such a step may be sent without waiting for the most recent steps, 
 under way, and waits for it. A ``Holding`` is an (account, asset).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final

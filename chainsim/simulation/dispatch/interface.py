@@ -6,8 +6,6 @@ returns. A *verb* is a scenario's action of several steps, such as a sale. Some 
 are plain trace records.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Literal
 

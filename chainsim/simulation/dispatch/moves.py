@@ -18,8 +18,6 @@ Other steps normally skip past a move that waits for an unresponsive party. But 
 move's new account must wait, since the ledger would refuse it.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final

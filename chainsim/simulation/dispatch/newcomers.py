@@ -5,8 +5,6 @@ steps of *verbs*, a scenario's actions such as ``pay``, are not held here: a ver
 registration is under way.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.simulation.dispatch.steps import DispatchStep

@@ -11,8 +11,6 @@ planned order. So a client that comes back gets a *grace period* of ``clients.pa
 its transactions don't yet overtake those of clients that are still absent.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Collection
 from typing import Final

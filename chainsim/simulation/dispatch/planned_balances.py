@@ -8,8 +8,6 @@ should send 7 again. If it comes from step 9, then 7 would have failed without t
 A *holding* is an (account, asset) pair. Only its *free* balance, which can be spent, counts here.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple

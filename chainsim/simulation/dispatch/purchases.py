@@ -11,8 +11,6 @@ choice waits for payments that are already sent, or that are *deferred* because 
 unresponsive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Final
 

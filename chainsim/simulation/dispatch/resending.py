@@ -15,8 +15,6 @@ A *key*, such as ``("account", "bank-a/cash")``, names something that a step pro
 A step with a ``reference`` is never resent, because the ledger would repeat its first result.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from collections.abc import Callable

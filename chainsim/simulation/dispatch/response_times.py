@@ -1,7 +1,5 @@
 """The times for which the dispatcher waits, which follow the consensus settings in force."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.simulation.settings import WorldSettings, default_patience_us

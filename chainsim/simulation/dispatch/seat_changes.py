@@ -11,8 +11,6 @@ went ahead before that, the network would briefly tolerate one failure less. So 
 which sends the scenario's transactions, holds the next change back until this one has an outcome.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -25,8 +25,6 @@ steps go on without it, because it depends on an unresponsive client.
 A state changes only through ``DispatchStep.become``, which asserts that ``TRANSITIONS`` allows it.
 """
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 StepState = Literal["planned", "held", "sent", "parked", "done"]

@@ -10,8 +10,6 @@ A step whose client is unresponsive is *deferred*: only the steps of its own dea
 it. A *verb* is a scenario's action of several steps, such as a sale.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict, defaultdict
 from heapq import heappop, heappush
 from typing import Final

@@ -19,8 +19,6 @@ for an earlier redemption to finish, that redemption is included in the total.
 A *step* is one planned transaction. It has a ``place`` if it must keep its order with other steps.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from typing import Final, NamedTuple
 

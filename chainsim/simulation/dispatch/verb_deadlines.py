@@ -13,8 +13,6 @@ So a failed verb never changes a holding, party or licence afterwards. Only a ha
 a vault's attestation or a price, may still reach the ledger.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from typing import Final

@@ -5,8 +5,6 @@ have a place in the plan's order, and ``waiting`` holds those. The steps of verb
 false`` have none, and are held here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

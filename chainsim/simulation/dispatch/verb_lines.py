@@ -7,8 +7,6 @@ still blocks it. When that one ends, the waiting verb looks further ahead in the
 can end out of order: one that is past its deadline may end before earlier ones.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator
 from operator import itemgetter

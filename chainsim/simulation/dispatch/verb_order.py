@@ -14,8 +14,6 @@ For each step, ``run.behind`` gets the points of the lines behind which it stand
 ``run.earlier`` the single verbs that it waits for.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import islice

@@ -11,8 +11,6 @@ A *lane* is one customer's part of a move to a new custodian, and a *seat* is a 
 validator set.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from typing import Final

@@ -18,8 +18,6 @@ cleaning ──> failed
   paused            (the verb has its outcome, and the clean-up goes on after UNPAUSE)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 from typing import Final

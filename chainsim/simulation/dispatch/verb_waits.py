@@ -46,8 +46,6 @@ waits for an onboarding. Three further waits depend on the ledger instead of oth
 8. A step waits for the move that opens its account, and a forced move for a freeze (``moves``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

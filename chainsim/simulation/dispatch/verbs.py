@@ -12,8 +12,6 @@ handles its result. If its client doesn't respond, it is marked ``absent`` (*def
 later steps can pass it. Steps of verbs with ``wait = false`` are unordered, and are finished here.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from typing import Final

@@ -4,8 +4,6 @@
 Whenever a change may have unblocked a step, that step is added to ``unexamined``.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from typing import Final

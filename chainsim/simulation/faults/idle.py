@@ -5,8 +5,6 @@ fault did, and the chances that it had. ``Hostile`` makes a validator Byzantine,
 drops, delays or alters selected messages. Each class has a default reason in ``IDLE``.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum, auto
 from typing import Final
 

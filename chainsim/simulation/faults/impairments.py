@@ -8,8 +8,6 @@ A ``Window`` is one active period of a fault, and a ``LinkRule`` its effect on o
 pair of host numbers, (sender, receiver). A rule's ``mangler`` acts only on selected messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import itemgetter

@@ -12,8 +12,6 @@ drift), ``Freeze`` (a pause) and ``Hostile``. The last makes a node Byzantine, b
 ``world.hosts[0]`` is a placeholder, hence the ``[1:]`` below.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import product
 from typing import Final

@@ -12,8 +12,6 @@ more, with and without the error:
 - Otherwise the validator's block goes into the trace unchanged, for the checks to report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 

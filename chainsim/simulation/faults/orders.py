@@ -9,8 +9,6 @@ For example, a fault removes a validator. Its transaction is sent (``add``), and
 then does the fault count as effective. A change of a licence counts as soon as it succeeds.
 """
 
-from __future__ import annotations
-
 from chainsim.simulation.faults import idle
 from chainsim.simulation.faults.windows import Planned, Window
 from consensus.types import Sequence

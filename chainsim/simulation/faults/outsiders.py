@@ -10,8 +10,6 @@ random draws of the others. Its messages bypass the network and go straight into
 queues.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

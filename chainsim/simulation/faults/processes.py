@@ -6,8 +6,6 @@ The fault scheduler calls it when a fault begins or ends, and hosts call it at e
 A host with a *standby* has a spare site in another city, to which it can move.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

@@ -11,8 +11,6 @@ network, and extrapolate from that sample. The world is *closed* once the scenar
 over; the run may then go on to let faults end and requests finish.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from hashlib import sha256
 from typing import Final

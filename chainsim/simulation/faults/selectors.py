@@ -8,8 +8,6 @@ the party's name. So a selector may name a node that doesn't exist yet, and the 
 it can also mean the party's client. ``world.hosts[0]`` is a placeholder, hence the ``[1:]`` below.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import asdict, replace

@@ -6,8 +6,6 @@ an election or a decision. After that, it can allow the validators a number of *
 writes) each, before it closes the links to them too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final
 

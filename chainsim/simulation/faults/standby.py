@@ -13,8 +13,6 @@ unlisted validators, or else in the largest group. A client moves only if its ow
 not if just the node through which it sends has failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

@@ -4,8 +4,6 @@ A trigger such as "the third time that the primary sends a COMMIT" names an even
 count. The fault scheduler passes each event here, and starts or ends the faults that fire.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

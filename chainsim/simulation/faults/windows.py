@@ -10,8 +10,6 @@ Each window tallies its effects in ``touched``, so that the summary can say what
 why it did nothing (the texts in ``idle``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from hashlib import sha256
 from typing import Any, Final, TypeVar

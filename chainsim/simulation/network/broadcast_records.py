@@ -1,7 +1,5 @@
 """Builds the trace records of a broadcast that takes the network's fast path, all at once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from chainsim.simulation.links import Plan

@@ -8,8 +8,6 @@ To be fast, the model has no event per packet. It handles segments that leave to
 and decides at once which are lost and when the others will be acknowledged.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from typing import Final

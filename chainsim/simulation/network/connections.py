@@ -12,8 +12,6 @@ A handshake and acknowledgements need both directions. So a fault that blocks (*
 direction also resets the connection, after a time-out. Until then, the other direction works.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, ClassVar, Final, Protocol
 

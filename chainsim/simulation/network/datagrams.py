@@ -16,8 +16,6 @@ receiver. ``send_queue`` has the rules for a congested link. Faults are looked u
   would change the run.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -12,8 +12,6 @@ If several faults have the same effect on a message, such as dropping it, only t
 first gets the credit. The others count the message as ``covered``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

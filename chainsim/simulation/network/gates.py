@@ -5,8 +5,6 @@ disk write". Other link faults act when a message is sent, so they couldn't stop
 already in flight at that moment.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import Final
 

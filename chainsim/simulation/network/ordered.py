@@ -33,8 +33,6 @@ a connection. A ``word`` is a random integer. A ``LinkRule`` is a fault's effect
 ``touched`` counts how often it acted.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import partial

@@ -10,8 +10,6 @@ transmission. A ``word`` is 64 random bits, derived from the message's ``identit
 bits choose the latency, and ``word >> LOSS_SHIFT & CHANCE_MASK`` is compared with a probability.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 

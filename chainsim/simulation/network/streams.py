@@ -5,8 +5,6 @@ The two ends of a pair are its *sides* 0 and 1. A connection has a *stream* of u
 in each direction. Routes and streams are indexed by the side that sends.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 

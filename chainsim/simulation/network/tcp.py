@@ -19,8 +19,6 @@ Not modelled: CUBIC and BBR, delayed acknowledgements and the bandwidth of ackno
 variance of the round trip, TLS, a slow reader's receive window, and loss from full router queues.
 """
 
-from __future__ import annotations
-
 from heapq import heappush
 from typing import Final
 

@@ -7,8 +7,6 @@ affect all segments of a transmission alike.
 A ``word`` is 64 random bits, and a probability is a fraction of ``2**CHANCE_BITS``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

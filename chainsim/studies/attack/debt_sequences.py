@@ -11,8 +11,6 @@ It is set in US cents, so the day's exchange rate decides how much of it a sale 
 ``_e4`` have four implied decimals.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from math import ceil
 from typing import Final

@@ -8,8 +8,6 @@ user's scenario that leads up to the attacked request.
 allows the goal with this many members. This module fills in its ``answer`` from what the run shows.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace

@@ -8,8 +8,6 @@ waiting after f members could have been replaced as leaders, and after at least 
 honest validators are no quorum, no leader can help, and the time to replace a few members suffices.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 

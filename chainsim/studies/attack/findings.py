@@ -6,8 +6,6 @@ The command asks which *goals*, such as halting the ledger, a coalition of insti
 other parties send requests. A *remedy* is a change to the network that would stop them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from chainsim.results.figures.validators.coalitions import ANALYSED, Prospect

@@ -13,8 +13,6 @@ The ledger's roles are ``sbp`` (central bank), ``pvara`` (the *licensor*, which 
 exchanges), ``dealer`` (bank), ``vasp`` (exchange) and ``investor``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cached_property

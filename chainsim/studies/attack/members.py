@@ -5,8 +5,6 @@ member is *seated* if it is a validator, and not just an observer. A party's *en
 nodes through which it sends its requests, so a member among them can drop those or lie about them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

@@ -13,8 +13,6 @@ A *purse* is the cash of a party outside the coalition, from which the attacked 
 An *excerpt* is the part of the user's scenario that leads up to an attack.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

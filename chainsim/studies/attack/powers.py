@@ -14,8 +14,6 @@ matures in two days and has no limits. So most sequences take only milliseconds.
 reported power explains.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import product
 from typing import Final

@@ -10,8 +10,6 @@ sends harmless business that outsiders may sign too. ``trial.opening`` is the st
 attack, and its ``victims`` are sample holdings of parties outside the group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

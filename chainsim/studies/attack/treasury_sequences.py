@@ -6,8 +6,6 @@ transaction with the colluders' own keys (``trial.keys``). ``trial.routine`` sen
 business, which honest parties may sign too. Names with ``_e4`` have four implied decimals.
 """
 
-from __future__ import annotations
-
 from itertools import product
 
 from chainsim.studies.attack.debt_sequences import PAR_E4, renew_exchange_rate

@@ -7,8 +7,6 @@ The ledger's roles are ``sbp`` (central bank), ``dealer`` (bank), ``vasp`` (exch
 ``investor``, among others. A *custodian* is the bank or exchange that keeps an investor's accounts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from datetime import date
 from hashlib import sha256

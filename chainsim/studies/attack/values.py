@@ -7,8 +7,6 @@ it was ruled out. A party's *entry nodes* relay its requests. Apart from these g
 tests on a copy of the ledger what the members can do with their signing keys alone: their *powers*.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 import msgspec

@@ -9,8 +9,6 @@ which tries to pay first. *Powers* are harms that need no validator, because the
 the ledger permit them. An *entry node* is a node through which a party sends its requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

@@ -25,8 +25,6 @@ The search runs no simulation itself. Its methods are generators, which yield ea
 and are sent its result. So the caller can make the runs in any process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from decimal import Decimal
 from functools import lru_cache, partial

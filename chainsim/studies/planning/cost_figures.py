@@ -4,8 +4,6 @@
 to the market hours of the projected years (the ``Horizon``), and the second to all other hours.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from fractions import Fraction
 from functools import partial

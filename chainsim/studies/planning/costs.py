@@ -9,8 +9,6 @@ hours, their idle cost is deducted; if it ends early, the idle cost of the rest 
 test (``--rate``) counts from the start of its load until its last request is final.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from fractions import Fraction

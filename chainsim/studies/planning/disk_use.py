@@ -7,8 +7,6 @@ larger state therefore also means a longer appended part. Disk use peaks during 
 old and the new file both exist.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fractions import Fraction
 from typing import Final

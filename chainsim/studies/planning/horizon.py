@@ -3,8 +3,6 @@
 Each year is split into market hours, in which the network carries its load, and idle time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date, timedelta
 from numbers import Real

@@ -4,8 +4,6 @@ A ``RunRow`` has the measurements (*figures*) of one run, and its ``point`` is i
 settings. A figure is only a lower bound (``at_least``) if requests were still open at the end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

@@ -7,8 +7,6 @@ faults' *impact*, and their *hold-up* is the most value that waits at one moment
 line* is the verdict at the end of its printed summary.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final, Literal
 

@@ -5,8 +5,6 @@ first holding of an asset. Records of deals always recur. Any other entry recurs
 names something that is new in the run's second half, such as an investor, a series or a date.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from typing import Final
 

@@ -4,8 +4,6 @@ A stress test has too many runs to keep their whole summaries. It stores this ex
 run, for its HTML page and for the journal from which it can resume.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

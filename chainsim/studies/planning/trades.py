@@ -8,8 +8,6 @@ a refused trade costs less than a settled one. So DvP trades are in a *stand-in*
 accounts that have enough of it and of cash.
 """
 
-from __future__ import annotations
-
 import datetime
 from decimal import Decimal
 from typing import Final, Literal

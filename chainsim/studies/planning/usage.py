@@ -3,8 +3,6 @@
 ``chainsim costs`` and ``run --vary`` attach a ``Meter`` to a simulation to get these totals.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from typing import Final

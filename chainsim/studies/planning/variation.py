@@ -9,8 +9,6 @@ consensus. A *steady load* is a workload with a rate, and a *capacity search* lo
 rate that meets a limit. *Ledger nodes* are the validators and observers that keep the ledger.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from decimal import ROUND_HALF_EVEN, Context, Decimal

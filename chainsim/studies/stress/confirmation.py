@@ -8,8 +8,6 @@ Tasks with the same settings and seed form a *market*. Their runs are equal unti
 so they can be forked, as processes, from one *shared run* without faults (``shared_run.py``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from functools import partial

@@ -5,8 +5,6 @@ run. A ``Point`` is a tuple of ``PATH=VALUE`` overrides. A second file keeps the
 *search*, which looks for the most harmful time at which each target's outage could start.
 """
 
-from __future__ import annotations
-
 from glob import escape
 from hashlib import sha256
 from itertools import chain, count

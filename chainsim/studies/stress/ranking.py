@@ -9,8 +9,6 @@ A *screened* row is a quick estimate from the market alone, which a full run may
 A *hold-up* is the most value that waits at one moment because of the outage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from copy import copy
 from datetime import datetime

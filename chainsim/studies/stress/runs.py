@@ -13,8 +13,6 @@ Every run here is a full simulation. The subclass in ``confirmation.py`` first *
 which is a quick estimate without consensus, and then *confirms* the worst by full runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, Future
 from contextlib import suppress

@@ -9,8 +9,6 @@ the other varied values, such as a later close. A *hold-up* is the most value th
 moment because of the outage, and a *halt* is a stop of the whole network.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 

@@ -15,8 +15,6 @@ run can begin before it is known which outages will be wanted.
 ``runs.paired_runs.branching`` explains why a branch equals a run that had its faults all along.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress

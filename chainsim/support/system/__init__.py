@@ -5,8 +5,6 @@ platform's own modules on first use, so every module of chainsim can be imported
 compare ``sys.platform`` itself, because mypy understands only that test.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from typing import Final

@@ -5,8 +5,6 @@ process, and kills the whole group when the pipe closes. On Windows, it runs in 
 kills its members when its handle closes. Both also happen when this process is killed.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """The number of processor cores that chainsim may use."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Operations on open files and pipes that differ between POSIX and Windows."""
 
-from __future__ import annotations
-
 import errno
 import os
 import select

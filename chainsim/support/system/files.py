@@ -1,8 +1,6 @@
 """Helpers for writing files that cope with Windows, which reserves some file names, has no POSIX
 owners, and locks files that are open."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

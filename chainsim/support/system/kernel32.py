@@ -1,7 +1,5 @@
 """Calls the functions of Windows that neither Python nor psutil offers."""
 
-from __future__ import annotations
-
 import sys
 
 if sys.platform == "win32":

@@ -1,7 +1,5 @@
 """The memory that this process uses, and the memory that it may use."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import suppress
 from pathlib import Path

@@ -6,8 +6,6 @@ which prevents that. It also gets its parent's ``import_path``, so that it finds
 protocol, and chainsim itself in a checkout that isn't installed.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

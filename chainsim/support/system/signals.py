@@ -1,8 +1,6 @@
 """Portable names for signals, and functions that block and send them. On Windows, which lacks most
 signals, the functions imitate POSIX or do nothing."""
 
-from __future__ import annotations
-
 import _thread
 import os
 import signal

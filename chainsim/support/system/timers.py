@@ -4,8 +4,6 @@ There are two: ``GUARD_TIMER`` ends endless loops in a user's code, and ``DEADLI
 search check its time limit during a run. Windows has no such timers, so a thread imitates them.
 """
 
-from __future__ import annotations
-
 # The wrappers in ``signal`` look up enums, which makes a change of handler five times as slow.
 import _signal  # type: ignore[import-not-found]
 import _thread

@@ -1,8 +1,6 @@
 """Labels an account for display, so that it isn't mistaken for a party (an institution or investor)
 or for another party's account."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 

@@ -1,7 +1,5 @@
 """Aligns plain text in columns. Tables that wrap or have styles are drawn by rich."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 

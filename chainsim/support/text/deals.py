@@ -5,8 +5,6 @@ account to the *taker*'s, and cash may go back. A coupon is recorded like a sale
 holder of the security, and receives the cash from the taker, its issuer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from decimal import Context, Decimal
 from typing import Final

@@ -4,8 +4,6 @@ Titles, account names and fields of rejected transactions may contain anything. 
 are removed, and spreadsheet formulas are escaped.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -7,8 +7,6 @@ Nor do the classes that users subclass, since users choose their attributes.
 ``__tracebackhide__`` makes pytest leave a function out of its tracebacks.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache, wraps

@@ -5,8 +5,6 @@ number of investors, or the days for which a buyer must hold it. The texts say h
 is used, why it is exceeded, and how a transaction changes it.
 """
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Any, Final
 

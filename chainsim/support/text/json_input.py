@@ -1,7 +1,5 @@
 """Decodes JSON files that may be damaged, with one exception type for every kind of damage."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from typing import Final, TypeVar

@@ -5,8 +5,6 @@ and times are shown as clock times. With *compressed days*, it takes less, and t
 seconds with a date. A run without dates shows seconds alone.
 """
 
-from __future__ import annotations
-
 import datetime
 from typing import TYPE_CHECKING, Final
 

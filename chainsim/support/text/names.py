@@ -1,7 +1,5 @@
 """Names nodes for display, and shortens lists of names to a given width."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Abbreviates a JSON value for display, giving up its deepest parts first."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec import json

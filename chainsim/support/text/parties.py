@@ -4,8 +4,6 @@ Ids are plain ASCII, so they can lose letters of the name. The argument ``names`
 the full names, which are then shown as in ``Société Générale (societe-generale)``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar, cast
 

@@ -1,7 +1,5 @@
 """Joins words into lists, and clauses into sentences."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

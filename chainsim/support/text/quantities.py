@@ -1,7 +1,5 @@
 """Formats rounded quantities for display; ``scenarios.values.units`` formats exact ones."""
 
-from __future__ import annotations
-
 
 def rounded_us(us: int) -> int:
     """Rounds microseconds to the precision that ``seconds`` displays. Callers use it to find out

@@ -6,8 +6,6 @@ minor units (cents), and the ledger's internal names of roles. The functions her
 major units, and roles and parties as a scenario names them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cached_property
 from typing import Final

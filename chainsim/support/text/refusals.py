@@ -4,8 +4,6 @@ A refusal has a code, such as ``E_FUNDS``, and a *detail*: a text with the parti
 share their code with other refusals, so ``limit_in`` recognises them by the detail.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger.outcomes.refusals import decode_refusal

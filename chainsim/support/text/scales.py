@@ -4,8 +4,6 @@ Amounts arrive as integers in minor units, such as cents. A ``Scale`` lets all n
 or an axis share one multiple, which the header names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Describes changed consensus settings, in the names and units of ``[consensus]``."""
 
-from __future__ import annotations
-
 from consensus.settings import Settings
 from scenarios.values.units import show_duration
 

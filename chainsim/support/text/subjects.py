@@ -5,8 +5,6 @@ transactions who owns each account, which asset each auction or trade is about, 
 *series* (one issue of a security or commodity).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

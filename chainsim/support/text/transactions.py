@@ -14,8 +14,6 @@ a part in brackets is left out unless its fields are set. A *form* may follow a 
 - Any other word is a noun to count, so that ``{bars:lot}`` gives ``3 lots``.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Mapping
@@ -73,7 +71,7 @@ def stored_transaction(body: str, type_name: str) -> tx.Transaction | None:
     the ledger had found it malformed. ``type_name`` is the type that the ledger recorded."""
     try:
         transaction = _STORED.decode(body)
-    except (msgspec.DecodeError, ValueError, OverflowError, RecursionError):
+    except msgspec.DecodeError, ValueError, OverflowError, RecursionError:
         return None
     # A body that was malformed as MessagePack may be valid as JSON, which has no type for bytes.
     # The recorded type tells the two cases apart.

@@ -7,8 +7,6 @@ A *verb* is a scripted action, such as ``pay`` or ``admit``, that sends one or m
 A *remark* is a clause that is shown after a verb's outcome, such as "the offer stays open".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Reads the durations that tests pass to a simulated cluster, as in ``c.run_for("5s")``."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.testing.errors import WrongUse

@@ -6,8 +6,6 @@ itself reports, such as "prepared". The ``refuse_*`` functions raise ``WrongUse`
 prove less than they seem to.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container, Iterable
 from typing import Final, NamedTuple
 

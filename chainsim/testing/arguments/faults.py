@@ -5,8 +5,6 @@ fault in a scenario file. The scenario loader then reads it, so tests and files 
 ``base`` is the scenario to which the fault is added, and ``WrongUse`` the error for bad arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from decimal import Decimal
 from typing import Any, Final, TypeVar

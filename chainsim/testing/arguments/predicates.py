@@ -5,8 +5,6 @@ A predicate is a function of the test, such as the lambda in ``c.run_until(lambd
 example because it returns a generator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from pathlib import Path
 from typing import Any
@@ -48,7 +46,7 @@ class Predicates:
         self._is_evaluating = True
         try:
             return bool(predicate())
-        except (KeyboardInterrupt, TimeoutError):
+        except KeyboardInterrupt, TimeoutError:
             raise
         except BaseException as error:  # ``pytest.fail`` raises no ``Exception``
             # A signal handler, such as that of a test's time limit, may interrupt a run that hangs.

@@ -6,8 +6,6 @@ a distinct operation that the ledger executes and the money checks cover. The st
 sent: it is the *label* under which the test later finds the request in a validator's history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -10,8 +10,6 @@ On Windows, there is no file and no watchdog, so only the runs of tests that fai
 are saved.
 """
 
-from __future__ import annotations
-
 import mmap
 import os
 import pickle

@@ -4,8 +4,6 @@ A simulated cluster gives its counts to tests in this form. With a plain ``Count
 such as ``counts["comit"] == 0`` would always hold; here it raises ``WrongUse``.
 """
 
-from __future__ import annotations
-
 import operator
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
@@ -45,7 +43,7 @@ class _Counts(Counter[K]):
         return 0
 
     def get(self, key: K, default: Any = None) -> Any:
-        return self[key] if key in self else default  # noqa: SIM401
+        return self[key] if key in self else default
 
     def _require_known(self, key: object) -> None:
         if self.known and key not in self.known:

@@ -5,8 +5,6 @@ the test proves less than it seems to. Or the cluster violated safety, but the t
 A fault has *acted* once it has touched a message, a process or a disk.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 

@@ -5,8 +5,6 @@ the same reference. So a party whose entry node is down may repeat a request thr
 The first request then stays open at its client, but the party has its result.
 """
 
-from __future__ import annotations
-
 from chainsim.runs.build import Simulation
 from chainsim.testing.stepping.history import History
 from consensus.types import NodeId

@@ -5,8 +5,6 @@ the protocol by overriding *hooks*, the methods in ``HOOKS``. If a hook is missp
 listed after the shipped class, a test would silently run the unchanged protocol.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from types import CodeType, FunctionType

@@ -11,8 +11,6 @@ fault to act, so a line of the test is at fault only if its faults acted in no e
 
 # ruff: noqa: SLF001 - these methods of a cluster are private to hide them from tests, not from us
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable

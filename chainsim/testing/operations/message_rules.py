@@ -7,8 +7,6 @@ can't contain that function. So the messages that pass the fault's other filters
 the file lists the numbers that the function chose. These are the fault's *picks*.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import partial, wraps

@@ -9,8 +9,6 @@ A *milestone* is any record of progress, such as an executed block, as opposed t
 message being sent or delivered.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from functools import partial

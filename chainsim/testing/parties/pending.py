@@ -5,8 +5,6 @@ transactions that it needs. Its handle looks the result up in the simulation (``
 gives it as the same ``Result`` that a party on a real network would get.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

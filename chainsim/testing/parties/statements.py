@@ -5,8 +5,6 @@ account. The service under test can store a cursor, and use it after its own res
 refused for another holder or on another branch of a fork, where it would skip or repeat lines.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Final, NamedTuple

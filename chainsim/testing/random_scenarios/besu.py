@@ -4,8 +4,6 @@ Under the preset ``besu``, validators relay each other's messages, and make a bl
 interval (period), even an empty one. The timers are lengthened to keep such a run affordable.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -5,8 +5,6 @@ per million (``PPM``), so ``stream.chance(300_000)`` is true in 30 % of the case
 that is listed several times is drawn more often.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from chainsim.explore.generate.declared import excluded_kinds

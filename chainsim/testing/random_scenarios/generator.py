@@ -13,8 +13,6 @@ Probabilities are in parts per million, and rates are per hour. ``Usage`` tells 
 protocol's fault tolerance a scenario uses up: a negative ``safety_margin`` means too many faults.
 """
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 import msgspec

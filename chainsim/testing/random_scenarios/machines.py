@@ -3,8 +3,6 @@
 ``stream.chance`` takes a probability in parts per million, and ``spread`` draws log-uniformly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final, TypeVar
 

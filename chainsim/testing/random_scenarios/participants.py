@@ -9,8 +9,6 @@ running ones.
 Probabilities are in parts per million, and ``spread`` draws log-uniformly.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any, Final
 

@@ -8,8 +8,6 @@ correct protocol must still be safe and live.
 are faulty already. Probabilities are in parts per million, and ``spread`` draws log-uniformly.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec.structs import replace

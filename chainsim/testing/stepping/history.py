@@ -4,8 +4,6 @@ The simulation emits a *trace* of records. From it, ``History`` derives each val
 results that clients accepted, and the ledger's code (such as ``OK``) for each request.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.testing.stepping.messages import MessageTable

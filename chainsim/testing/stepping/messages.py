@@ -4,8 +4,6 @@ A row's fields have the same names as the filters of ``Cluster.drop``, with whic
 messages.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final, NamedTuple

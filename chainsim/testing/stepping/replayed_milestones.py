@@ -5,8 +5,6 @@ the trace. A booting validator announces old milestones again, which a test must
 progress.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from chainsim.trace.records import NodeChanged, Reached, Record

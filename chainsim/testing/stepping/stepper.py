@@ -6,8 +6,6 @@ replayed. A scenario can't act in the middle of a virtual microsecond, so a step
 the last event of one. If the running simulation can't take an addition, it is rebuilt and replayed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final

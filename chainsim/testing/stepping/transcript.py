@@ -4,8 +4,6 @@ The style follows etcd-io/raft's interaction tests. A line has the time in micro
 and the event, such as ``delivered prepare(0,1) from v2``, where (0,1) is (view, sequence).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from chainsim.support.text.amounts import Units

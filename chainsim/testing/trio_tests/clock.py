@@ -5,8 +5,6 @@ so ``trio.sleep(60)`` takes no real time. Real work, such as a thread, *holds* t
 it is done. A *stall* is a request that has long had no result (see ``stalls``).
 """
 
-from __future__ import annotations
-
 import math
 import threading
 from collections.abc import AsyncIterator, Callable

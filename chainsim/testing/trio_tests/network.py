@@ -4,8 +4,6 @@ A *party* is an institution that sends transactions, and a *verb* is one of its 
 ``await net.party("bank-a").pay(...)``. ``TaskDriver`` advances the simulation while the tasks wait.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any, Final, TypeVar

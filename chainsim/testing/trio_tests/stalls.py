@@ -6,8 +6,6 @@ a few times, whereas an endless polling loop keeps waking, so wake-ups are count
 its own count, so that one fast loop doesn't make a slow repair task look endless.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Final
 

@@ -11,8 +11,6 @@ tasks seem only to retry or poll (see ``stalls``), after ``IDLE_WAKE_UPS`` wake-
 result, or in a deadlock.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 from collections import defaultdict, deque

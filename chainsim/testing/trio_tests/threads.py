@@ -8,8 +8,6 @@ capacity limiter, with a *borrower* object for the thread. ``from_thread.run`` r
 a copy of the thread's context, either in the task that started the thread or in a system task.
 """
 
-from __future__ import annotations
-
 from contextvars import Context
 from typing import Final
 

@@ -6,8 +6,6 @@ public interface for either, so all uses of its private names are gathered in th
 
 # ruff: noqa: SLF001
 
-from __future__ import annotations
-
 import inspect
 import math
 import sys

@@ -6,8 +6,6 @@ planned transaction is a *step*, and a *verb* is an action of several steps, suc
 ``admit`` (add a validator) or ``move`` (take customers to another custodian).
 """
 
-from __future__ import annotations
-
 from typing import get_args
 
 import msgspec

@@ -5,8 +5,6 @@ without breaking replays. A *diverged* validator is one that a fault has made mi
 balance. A *twinned* validator is a Byzantine one that runs as two copies with the same key.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 import msgspec

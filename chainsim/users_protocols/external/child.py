@@ -4,8 +4,6 @@ chainsim writes each event as one line of JSON, and the child answers with one l
 ``wire``). Any breach of this exchange raises ``ChildFailure``.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import weakref

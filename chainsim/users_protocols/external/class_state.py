@@ -4,8 +4,6 @@ All simulated nodes would share such state, and no crash would reset it, so the 
 change as an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import MutableMapping, MutableSequence, MutableSet
 from contextlib import suppress
 from copy import deepcopy

@@ -9,8 +9,6 @@ Only the caller can allow a command, on the command line or in Python. A command
 or saved run merely records what ran; it is never started without that permission.
 """
 
-from __future__ import annotations
-
 import json
 import tomllib
 from collections.abc import Callable, Iterable, Iterator

@@ -8,8 +8,6 @@ process runs this file as a module, and gets the events on standard input.
 Events and answers are lines of JSON, and an ``ObjectHost`` passes them to the objects of one run.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import subprocess

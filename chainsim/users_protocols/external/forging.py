@@ -15,8 +15,6 @@ types from the run's genuine messages, because annotations may be missing or wro
 annotation tell a hash from a *token*, the string that stands for a batch of requests.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections import deque

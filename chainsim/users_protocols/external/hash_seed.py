@@ -8,8 +8,6 @@ is copied, or when an exception prevents the run from saving anything else. chai
 replays under that seed. Scripts, and the workers of a compute cluster, must set it themselves.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -7,8 +7,6 @@ Each annotation is evaluated by itself, because ``typing.get_type_hints`` fails 
 one name is local, or is imported only under ``TYPE_CHECKING``.
 """
 
-from __future__ import annotations
-
 import builtins
 import sys
 import typing

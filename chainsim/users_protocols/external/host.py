@@ -8,8 +8,6 @@ Each node has a ``Port``, which collects its effects. A ``Guard`` interrupts a h
 for too long. A *twin* is a second node that runs under the id of a Byzantine validator.
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager

@@ -6,8 +6,6 @@ size are noted as early as possible: when the user defines a protocol (a subclas
 which is just after the imports of its module.
 """
 
-from __future__ import annotations
-
 import sys
 from importlib.machinery import ModuleSpec
 from pathlib import Path

@@ -6,8 +6,6 @@ The source is read instead of ``sys.modules``, so that an import inside a functi
 function has run, and every process finds the same files. Nothing is executed.
 """
 
-from __future__ import annotations
-
 import ast
 import sysconfig
 from collections.abc import Iterable, Iterator
@@ -105,7 +103,7 @@ def _imported_names(module: Module) -> Iterator[str]:
     assert module.file is not None
     try:
         imports = _imports_in(module.file.read_bytes())
-    except (OSError, SyntaxError, ValueError):  # such as a compiled extension
+    except OSError, SyntaxError, ValueError:  # such as a compiled extension
         return
     package = module.name if module.folders else module.name.rpartition(".")[0]
     for node in imports:

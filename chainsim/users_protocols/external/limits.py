@@ -4,8 +4,6 @@ They stop a runaway protocol with a message before it fills the memory. Each is 
 run fails at the same event on every machine.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sized
 from typing import Final

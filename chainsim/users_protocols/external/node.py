@@ -10,8 +10,6 @@ chainsim calls a node's ``on_`` handlers, and the node answers with actions such
 - The *timeline* is a run's list of events and actions, for people to read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 from random import Random  # noqa: TID251 (seeded by the run)

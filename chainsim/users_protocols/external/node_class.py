@@ -5,8 +5,6 @@ A protocol that runs as a separate program declares its fault model, links and f
 attributes, from which ``greeting_of`` builds the same greeting.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from functools import cache

@@ -10,8 +10,6 @@ decisions until that has finished. So a node doesn't announce what a crash could
 A wrong argument raises at once, so that the traceback ends in the user's own line.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 from typing import Any, Final

@@ -9,8 +9,6 @@ is an external command, it covers the files that the command names, and the impo
 program among them.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 import warnings

@@ -9,8 +9,6 @@ index n becomes block n, and a no-op becomes an empty block. ``NodeRules`` check
 reports.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from functools import partial

@@ -22,8 +22,6 @@ these rules through ``NodeRules``:
 A breach by an honest node ends the run. A Byzantine node only falls silent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple, NoReturn, cast
 

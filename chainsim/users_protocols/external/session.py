@@ -7,8 +7,6 @@ stand for a batch of them. The *transcript* of events and answers is replayed to
 determinism.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections import Counter
 from collections.abc import Callable, Iterable

@@ -15,8 +15,6 @@ edits such a field as a plain JSON list, so its mark moves to the key: ``"signer
 "b"]``.
 """
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import sys

@@ -11,8 +11,6 @@ The docstrings of the classes below address the protocol's author as "you", beca
 docs/reference/pipe-protocol.md is generated from them.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Final, Literal
 
 import msgspec

@@ -14,8 +14,6 @@ declared as naming a signer. The ``Layout`` knows those fields. ``lies.py`` buil
 and calls these functions to validate them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -9,8 +9,6 @@ node state, each as a JSON value (a *document*). An object counts as a block in 
 - It has a field from ``ID_NAMES``, and contains *tokens*: strings that stand for client requests.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator

@@ -9,8 +9,6 @@ such as its vote. A *lie* is a forged message, a *twin* is a second copy of a By
 and a *trial* tries events on a copy of a node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from functools import partial
 from heapq import heappush

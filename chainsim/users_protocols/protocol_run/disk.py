@@ -5,8 +5,6 @@ are not durable yet. Such runs have no real ledger, so ``decided``, the number o
 node has stored, stands in for it.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any, Final, NamedTuple
 

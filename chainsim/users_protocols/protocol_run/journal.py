@@ -5,8 +5,6 @@ one *step* at a time, such as delivering a message or firing a timer, and append
 the journal. The run's trace and its readable description are derived from these entries.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from chainsim.users_protocols.external import wire

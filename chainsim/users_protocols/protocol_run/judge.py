@@ -5,8 +5,6 @@ nodes decide a *token* for each log index: a short string that stands for a batc
 node may also make *claims*: statements, such as its vote in a round, that must stay consistent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

@@ -17,8 +17,6 @@ the base class: ``taken`` lists the steps for a replay, ``journal`` (if kept) li
 for a report, ``judge`` runs the checks, and ``is_spent`` says that the run has used up its budget.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from functools import lru_cache
 from hashlib import sha256

@@ -11,8 +11,6 @@ requests. A lie is made in one of two ways:
   an attacker could have made it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from hashlib import sha256
@@ -153,7 +151,7 @@ class Lies:
             return None
         try:
             forged = msgspec.json.decode(content)
-        except (msgspec.DecodeError, RecursionError):
+        except msgspec.DecodeError, RecursionError:
             return None
         own = self.in_own_name(liar, model)
         if not (self._is_within_model(liar, model, own, forged) and self.can_sign(liar, forged)):
@@ -212,7 +210,7 @@ class Lies:
         kernel = self._kernel
         try:
             payload = kernel.program.payload(data)
-        except (Exception, Oversized):  # a __post_init__ may raise anything
+        except Exception, Oversized:  # a __post_init__ may raise anything
             return None
         index, round_ = true.index, true.round
         if relabel_by is not None:

@@ -9,8 +9,6 @@ node appears in no line after that one. Messages that had no effect are left out
 the first to carry a block. A *token* is a client's request, and a *lie* is a forged message.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import Any, Final

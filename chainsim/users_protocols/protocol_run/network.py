@@ -6,8 +6,6 @@ stands in for the clients, by handing the nodes *tokens*: strings that represent
 requests. A search for failures subclasses it, and overrides the methods under "Choices".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from heapq import heappop, heappush
 from typing import Any, Final

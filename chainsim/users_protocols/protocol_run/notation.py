@@ -9,8 +9,6 @@ Python objects arrive encoded as JSON with a ``MARK``: the key "@" holds an obje
 key such as "@set" wraps a collection. ``Layout`` knows which keys name signers.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container
 from string import ascii_uppercase

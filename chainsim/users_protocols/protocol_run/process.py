@@ -5,8 +5,6 @@ clients. It normally has one ``Process`` for each validator. A Byzantine validat
 one, its *twin*, which has the same id and so can send conflicting messages.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from heapq import heappop
 from typing import Any, Final

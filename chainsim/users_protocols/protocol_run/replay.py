@@ -6,8 +6,6 @@ and ``Recovery`` then checks that the protocol still decides on a healthy networ
 forged message, and a *twin* is a second copy of a Byzantine validator.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final
 

@@ -6,8 +6,6 @@ as lost. Then a *healthy* phase without losses follows, so a message from that p
 arrived is still in flight. A ``Turn`` records one event at a node, and what the node did in reply.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final

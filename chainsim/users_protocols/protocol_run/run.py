@@ -22,8 +22,6 @@ The commands for runs accept a scenario with a ``[schedule]``, with these differ
 - ``--live`` is refused.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Final, NamedTuple
 

@@ -9,8 +9,6 @@ step of progress, such as an election or a commit. The decision at log index n i
 n.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.simulation.status import MessageCounts

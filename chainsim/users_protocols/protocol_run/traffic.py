@@ -8,8 +8,6 @@ Those records describe events and actions in the *pipe protocol*: the JSON lines
 that chainsim exchanges with a protocol in another process.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final, NamedTuple
 
 import msgspec

@@ -9,8 +9,6 @@ Copies are made from an *image*, a pickled snapshot of the node. So there are no
 external program, or for a node that holds something which ``pickle`` refuses, such as a lambda.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Final
 

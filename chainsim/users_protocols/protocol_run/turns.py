@@ -5,8 +5,6 @@ The *kernel* runs a user's consensus protocol alone, without a ledger or clients
 as a delivery) at a time. Its *journal* lists all events and actions.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Final, NamedTuple
 

@@ -4,8 +4,6 @@ The search for failures tries events on copies of nodes. If it can't copy one, i
 which attribute to change.
 """
 
-from __future__ import annotations
-
 import io
 import pickle
 from collections import deque

@@ -6,8 +6,6 @@ run that stopped making progress. Both yield groups of steps, the most relevant 
 shown in full or not at all, so that a reader who counts the votes of a quorum sees all of them.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import defaultdict
 from collections.abc import Callable, Iterator

@@ -10,8 +10,6 @@ network never saw it, "altered" if only the network saw it, or "lost".
 An *external* protocol is the user's own: a separate program, or a subclass of ``chainsim.Node``.
 """
 
-from __future__ import annotations
-
 import gzip
 from collections import defaultdict, deque
 from collections.abc import Callable

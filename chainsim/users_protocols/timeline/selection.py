@@ -9,8 +9,6 @@ and empty for a fault. An *index* is a position in the replicated log.
 printed with the mark ✗. A *stall* is a violation of liveness, and has no such steps.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from typing import Final

@@ -8,8 +8,6 @@ A *token* is a string that stands for a batch of requests. A *claim* is a node's
 invariant, such as its vote in a round. A ``Node`` is a user's protocol in Python.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator
@@ -156,7 +154,7 @@ def _json_to_source(data: Raw | bytes) -> Raw:
     """Rewrite a ``Node``'s JSON value as Python source, or return it unchanged if it is invalid."""
     try:
         return Raw(as_python_source(msgspec.json.decode(data)).encode())
-    except (ValueError, TypeError, RecursionError):  # an attacker may send anything
+    except ValueError, TypeError, RecursionError:  # an attacker may send anything
         return Raw(bytes(data))
 
 

@@ -4,8 +4,6 @@ The file is compressed JSON. In format 1, details such as a message's term were 
 item's display text, so ``load`` parses them into the fields that format 2 has.
 """
 
-from __future__ import annotations
-
 import gzip
 import re
 from pathlib import Path

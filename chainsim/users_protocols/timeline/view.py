@@ -6,8 +6,6 @@ margin. A *claim* is a statement that a node makes for the checks to verify. A *
 string that stands for a batch of requests.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections import defaultdict

@@ -6,8 +6,6 @@ done. A leak thus shows at its first stale entry, long before a container is ful
 ``t`` is the container under test.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
 from typing import Any, NamedTuple, TypeVar

@@ -11,8 +11,6 @@ A STATUS is the periodic message in which a replica says what it has, so that pe
 Rule numbers refer to consensus/pbft/README.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from copy import copy
 from functools import partial

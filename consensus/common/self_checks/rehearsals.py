@@ -10,8 +10,6 @@ states the right behaviour, and it yields a description of each wrong answer. Ru
 consensus/pbft/README.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from copy import copy
 from typing import Any, Final

@@ -8,8 +8,6 @@
    defend.
 """
 
-from __future__ import annotations
-
 from collections import UserDict
 from collections.abc import MutableMapping
 from importlib import import_module

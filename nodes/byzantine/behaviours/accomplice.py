@@ -1,7 +1,5 @@
 """Votes for whatever each peer votes for; an equivocating primary needs such accomplices."""
 
-from __future__ import annotations
-
 from consensus.effects import Effect, Send
 from consensus.messages import Message, Statement, Vote
 from consensus.types import Digest, NodeId, Sequence, View

@@ -11,8 +11,6 @@ A ``Plan`` holds the current random choices: which fields change, how, and for w
 ``Forger`` writes the changes into a packet, and signs it again.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

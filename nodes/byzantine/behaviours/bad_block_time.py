@@ -1,7 +1,5 @@
 """As the primary, proposes wrong block times: long past, or in the future."""
 
-from __future__ import annotations
-
 import msgspec
 
 from consensus.messages import Batch

@@ -4,8 +4,6 @@ This Byzantine behaviour tests that honest validators neither take such a checkp
 try to fetch its state.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.checkpoint_state import CheckpointState

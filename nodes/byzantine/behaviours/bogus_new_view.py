@@ -1,7 +1,5 @@
 """As a new primary, sends a NEW-VIEW that does not follow from its VIEW-CHANGEs."""
 
-from __future__ import annotations
-
 import msgspec
 
 from consensus.messages import NULL_DIGEST, Message, NewView, ViewChange

@@ -4,8 +4,6 @@ A lagging validator fetches the state with FETCH-STATE requests, in *pieces* of 
 piece holds either (key, value) leaves or the hashes of child nodes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, Final
 

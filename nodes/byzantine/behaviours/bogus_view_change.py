@@ -5,8 +5,6 @@ the class rewrites what that replica sends. It tests whether honest validators v
 a VIEW-CHANGE, and whether one validator can force a view change. Chances are in parts per million.
 """
 
-from __future__ import annotations
-
 from consensus.effects import Broadcast, Effect
 from consensus.encoding import digest_of
 from consensus.messages import (

@@ -1,7 +1,5 @@
 """As the primary, never proposes requests of certain clients, or transactions of certain types."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

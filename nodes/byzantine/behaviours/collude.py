@@ -4,8 +4,6 @@ In this Byzantine behaviour, several validators (the *coalition*) try together t
 The class constants are explained in ``Behaviour``, and the rules in consensus/pbft/README.md.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.messages import Batch, Message, Proposal, Statement, Vote

@@ -1,7 +1,5 @@
 """Votes both for the proposed batch and for another one."""
 
-from __future__ import annotations
-
 from consensus.encoding import digest_of
 from consensus.messages import Checkpoint, Message, Statement, Vote
 from consensus.types import Digest, NodeId, Sequence, View

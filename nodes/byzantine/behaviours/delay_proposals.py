@@ -1,7 +1,5 @@
 """As the primary, holds each proposal back until just before the time-out."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable
 

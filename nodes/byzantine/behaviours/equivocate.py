@@ -4,8 +4,6 @@ This is one of the behaviours that a Byzantine fault can give a validator. It re
 that an honest replica sends. ``Behaviour`` documents the upper-case class attributes.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

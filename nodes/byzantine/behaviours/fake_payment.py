@@ -4,8 +4,6 @@ A *coalition* is a group of Byzantine validators that share their keys and keep 
 them.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.effects import Effect, Send

@@ -4,8 +4,6 @@ A *light observer* doesn't execute blocks. It asks validators for results and ve
 so it should reject every one of these forgeries.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any, Final

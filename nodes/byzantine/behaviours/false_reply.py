@@ -1,7 +1,5 @@
 """Replies to clients at once that their request succeeded, whatever its real outcome."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.effects import Effect, Send

@@ -1,7 +1,5 @@
 """As the primary, replaces a payment by a larger one that its payer never signed."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

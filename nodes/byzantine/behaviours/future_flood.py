@@ -1,7 +1,5 @@
 """Floods its peers with votes for later views, sequences and epochs."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.effects import Broadcast, Effect

@@ -6,8 +6,6 @@ A round is a view and the message types of one phase in it. Nothing is random; t
 every value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

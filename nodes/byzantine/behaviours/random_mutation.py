@@ -4,8 +4,6 @@ A Byzantine validator with this behaviour tests that its peers reject malformed 
 are in parts per million. ``Behaviour`` explains the class constants.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Any

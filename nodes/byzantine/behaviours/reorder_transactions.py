@@ -1,7 +1,5 @@
 """As the primary, orders the transactions in its batches as it likes."""
 
-from __future__ import annotations
-
 import msgspec
 
 from consensus.messages import Batch

@@ -7,8 +7,6 @@ A forgery is sent instead of the real message, not beside it. Otherwise a receiv
 accepts the forgery would behave just as if it had accepted the real one, and the bug stay hidden.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

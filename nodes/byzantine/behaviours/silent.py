@@ -1,7 +1,5 @@
 """Sends nothing, but receives and works as usual."""
 
-from __future__ import annotations
-
 from consensus.effects import Broadcast, Effect, Send
 from nodes.byzantine.base import Behaviour
 from nodes.byzantine.sampling import Sampling

@@ -6,8 +6,6 @@ get a version with the first payment, and the others a version with the second. 
 attacks only this one pair of payments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Resends its own and other nodes' messages when they are long outdated."""
 
-from __future__ import annotations
-
 import msgspec
 
 from consensus.effects import Effect, Send

@@ -6,8 +6,6 @@ default three quarters of the shorter time-out. An external protocol must report
 feature ``leader``). ``Behaviour`` documents the upper-case class attributes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Two copies of one validator with the same key, each connected to a part of the others."""
 
-from __future__ import annotations
-
 from nodes.byzantine.base import Behaviour
 from nodes.byzantine.sampling import Sampling
 

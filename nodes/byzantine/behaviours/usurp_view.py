@@ -1,7 +1,5 @@
 """Sends NEW-VIEWs out of turn: for the next primary's view, and for distant views."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from consensus.effects import Broadcast, Effect

@@ -3,8 +3,6 @@
 The sender's other transactions still execute, until the sender reaches its limit of open requests.
 """
 
-from __future__ import annotations
-
 from nodes.byzantine.coalition import Coalition
 
 

@@ -1,7 +1,5 @@
 """Keeps votes, or other messages, from some or all of its peers."""
 
-from __future__ import annotations
-
 from consensus.messages import Message
 from consensus.types import NodeId
 from nodes.byzantine.base import Rewriter

@@ -1,7 +1,5 @@
 """As the primary, replaces the central bank's allotment by one of its own."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

@@ -4,8 +4,6 @@ This is a Byzantine behaviour. Its upper-case attributes describe the attack to 
 reports.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from consensus.encoding import digest_of

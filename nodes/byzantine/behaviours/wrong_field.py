@@ -5,8 +5,6 @@ by message type and field. Some changes borrow the wrong value from another mess
 are kept. A *slot* is a (view, sequence number). ``Behaviour`` explains the class constants.
 """
 
-from __future__ import annotations
-
 from consensus.declaration import Declaration
 from consensus.effects import Broadcast, Effect
 from consensus.messages import Message

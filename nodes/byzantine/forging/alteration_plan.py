@@ -4,8 +4,6 @@ Without ``changes``, the attacker draws changes and receivers at random, and als
 and proposes rival batches. Each change is a note in the timeline.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ The attack ``replay-proofs`` uses this to swap such a list for genuine messages 
 view or epoch, which it takes from an ``Archive``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from operator import ne
 from typing import Any, Final

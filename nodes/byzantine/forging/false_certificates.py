@@ -6,8 +6,6 @@ the attacker sends another validator's signature only on content that it has see
 sign.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple

@@ -8,8 +8,6 @@ the protocol alone both make their forgeries here, so that one place enforces th
 - Every signature of another validator is a copy of one that the forger has seen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Final, NamedTuple

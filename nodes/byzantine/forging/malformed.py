@@ -6,8 +6,6 @@ asking a source that has signed a forgery, so only the first copy would be exami
 original's signature, which no longer matches, the receiver can't blame the sender and tries all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from hashlib import sha256
 from typing import Any, Final

@@ -9,8 +9,6 @@ A random search enables up to a sixteenth of all changes at once. After a failur
 to those that the failure needs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from typing import Any, Final
@@ -113,7 +111,7 @@ def changed(
 
     try:
         forged: Message = _alter(message, path, corrupt, attacker)
-    except (LookupError, AttributeError):  # an empty list, an absent field, or no message to copy
+    except LookupError, AttributeError:  # an empty list, an absent field, or no message to copy
         return None
     return None if forged == message else forged
 

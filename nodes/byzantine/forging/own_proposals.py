@@ -4,8 +4,6 @@ The attack wraps an honest node. It rewrites the node's outgoing messages (``rew
 to its incoming events (``inbound``). Subclasses decide how the batch is altered (``proposed``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -10,8 +10,6 @@ The signers may also be a map by name, or a list of votes. A list or map of vote
 key is a certificate too, but its signers have signed only their own votes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 

@@ -6,8 +6,6 @@ there is no fork. So the members' COMMITs are held back until the honest validat
 have sent theirs. Both sides then decide one message delay later.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

@@ -14,8 +14,6 @@ The upper-case class attributes, such as ``LINE`` and ``TRAITS``, tell reports h
 classify a transaction; see ``Body``.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Final
 

@@ -5,8 +5,6 @@ read the accounts that it owns or keeps for customers, and a validator may read 
 version 12, every detail states its figure.
 """
 
-from __future__ import annotations
-
 from nodes.ledger.context import TxContext
 from nodes.ledger.governance.validators import is_member
 

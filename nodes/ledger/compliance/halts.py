@@ -19,8 +19,6 @@ stays halted. No halt stops the repayment of debt, because that would be the iss
 The state has the entry ``(HALTED, series)`` during a halt. Both receipts name the series.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

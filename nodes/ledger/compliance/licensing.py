@@ -13,8 +13,6 @@ constants (``DEAL``, ``LINE``, ``TRAITS`` and so on) are labels for reports, whi
 explains.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -8,8 +8,6 @@ Each transaction type is a ``Body`` with a handler below it. ``Body`` documents 
 attributes, which classify a type and word it for reports.
 """
 
-from __future__ import annotations
-
 from nodes.ledger.context import TxContext
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import BARRED, MINTER

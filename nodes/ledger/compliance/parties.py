@@ -9,8 +9,6 @@ Each transaction type has a class for its body and a function that executes it. 
 attributes only tell reports and planners how to describe and classify the type; see ``Body``.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Final
 
 import msgspec

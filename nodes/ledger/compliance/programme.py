@@ -6,8 +6,6 @@ rounded up to whole cents, so rounding never lets the cap be exceeded. Transfers
 redemptions release it, both pro rata.
 """
 
-from __future__ import annotations
-
 from nodes.ledger.context import TxContext
 from nodes.ledger.store.kinds import PROGRAMME
 from nodes.ledger.values import details

@@ -1,7 +1,5 @@
 """Business-day arithmetic. The argument ``closed`` has the market's weekend and holidays."""
 
-from __future__ import annotations
-
 from calendar import monthrange
 from collections.abc import Iterator
 from datetime import date, timedelta

@@ -1,7 +1,5 @@
 """The days on which a market is closed: its weekend and its holidays, as one value."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from collections.abc import Set as AbstractSet
 from datetime import date

@@ -10,8 +10,6 @@ never enter a receipt, because receipts are hashed and their wording can't chang
 ``scenarios.values.money.show_amount`` writes the notation of scenario files instead.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from types import MappingProxyType

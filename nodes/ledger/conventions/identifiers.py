@@ -1,8 +1,6 @@
 """Validates the check digits of Legal Entity Identifiers (LEIs), which identify institutions, and
 of International Securities Identification Numbers (ISINs)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 LEI_LENGTH: Final = 20

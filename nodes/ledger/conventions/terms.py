@@ -4,8 +4,6 @@
 in ``_e4`` are scaled by 10,000.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Annotated, Final, Literal, TypeAlias
 

@@ -1,7 +1,5 @@
 """RULES_UPGRADE: a quorum of validators puts a later version of the rules in force."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import msgspec

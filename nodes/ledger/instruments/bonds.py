@@ -13,8 +13,6 @@ except on the first day of a period, when it is always zero.
 Functions of a settlement date raise ``ValueError`` outside the life of the series.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal, localcontext
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The value of tokenised metal, which comes in units of 0.001 fine ounce."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from math import ceil
 from typing import Final

@@ -10,8 +10,6 @@ A *stub* is an irregular first or last period. Regular coupon dates are counted 
 The day counts are those of the ISDA 2006 definitions, section 4.16; ``30/360`` is the bond basis.
 """
 
-from __future__ import annotations
-
 from calendar import isleap
 from datetime import date
 from fractions import Fraction

@@ -15,8 +15,6 @@ To add an instrument:
    ``TermsSpec``, from which the manual's list of terms is generated.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from functools import lru_cache
 from typing import Final, Literal

@@ -8,8 +8,6 @@ Units: a price is per 100 of face in 10^-4; a coupon is annual, in percent, in 1
 is in percent, as ``Decimal``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from decimal import ROUND_HALF_UP, Context, Decimal, localcontext
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The kinds of security (*instruments*) by name, and the auction format of one issue (*series*)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger.instruments import bonds

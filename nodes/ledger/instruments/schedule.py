@@ -7,8 +7,6 @@ with the amount unchanged. It belongs to the holders at the close of its record 
 The argument ``closed`` holds the days on which the market is closed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from functools import lru_cache

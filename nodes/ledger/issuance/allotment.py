@@ -13,8 +13,6 @@ cut-off, they share it in multiples of a rounding *step*, in the order of ``rank
 So the total never exceeds the amount, and rounding may leave some of it unsold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from fractions import Fraction
 from typing import Final

@@ -14,8 +14,6 @@ be made from blocks alone; ``note`` adds such data to the receipt. ``Body`` docu
 attributes of the transaction classes.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Final
 
 import msgspec

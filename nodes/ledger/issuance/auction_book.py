@@ -5,8 +5,6 @@ resulting price. The *cut-off* is the worst accepted quote. Names that end in ``
 10,000.
 """
 
-from __future__ import annotations
-
 from decimal import Decimal
 from fractions import Fraction
 from typing import Final

@@ -11,8 +11,6 @@ After the allotment, both cover only the allotted part, and are zero if it *laps
 settle).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import date
 from decimal import ROUND_HALF_UP, Decimal, localcontext

@@ -15,8 +15,6 @@ how to word and classify it (see ``Body``). ``ctx.rules`` has the switches of th
 version. Investors order through an exchange (role "vasp") or a bank ("dealer").
 """
 
-from __future__ import annotations
-
 from datetime import date
 from fractions import Fraction
 from typing import Annotated, Final

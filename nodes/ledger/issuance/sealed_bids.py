@@ -10,8 +10,6 @@ attributes don't affect the ledger, and only tell reports how to show the transa
 ``Body`` and ``Trait`` explain them all.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Annotated
 

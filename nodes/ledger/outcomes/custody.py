@@ -5,8 +5,6 @@ custodian of its account, even if its owner has changed custodians since. A firm
 don't count. Holdings are *stranded* if they are at an exchange whose licence is not in force.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from hashlib import sha256

@@ -8,8 +8,6 @@ The chain browser, proofs and scenario actions ask this module, so none of them 
 type's name. The ledger's execution and its audit don't use it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final, Literal
 

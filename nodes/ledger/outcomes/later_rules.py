@@ -8,8 +8,6 @@ would accept the transaction. Outputs therefore call ``upgrade_advice`` where th
 and "vasp" an exchange.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from nodes.ledger import transactions as tx

@@ -4,8 +4,6 @@ A receipt stores its detail only as English text, which is hashed and can never 
 ``decode_refusal`` and write their own sentence from its result; they never parse the text.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import TypeAlias, get_args
 

@@ -9,8 +9,6 @@ yields no deal because each payment has its own receipt. Reserving, freezing and
 total balance, so they are no deals.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Literal, TypeAlias

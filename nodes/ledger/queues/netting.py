@@ -10,8 +10,6 @@ until none would. Dropping payments never gives that payer more cash, so no solu
 dropped one. The result therefore contains every other solution.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 

@@ -13,8 +13,6 @@ Otherwise its payments could have settled before. So ``candidates`` follows the 
 payments, and netting needs to look only at the lines that it reaches.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator

@@ -7,8 +7,6 @@ The rules read no state and write no receipt. The ledger applies them to transac
 path ``plain_payments`` applies them to payments that it settles without blocks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from operator import attrgetter
 from typing import Final

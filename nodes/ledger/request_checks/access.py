@@ -9,8 +9,6 @@ The roles have Pakistani names: ``sbp`` is the central bank, ``mof`` the ministr
 ``pvara`` the regulator of exchanges.
 """
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Callable
 from importlib import resources

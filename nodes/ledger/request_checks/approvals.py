@@ -6,8 +6,6 @@ instead, and travels inside the transaction. The state records each approved tra
 succeeded, so none succeeds twice.
 """
 
-from __future__ import annotations
-
 from consensus.encoding import digest_of
 from nodes.ledger.context import TxContext
 from nodes.ledger.store.kinds import APPROVED

@@ -6,8 +6,6 @@ refusal. Every later one is refused with the code E_DUP. If it has the same cont
 *detail* (the explanatory text) quotes the first result.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec
@@ -85,6 +83,6 @@ def first_result(detail: str) -> Referenced | None:
     try:
         binary = {"content": b"", "chain": bytes.fromhex(fields["chain"])}
         first = msgspec.convert(fields | binary, Referenced, strict=False)
-    except (ValueError, msgspec.ValidationError):
+    except ValueError, msgspec.ValidationError:
         return None
     return first if len(first.chain) == DIGEST_SIZE else None

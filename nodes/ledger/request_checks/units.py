@@ -5,8 +5,6 @@ may be its currency, meaning face value, or the id of the series. For a commodit
 valid.
 """
 
-from __future__ import annotations
-
 from nodes.ledger.context import TxContext
 from nodes.ledger.store.kinds import AUCTION
 from nodes.ledger.transactions import Body, SeriesDefine

@@ -5,8 +5,6 @@ that it can't follow, an old release must be able to decode it. So no release ma
 encoding of that transaction, or of the version in the state.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Final, Literal
 
 import msgspec

@@ -10,8 +10,6 @@ Each transaction type has a ``Body`` class and a handler. The upper-case class a
 ``Body`` documents, tell reports how to classify and word it. ``_e4`` means four implied decimals.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from itertools import islice
 from typing import Annotated, Final

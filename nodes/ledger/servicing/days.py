@@ -8,8 +8,6 @@ constants (``DEAL``, ``LINE``, ``TRAITS`` and so on) are labels for reports, whi
 explains.
 """
 
-from __future__ import annotations
-
 import datetime
 from typing import Annotated
 

@@ -5,8 +5,6 @@ are already agreed keep their dates, amounts and claims to coupons (``entitlemen
 One that is due on a new holiday settles on the next business day.
 """
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Annotated
 

@@ -13,8 +13,6 @@ of that cap. The upper-case attributes of a transaction's class tell reports how
 classify it (see ``Body``).
 """
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import islice
 from typing import Annotated

@@ -10,8 +10,6 @@ Each transaction has a ``Body`` class and a handler. The upper-case attributes o
 Names that end in ``_e4`` hold a value times 10,000.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated, Final, NamedTuple
 

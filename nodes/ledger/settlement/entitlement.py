@@ -21,8 +21,6 @@ Holdings are not copied at the record date. Each is saved when it first changes 
 (``TxContext.post``); for all others the current balance is the record-date balance.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from fractions import Fraction

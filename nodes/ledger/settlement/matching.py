@@ -8,8 +8,6 @@ succeed. So that it needn't be retried in every block, a waiting trade has ``Blo
 the state keys that it waits for to the value that each must reach, or to 0 if any change will do.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ An offer sells securities or buys them back. A *placement* is an investor's subs
 in an offer, and reserves the cash or the securities that the investor would give.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from nodes.ledger.context import TxContext

@@ -10,8 +10,6 @@ Only the *free* part of a balance can be spent. The rest is reserved for trades,
 authority, or pledged for credit.
 """
 
-from __future__ import annotations
-
 from nodes.ledger.compliance.conditions import (
     check_denomination,
     check_inflow,

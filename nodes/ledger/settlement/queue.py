@@ -10,8 +10,6 @@ Each transaction type has a struct and a function that executes it. The struct's
 attributes tell other code how to describe and classify the type; see ``Body``.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

@@ -8,8 +8,6 @@ The ``Agenda`` is a cache that saves futile attempts, and never changes the resu
 payment or trade *sleeps* until one of the state entries that block it changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Final, TypeAlias

@@ -4,8 +4,6 @@ The issuer pays the gross amount. The holder gets it net of the tax, at its own 
 its country, and the tax authority's account gets the tax in the same transaction.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from nodes.ledger.context import TxContext

@@ -8,8 +8,6 @@ The agenda is only a cache: it isn't hashed, and a new one has everything awake.
 only costs time. It learns only of committed writes, so a refused transaction leaves no trace in it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final, TypeAlias

@@ -6,8 +6,6 @@ state's entries, and are not hashed. An entry's key is a tuple that begins with 
 (BALANCE, account, asset). An ``Instruction`` is a trade, and a *series* is a security.
 """
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import Final
 

@@ -6,8 +6,6 @@ words results. A *deal* is one piece of business, such as a trade, that may take
 transactions. A *leg* is one movement between two accounts.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, ClassVar, Final, Literal, NamedTuple, TypeAlias
 
 import msgspec

@@ -1,7 +1,5 @@
 """Result codes of receipts (docs/fields/transactions.md), and the refusal that carries one."""
 
-from __future__ import annotations
-
 from typing import Final
 
 OK: Final = "OK"

@@ -1,7 +1,5 @@
 """The content of an EPOCH_END receipt, which announces the next epoch's validators and settings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 

@@ -3,8 +3,6 @@
 The ledger hashes encoded records, so a new optional field must leave existing ones as they were.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

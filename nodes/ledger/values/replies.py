@@ -6,8 +6,6 @@ in any order, and a repeated request gets the first reply again. Numbers below i
 The table has a hash tree of its own, whose root goes into checkpoints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

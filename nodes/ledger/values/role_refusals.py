@@ -5,8 +5,6 @@ hashed, so it must never change, and it has the ledger's own names for roles, su
 the central bank. From these values, outputs can say the same with the names that scenarios use.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 

@@ -5,8 +5,6 @@ under other categories, and often hides that a lunar date is an estimate. ``coun
 these days to a scenario's calendar, or warns of them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from datetime import date

@@ -6,8 +6,6 @@ may lack days on which banks close. Such remarks go into the calendar's ``FileSu
 ``caution`` is printed only if its days fall within the run, and a ``warn`` always.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections import Counter
 from datetime import date, timedelta

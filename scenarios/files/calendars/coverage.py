@@ -4,8 +4,6 @@ The package takes many movable holidays from tables of dates. Beyond the end of 
 silently omits the holiday. This module detects that by looking for yearly holidays that vanish.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections import defaultdict
 from datetime import date

@@ -6,8 +6,6 @@ market, so the user must filter by it or list it in the option ``ignore``. The e
 column that evidently has the holidays' names.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Iterable, Iterator

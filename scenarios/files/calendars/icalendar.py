@@ -14,8 +14,6 @@ Public calendars list more than public holidays, so each event is classified:
 The user's option ``where`` selects events by a property, such as their region.
 """
 
-from __future__ import annotations
-
 import re
 import warnings
 from collections import Counter, defaultdict
@@ -151,7 +149,7 @@ def _events(text: str, options: FileTable) -> Iterator[tuple[Any, Zones, int]]:
 def _zone(name: str) -> tzinfo | None:
     try:
         return ZoneInfo(name.strip())
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         return None
 
 

@@ -5,8 +5,6 @@ zone. Some programs write a whole day as starting at midnight UTC; such an event
 every zone. Invalid values raise ``ValueError``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta, tzinfo

@@ -12,8 +12,6 @@ A file with regions is refused until the scenario chooses among them with one of
 - ``ignore = ["State"]`` keeps every holiday.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from datetime import date

@@ -5,8 +5,6 @@ have changed its own, say from Friday and Saturday to Saturday and Sunday. Then 
 was always closed, is the ledger's weekend. The closed Fridays and Sundays become holidays.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date
 from typing import Any, Final

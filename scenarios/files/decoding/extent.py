@@ -6,8 +6,6 @@ cell far from the table is enough. It also returns errors as empty cells, knows 
 and panics on dates that are far out of range.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from itertools import product

@@ -5,8 +5,6 @@ characters in a cell of CSV (RFC 4180, section 2) and in a property of iCalendar
 3.1).
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -7,8 +7,6 @@ tables, and later steps choose the one with the expected header. The module also
 Third-party readers are imported lazily, because most runs need none.
 """
 
-from __future__ import annotations
-
 import csv
 import datetime
 import os
@@ -195,7 +193,7 @@ def decoded(data: bytes, stated: str | None = None) -> str:
         line = normalise_line_ends(before).count("\n") + 1
         text = f"the file is not {encoding.removesuffix('-sig').upper()} text"
         raise FileError(text, line, remedy=Remedy.ENCODING) from None
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         raise FileError(f'unknown encoding "{encoding}"', remedy=Remedy.ENCODING) from None
 
 

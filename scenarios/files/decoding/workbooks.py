@@ -20,8 +20,6 @@ can be read. Special cells are read as follows:
   if they only mean "the local currency".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from io import BytesIO, StringIO
@@ -39,7 +37,7 @@ def read_worksheets(data: bytes, limits: Limits) -> list[Grid]:
     """Read all worksheets. Raises ``ValueError`` for a damaged or oversized workbook."""
     try:
         return list(_zipped(data, limits) if data.startswith(b"PK") else _read_xls(data, limits))
-    except (ValueError, KeyboardInterrupt, MemoryError):
+    except ValueError, KeyboardInterrupt, MemoryError:
         raise
     except BaseException as error:  # the readers raise many types, and a panic is no Exception
         raise ValueError(str(error) or "the file is damaged") from None

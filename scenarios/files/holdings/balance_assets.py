@@ -5,8 +5,6 @@ first, then the heading above its group of rows or the table's title, then the o
 Otherwise the amount is cash, and the user is asked if anything in the file suggests otherwise.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -5,8 +5,6 @@ determines its network latencies to the validators. The ``options`` are the scen
 for reading the file, and ``options.directory`` has the scenario's parties and cities.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Final
 

@@ -11,8 +11,6 @@ column is not always detected by its header (see ``country_column``). If it is l
 user is asked whether to read it.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection

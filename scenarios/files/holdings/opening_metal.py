@@ -5,8 +5,6 @@ refusal takes precedence over other errors in the file: the user would fix those
 ``options.metals`` are the ids of the scenario's metals, and ``where`` is the user's row filter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

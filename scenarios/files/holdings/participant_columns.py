@@ -10,8 +10,6 @@ The error carries example answers. The caller reads a sample of the file again w
 *trial*), so that it can report the later questions at the same time.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress

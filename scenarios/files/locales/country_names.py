@@ -20,8 +20,6 @@ A file with a mark or an ambiguous text is refused until an option such as
 ``names = { "S/D" = "unknown" }`` translates it.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections import defaultdict

@@ -9,8 +9,6 @@ option of the import would repair an error, the message ends with it. So the tex
 ``OptionNeeded`` stops in mid-sentence.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
@@ -355,7 +353,7 @@ class ClockTimes:
             if self._format in ("%H%M", "%H%M%S"):  # a spreadsheet drops the leading zeros
                 text = text.zfill(len(self._format))
             moment = datetime.strptime(text, self._format)  # noqa: DTZ007 - local time
-        except (ValueError, OverflowError, re.error):
+        except ValueError, OverflowError, re.error:
             message = f"{quoted(text)} doesn't fit time_format = {quoted(self._format)}"
             raise FileError(message, cell.line, cell.column) from None
         has_date = re.search("%[Yy]", self._format)

@@ -4,8 +4,6 @@ A *log* is a table of payments or trades that a scenario imports. A zone in a he
 if it is unambiguous. Otherwise the user is asked to state it.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import tzinfo
 from typing import Final

@@ -10,8 +10,6 @@ such as "if it is clean", which the suggested option completes. ``options.doubt`
 or, under an old schema, only warns. The ``question_…`` functions may raise it too.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections import Counter
 from decimal import Decimal

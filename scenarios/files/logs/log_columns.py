@@ -6,8 +6,6 @@ The manual is generated from the descriptions. ``log.py`` calls ``read_table`` w
 options (``Reading``), and converts the records.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

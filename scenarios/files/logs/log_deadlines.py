@@ -5,8 +5,6 @@ A column is read as the deadline only if an option of the scenario says so, for 
 the user, because reading it unasked would change the results of existing scenarios.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -6,8 +6,6 @@ headers (Payer, Seller), from the amount's sign, or from the row's *side*: a cel
 message ends in mid-sentence, because the suggested option is appended to it.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from scenarios.errors import quoted, typo_hint

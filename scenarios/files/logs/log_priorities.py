@@ -4,8 +4,6 @@ Payment systems disagree on whether "High" is above "Urgent", or 1 above 99. So 
 the user's options for the file must name the column of priorities, and its urgent values.
 """
 
-from __future__ import annotations
-
 from scenarios.errors import quoted
 from scenarios.files.column_questions import commonest
 from scenarios.files.decoding.sheets import FileError, Remedy

@@ -4,8 +4,6 @@ Two genuine payments can have the same time, parties and amount. So a row counts
 if it has a reference (the payment's id), and that is repeated too.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -10,8 +10,6 @@ who pays in some rows and receives in others. A statement shows the direction in
 ``OptionNeeded`` asks the user to set an import option, and ``OPEN`` marks the value to fill in.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -5,8 +5,6 @@ A *setting* is such an option, like ``time_format = "unix"`` or ``timezone = "As
 one that helps is suggested.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from datetime import date, tzinfo

@@ -4,8 +4,6 @@ Abbreviations such as CST have several meanings, so most are understood only if 
 ``market``, the time zone of the simulated market.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import date, datetime, time, timedelta, timezone, tzinfo
 from functools import lru_cache
@@ -36,7 +34,7 @@ def zone_of(name: str) -> tzinfo | None:
         return timezone(-offset if match[1] == "-" else offset)
     try:
         return ZoneInfo(name) if "/" in name else None
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         return None
 
 

@@ -19,8 +19,6 @@ error that asks so, and suggests a value. ``options.doubt`` raises that error or
 schema, only warns.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from functools import lru_cache

@@ -4,8 +4,6 @@
 doubt such texts. The local words come from the CLDR, Unicode's database of locales.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Final, NamedTuple

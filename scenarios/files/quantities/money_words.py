@@ -11,8 +11,6 @@ Many regular expressions below match not a title's text but its *letters*: one l
 of each word, as listed in ``_word_class``. "Rs in million" becomes "CiS": currency, "in", scale.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterator

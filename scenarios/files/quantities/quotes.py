@@ -3,8 +3,6 @@
 chainsim keeps such *quotes* in percent, so each unit's *basis* (%, bp, per 1000, …) gives a factor.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from decimal import Decimal
 from math import prod

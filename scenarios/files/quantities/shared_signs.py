@@ -8,8 +8,6 @@ Throughout, ``key`` names a column's field, such as "amount". The option ``units
 currency and scale (multiplier), as in "SEK million", or "SEK ones" for no scale.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from typing import Any, Final

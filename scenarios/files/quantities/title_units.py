@@ -7,8 +7,6 @@ other title, such as "Daily report", has no effect.
 ``key`` is the column, such as "amount".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import lru_cache

@@ -4,8 +4,6 @@ options.
 All sizes are in troy ounces, in which the ledger counts precious metals.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from fractions import Fraction

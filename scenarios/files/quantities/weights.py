@@ -14,8 +14,6 @@ A *mixed* log has both securities and metal, and needs both units, separated by 
     units = { quantity = "million, kg", price = "clean per 100, per g" }
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from decimal import Decimal

@@ -5,8 +5,6 @@ investors buy round amounts, so holdings of 1,000, 1,000 and 2,000 often follow 
 sum is no reason to refuse the file, unless something else marks its row as a total.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Sequence

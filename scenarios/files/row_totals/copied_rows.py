@@ -5,8 +5,6 @@ A B C D E A B C D E. The reader of balances doubts such a file, because each cop
 counted. A few equal rows are no sign of it, since a holder can really have two equal lots.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import groupby

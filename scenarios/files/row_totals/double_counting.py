@@ -9,8 +9,6 @@ To *doubt* a row is to refuse the file with such a question or, under an old ver
 format, to warn of it (see ``Reading.doubt``).
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator

@@ -8,8 +8,6 @@ A ``Record`` is any parsed row, and is identified by its line number. A *data ro
 entry, as opposed to a total.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect, bisect_left
 from collections import Counter, defaultdict
@@ -250,5 +248,5 @@ def amount_of(table: Table, key: str, record: Record) -> Decimal | None:
         if unit and not is_unit(unit) and len(table.marks(key)) == 1:
             return table.figure(cell)[0]  # a word that all amounts share doesn't affect their sum
         return number * (unit_of(unit, table.codes).scale or 1)
-    except (FileError, ValueError):
+    except FileError, ValueError:
         return None

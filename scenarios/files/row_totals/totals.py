@@ -12,8 +12,6 @@ The option ``where`` selects rows later, and only those may raise a question. So
 collected in ``Doubts`` first. Under version 1 of the scenario format, some of them only warn.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from decimal import Decimal

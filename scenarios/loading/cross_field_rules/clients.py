@@ -3,8 +3,6 @@
 Each party that sends transactions gets a client node, and a run has at most ``MAX_NODES`` nodes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus.types import quorum_size, weak_quorum_size

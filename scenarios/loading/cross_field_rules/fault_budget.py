@@ -10,8 +10,6 @@ nodes during the run. ``is_fully_converted(x)`` is False if a part of x failed t
 are skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from msgspec.structs import replace

@@ -9,8 +9,6 @@ once. ``is_fully_converted(value)`` is true if a value was parsed without errors
 other values, whose errors have been reported already.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus.declaring.lookup import PROTOCOLS, is_withheld

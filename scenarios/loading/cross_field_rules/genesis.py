@@ -10,8 +10,6 @@ they test types, and call ``is_fully_converted(value)``, which is true if a valu
 placeholder.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from decimal import Decimal

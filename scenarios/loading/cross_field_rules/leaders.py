@@ -7,8 +7,6 @@ function is called here on the initial validator set, so that its mistakes show 
 The checks skip values in which a field already has an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Final
 

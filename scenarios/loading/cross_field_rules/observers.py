@@ -3,8 +3,6 @@
 A *light* observer keeps no ledger, and verifies only the balances in its ``watch`` list.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from nodes.ledger.genesis import Genesis

@@ -5,8 +5,6 @@ faults. This lets the loader check an issue before any run. A *fixing* is the da
 exchange rate or metal price.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from typing import Final, NamedTuple

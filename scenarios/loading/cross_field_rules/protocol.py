@@ -6,8 +6,6 @@ replica. Fields that failed to parse hold a placeholder; ``is_fully_converted(va
 there is none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@ The table gives the mean time between failures (``mtbf``) and to repair (``mttr`
 cities and owners. Each kind has a default, which entries for single names can override.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from scenarios.derived_facts import ledger_nodes

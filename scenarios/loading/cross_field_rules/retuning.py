@@ -4,8 +4,6 @@ The settings after a change must pass the rules of ``[consensus]``. They must al
 network decide a block, because only a further block could change them back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from msgspec.structs import replace

@@ -5,8 +5,6 @@ validator has a *twin*, a second copy with which it can equivocate, whose name e
 can also forge a message (``Lie``), or restart without its disk (``amnesia``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

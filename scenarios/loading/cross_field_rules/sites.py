@@ -4,8 +4,6 @@ An *entry node* is the node through which a party sends its transactions. A *sta
 another city in which a node or party restarts after an outage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from scenarios.derived_facts import ledger_nodes, light_observers

@@ -6,8 +6,6 @@ Each auction sells its own *series* (a bond or bill). With ``repeat.count = 3``,
 wrote keep their indexes in error paths. A loaded scenario has no ``repeat`` left.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Final

@@ -4,8 +4,6 @@ The later auctions take their weekdays from the first. If a holiday postpones it
 them fall on other weekdays than the user probably meant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, timedelta
 

@@ -4,8 +4,6 @@ Bidders often pay for a new series of bills with the cash from a maturing one. T
 auction settles earlier in the day than the old series is redeemed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from nodes.ledger.transactions import Redeem

@@ -8,8 +8,6 @@ move in the same way. So if an old bill matures on the day on which a new one is
 doesn't separate the two.
 """
 
-from __future__ import annotations
-
 from datetime import date, datetime, timedelta
 from typing import Final, TypeVar
 

@@ -8,8 +8,6 @@ and ``--fault=LINE``, so that all code that passes overrides on supports them. A
 its short form, such as "crash v1". The *document* is the parsed TOML file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import count, cycle, islice
 from typing import Any, Final

@@ -4,8 +4,6 @@ Users type such lines after ``--fault`` or into the dashboard. A line becomes a 
 parsed from ``[[faults]]`` in a file, and is then validated in the same way.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Any, Final, get_args, get_origin

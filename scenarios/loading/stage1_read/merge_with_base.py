@@ -5,8 +5,6 @@ The extending file is the *variant*, and the other its *base*. Both are parsed T
 the variant's. The merge remembers where each value came from, so that an error can name its file.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -4,8 +4,6 @@ For example, a file that ``extends`` another may replace the validators that the
 name, and ``genesis.balances`` overrides the balance that an account states.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@ They describe the unchanged run, and the user never asked for them. Whatever the
 file or an override, is always judged. The *document* is the parsed file, merged over its bases.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

@@ -4,8 +4,6 @@ It parses the file, merges it over its *bases* (the files that it ``extends``), 
 *overrides* from the command line, such as ``--set seed=3``. The result is still unvalidated TOML.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from copy import deepcopy
 from pathlib import Path

@@ -11,8 +11,6 @@ outcome into ``calendar.day``.
   short days.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from itertools import islice

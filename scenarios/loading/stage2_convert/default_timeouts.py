@@ -1,7 +1,5 @@
 """Fits the time-outs that a scenario leaves out to its block interval."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from consensus.parameters import Parameters

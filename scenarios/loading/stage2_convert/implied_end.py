@@ -7,8 +7,6 @@ At this point, the scenario's fields are converted, but the rules that span seve
 been checked. Steps that can't be planned are therefore skipped here, and reported later.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Final
 

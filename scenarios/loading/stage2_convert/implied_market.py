@@ -11,8 +11,6 @@ the ``--set`` overrides have been merged, so a variant that changes the steps al
 currencies and the duration. A saved run has the expanded form, without ``parties``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, Final

@@ -4,8 +4,6 @@ A limit bounds a *figure*, one of a run's measurements. Users may name the figur
 the summary; the resulting table has its name in ``METRICS``.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from typing import Any, Final

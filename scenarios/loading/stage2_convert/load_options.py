@@ -9,8 +9,6 @@ field, ``--set`` wins. The *sandbox* is the built-in scenario that runs if the u
 command line and collects notes for the user; its ``overridden`` lists the fields that were set.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ This is a fast path for trying many outages on one scenario: it gives the result
 with overrides such as ``faults[0].at=5s``, without reading its data files and workloads again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -6,8 +6,6 @@ one token, such as a bond. A *crowd* is a group of like investors, whose account
 (their *custodian*) may keep.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, Final, TypeAlias

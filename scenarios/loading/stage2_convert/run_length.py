@@ -4,8 +4,6 @@ Idle virtual time costs nothing, so a long duration alone is valid. A limit appl
 something happens on every business day.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from scenarios.plan.openings import planned_timetable

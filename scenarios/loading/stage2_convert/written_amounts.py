@@ -4,8 +4,6 @@ The loader rewrites an amount such as "Rs 5 crore" in plain notation before vali
 original texts are noted first, and later put back into messages that end in ``got "…"``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

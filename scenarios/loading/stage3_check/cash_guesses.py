@@ -9,8 +9,6 @@ A scenario is refused unless the planner chose the usual account, and no other s
 account for cash in a way that could change that choice. A *deal* is a sale or an issue.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -6,8 +6,6 @@ step would get an error about that market's parties and currency, which the auth
 of. The *document* is the file's parsed TOML.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

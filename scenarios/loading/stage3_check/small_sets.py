@@ -3,8 +3,6 @@
 Before version 12, every change of the validator set had to leave four members.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from nodes.ledger.governance.validators import FEWEST

@@ -7,8 +7,6 @@ The ledger refuses an unknown subject only from version 12 of its rules on. Unde
 step succeeds without effect, and a later transaction fails for lack of the price or claim.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

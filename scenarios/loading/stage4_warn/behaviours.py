@@ -5,8 +5,6 @@ behaviours share one set of options, but each reads only some of them. The optio
 ``transactions`` select the requests to attack, by sender and by type.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus.declaration import Declaration

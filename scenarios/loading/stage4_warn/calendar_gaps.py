@@ -6,8 +6,6 @@ come from a comparison with the library QuantLib (``tests/unit/scenarios/test_ca
 Banks and exchanges don't always close together, so the user decides, and no day changes.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Iterable, Iterator
 from datetime import date, timedelta

@@ -4,8 +4,6 @@ Banks borrow against their securities. A bill pays no coupon and so trades below
 counts at face value unless the scenario gives it a price.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from nodes.ledger.instruments.bonds import coupon_dates

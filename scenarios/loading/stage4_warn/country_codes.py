@@ -1,8 +1,6 @@
 """Warns of country codes that ISO 3166 lacks. The ledger compares codes as text, so a treaty rate
 for ``EL`` doesn't apply to a holder from ``GR``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

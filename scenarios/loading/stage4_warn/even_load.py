@@ -5,8 +5,6 @@ block per second, all requests wait equally long. The measured time to finality 
 load's ``start`` more than the network, and other seeds don't change it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice, pairwise
 from typing import Final

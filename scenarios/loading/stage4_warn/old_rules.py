@@ -3,8 +3,6 @@
 A chain starts under one version, and the transaction RULES_UPGRADE raises it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from nodes.ledger.outcomes.later_rules import refusals

@@ -4,8 +4,6 @@ There are two cases: a bid by a party that is not a bank (role ``dealer``), and 
 through an exchange (role ``vasp``) that never gets a licence.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -4,8 +4,6 @@ A scripted KEY_RECOVER that states no new key gets one derived from the seed. Th
 client goes on signing with the old key, so its requests are never answered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from scenarios.plan.submissions import plan_of

@@ -7,8 +7,6 @@ A *retuning* is a change of the settings on a running chain, which a scenario pl
 validates the change, completes it and returns its warnings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

@@ -5,8 +5,6 @@ Others, like Canada and Japan, pay equal ones, and count days only for accrued i
 asks the user to say which is meant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -6,8 +6,6 @@ must be moved into those hours. This module writes them into the parsed TOML, so
 of the scenario states them explicitly and sends its transactions at the same times.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any, Final
 

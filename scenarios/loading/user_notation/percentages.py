@@ -3,8 +3,6 @@
 A bare number counts as percent, so ``coupon = 0.05`` is 0.05 %, where the user may have meant 5 %.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from decimal import Decimal
 from typing import Any, Final

@@ -6,8 +6,6 @@ warning. The same fields also take the price of one unit of a commodity, which m
 prices of commodities are skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Reads the time in a *verb* (an action such as ``sell``) that is added to a run."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from scenarios.errors import quoted

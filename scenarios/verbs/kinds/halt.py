@@ -4,8 +4,6 @@ pause the whole ledger.
 ``HALT`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 An issue depends on earlier ones, so ``scenarios.verbs.issues`` expands all those of a run.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger import transactions as tx

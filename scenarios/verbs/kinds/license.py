@@ -7,8 +7,6 @@ the licensor, ``secp`` the company registrar, and ``mof`` the ministry of financ
 ``LICENSE`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger import transactions as tx

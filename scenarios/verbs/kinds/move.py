@@ -19,8 +19,6 @@ The verb's result is the first refusal in any lane. Even if the scenario expects
 verb counts as unexpected if another customer is refused with a different code or gets no result.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.chain_spec import EntryNodes

@@ -5,8 +5,6 @@ registrar, and opens the first account of an investor or a bank (role ``dealer``
 transactions, each as ``Part(sender, body)``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger import transactions as tx

@@ -10,8 +10,6 @@ here. ``scenarios.verbs.planner`` gives the transaction its time, and in the run
 hands it to Alice's client.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -6,8 +6,6 @@ by its owner, and the vault co-signs. Bonds are refused, because they are repaid
 ``REDEEM`` declares the verb's arguments for the scenario loader.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger import transactions as tx

@@ -4,8 +4,6 @@ commodity. The issuer sends it, and the central bank (role ``sbp``) co-signs.
 ``RESTRICT`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger import transactions as tx

@@ -4,8 +4,6 @@ for good. The ledger revokes only a suspended licence, so the verb suspends it f
 ``REVOKE`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger import transactions as tx

@@ -4,8 +4,6 @@ exchange and its customers, until the verb ``license`` reinstates it.
 ``SUSPEND`` declares the verb for the planner, and ``_parts`` builds its transactions.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger import transactions as tx

@@ -15,8 +15,6 @@ generators ``validators`` and ``accusations`` send only invalid updates and evid
 come from membership faults and the ``evidence`` workload.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated, Final
 

@@ -9,8 +9,6 @@ some of the given invalid transactions, and ``misses()`` decides at random to ma
 98.5. A value that ``pick`` lists twice is twice as likely.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

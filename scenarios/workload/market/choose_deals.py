@@ -5,8 +5,6 @@ The workload is a fuzzer for the ledger. A *feature* is a kind of deal, such as 
 transactions are sent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from scenarios.workload.base import Context

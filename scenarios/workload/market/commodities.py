@@ -12,8 +12,6 @@ Its methods take the sender, the transaction, and then any co-signers:
 - ``misses()`` decides at random whether to make a mistake; ``branch()`` starts a parallel cursor.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -9,8 +9,6 @@ transaction, ``wrong`` sometimes plans invalid ones, and ``wait`` moves on to th
 transactions. A value that ``pick`` lists twice is twice as likely.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

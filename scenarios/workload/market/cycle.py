@@ -5,8 +5,6 @@ instants at which transactions are sent, several in each business day. A generat
 cycle of one deal, such as an auction, by moving a ``Cycle`` through the rounds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import date
 from typing import Final

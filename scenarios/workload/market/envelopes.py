@@ -6,8 +6,6 @@ fields belong to a transaction's *envelope*, the part around its body. The key i
 ``reference``. An approval is a co-signature that is given in advance, and is valid only once.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx

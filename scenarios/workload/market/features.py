@@ -8,8 +8,6 @@ that module. ``near_misses.py`` then makes invalid variants of it too. A new ins
 entry in ``terms.TERMS``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

@@ -9,8 +9,6 @@ co-signers last, and ``wrong`` and ``wrong_first`` sometimes plan invalid ones. 
 central bank, and ``mof`` the ministry of finance.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import Final
 

@@ -9,8 +9,6 @@ The workload plans its transactions in numbered rounds, and a ``Cycle`` is a cur
 ``FEATURES`` registers this generator with the workload.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -11,8 +11,6 @@ sometimes plans invalid ones, ``wait`` advances some rounds, and ``branch`` fork
 ``Lot`` is an amount of a series in a trader's account.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

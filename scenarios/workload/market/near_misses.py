@@ -9,8 +9,6 @@ The ledger may accept a variant, such as a payment of one cent more. No variant 
 (E_SIG), because the ledger doesn't answer those, and the client would wait for ever.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date, timedelta
 from typing import Any, Final

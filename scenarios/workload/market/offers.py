@@ -10,8 +10,6 @@ A ``Lot`` is an amount of a series in a trader's account. ``mof`` is the ministr
 and 10**17 is the largest amount that the ledger takes.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Final
 

@@ -5,8 +5,6 @@ exchange; either can be the *custodian* that keeps an investor's accounts. The a
 central bank (``sbp``), the ministry of finance (``mof``) and the licensor of exchanges (``pvara``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Set
 from typing import Final
 

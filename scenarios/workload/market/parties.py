@@ -13,8 +13,6 @@ Key changes and revocations hit only newly registered or idle parties. Otherwise
 a client that the run needs, or remove a validator.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

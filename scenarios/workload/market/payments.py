@@ -10,8 +10,6 @@ A ``Lot`` is an amount of a series in a trader's account. ``sbp`` is the central
 licensor, and a ``vasp`` an exchange. A *claim* is a trusted party's statement about a trader.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from hashlib import sha256
 from typing import Final

@@ -5,8 +5,6 @@ round are planned for one instant, and so race with each other. *Generators*, on
 deal, share a ``Plan``: they add drafts to it, and take random choices and fresh ids from it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from typing import Final, TypeVar

@@ -7,8 +7,6 @@ ones, and ``cycle.wait`` moves on to a later round. A ``Lot`` is an amount of a 
 account, and ``sbp`` is the central bank.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

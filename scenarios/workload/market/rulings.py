@@ -15,8 +15,6 @@ A ``Cycle`` is a cursor in the rounds. Its methods take a sender, a transaction 
 A ``Lot`` is an amount of one security (a *series*) in a trader's account.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -5,8 +5,6 @@ certain parties in the genesis, the ledger's initial state. A sweep, which runs 
 many seeds, uses these functions to report what it could not test.
 """
 
-from __future__ import annotations
-
 from scenarios.workload.base import Context
 from scenarios.workload.market import Market, participants_of
 from scenarios.workload.market.choose_deals import default_features

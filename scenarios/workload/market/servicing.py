@@ -12,8 +12,6 @@ A ``Lot`` is an amount of a series in a trader's account. ``sbp`` is the central
 the ministry of finance.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from typing import Final
 

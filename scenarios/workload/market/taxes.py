@@ -6,8 +6,6 @@ transactions in numbered rounds, and ``plan.pick`` and ``plan.one_in`` make its 
 ``mof`` is the ministry of finance, and ``sbp`` the central bank, which co-signs.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

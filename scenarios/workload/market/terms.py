@@ -9,8 +9,6 @@ transaction of the ministry (``mof``) or the central bank (``sbp``), and its ``w
 adds invalid ones. A value that ``pick`` lists twice is twice as likely.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date, timedelta
 from typing import Final, get_args

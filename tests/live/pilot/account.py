@@ -3,8 +3,6 @@
 Each payment has an amount of its own, so the chain's transactions identify it without references.
 """
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The central bank's daily cron job, with the test's own model of the money that it must move."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections import Counter

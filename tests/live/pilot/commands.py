@@ -3,8 +3,6 @@
 A forked command costs a fifth of the CPU time of a new interpreter.
 """
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import resource

@@ -10,8 +10,6 @@ requires that
 - no command ends in a traceback or with exit code 70 (``Command.wait``).
 """
 
-from __future__ import annotations
-
 import shutil
 import signal
 import sys

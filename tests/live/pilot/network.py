@@ -1,7 +1,5 @@
 """A deployment on loopback, seen only through commands, ``/health`` and ``/metrics``."""
 
-from __future__ import annotations
-
 import csv
 import json
 import resource
@@ -118,7 +116,7 @@ class Network:
             try:
                 connection.request("GET", path)
                 return connection.getresponse().read().decode()
-            except (OSError, HTTPException):
+            except OSError, HTTPException:
                 return ""
 
     def health(self, name: str) -> str:

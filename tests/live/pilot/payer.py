@@ -1,7 +1,5 @@
 """A party that pays and reads as docs/guides/real-nodes.md describes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any

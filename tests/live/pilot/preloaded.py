@@ -3,8 +3,6 @@
 The operator tests fork each command from that server, so the commands start without this work.
 """
 
-from __future__ import annotations
-
 import gc
 from importlib import import_module
 

@@ -5,8 +5,6 @@ Each scenario fails as its row says with the mutant, and passes without it; see
 that are missing or no longer do.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

@@ -4,8 +4,6 @@
 fail without it. ``ARGS="403 raft-ForgetsVote"`` replaces the named ones.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The evidence that each Byzantine behaviour leaves, and its damage without a defence."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

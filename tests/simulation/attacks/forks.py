@@ -1,7 +1,5 @@
 """Small scenarios that fork in different ways."""
 
-from __future__ import annotations
-
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 

@@ -1,7 +1,5 @@
 """Each Byzantine behaviour is harmless to the correct protocol and breaks a weakened one."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from itertools import cycle
 

@@ -1,7 +1,5 @@
 """Shipped Byzantine scenarios fail only when both the attack is on and its guard is removed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """After a fork, the run's chain and all that follows it are those of the longest branch."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

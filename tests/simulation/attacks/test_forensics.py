@@ -1,7 +1,5 @@
 """Rule 34: after a fork, forensics convicts at least f+1 validators and no honest one."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

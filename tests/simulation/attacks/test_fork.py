@@ -1,7 +1,5 @@
 """The value that describes a fork: its branches, their differences and the culprits."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Each client attack is harmless to the correct code, and does damage once its guard is removed."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 import pytest

@@ -1,7 +1,5 @@
 """A validator that receives two conflicting signed messages must report them."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario

@@ -1,7 +1,5 @@
 """An outsider changes nothing, and validators count forgeries, and nothing else, as rejected."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import msgspec

@@ -4,8 +4,6 @@ The thresholds here are literal, and success is read from the honest validators'
 the results that clients accepted. So neither relies on the attackers or on chainsim's arithmetic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 from typing import Any, NamedTuple

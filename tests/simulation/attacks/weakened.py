@@ -1,7 +1,5 @@
 """Patches that each remove one defence of the protocol, in addition to ``tests/mutants``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any

@@ -1,7 +1,5 @@
 """The checks judge each epoch by its own settings and leaders."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """The checks find deliberate bugs in clients and light observers, and pass the correct code."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Each saved counterexample fails with its bug, and passes without it."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.users_protocols.external import commands

@@ -1,7 +1,5 @@
 """The status of validators that the checks receive."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

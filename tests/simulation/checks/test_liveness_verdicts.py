@@ -1,7 +1,5 @@
 """Verdicts and closing lines for overload, long outages and lost quorums."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.api.exploring import explore

@@ -1,7 +1,5 @@
 """A variant that overrides ``handle`` is judged by what reaches it and what it sends."""
 
-from __future__ import annotations
-
 import warnings
 from pathlib import Path
 from typing import ClassVar

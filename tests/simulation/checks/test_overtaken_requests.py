@@ -1,7 +1,5 @@
 """Under PBFT's rules, a primary that serves only a client's later requests must go in time."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.mutants import Planted, planted

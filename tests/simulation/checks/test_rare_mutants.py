@@ -1,7 +1,5 @@
 """Minimal scenarios for mutants that need a rare interleaving, and otherwise a long sweep."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """Checks of a replica's state find bugs that resends, view changes or a second safeguard hide."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

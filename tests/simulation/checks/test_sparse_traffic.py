@@ -1,7 +1,5 @@
 """Idle time is no evidence: with a request now and then, only real bugs raise an alarm."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.mutants import Planted, planted

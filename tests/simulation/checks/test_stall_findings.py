@@ -1,7 +1,5 @@
 """Findings about stalls name the cause and its setting, and describe the time of the violation."""
 
-from __future__ import annotations
-
 import json
 from io import StringIO
 

@@ -1,7 +1,5 @@
 """A scenario for the compact Raft of ``raft.py`` and its variants."""
 
-from __future__ import annotations
-
 from chainsim.checks.base import CheckResult
 from chainsim.results.figures.run_result import RunResult
 from scenarios.loader import load_text

@@ -1,7 +1,5 @@
 """Orders of leaders, and variants of PBFT and QBFT that declare them."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 

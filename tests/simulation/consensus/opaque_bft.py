@@ -1,7 +1,5 @@
 """PBFT, declared as opaque: a Byzantine-tolerant protocol whose messages chainsim may not read."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from consensus.pbft.replica import Replica

@@ -4,8 +4,6 @@ After Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm
 It has neither PreVote nor CheckQuorum, so it is as easy to disrupt as a correct Raft can be.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 import msgspec

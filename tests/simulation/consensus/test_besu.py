@@ -1,7 +1,5 @@
 """QBFT under the preset ``besu`` and its single settings, against values computed by hand."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import pytest

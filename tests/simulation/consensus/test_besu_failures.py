@@ -6,8 +6,6 @@ limit, sends the block, and executes it again while the others do. An expiry in 
 handled before their PREPAREs. So a round needs B + E, and the import another E.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

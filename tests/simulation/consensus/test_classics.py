@@ -1,8 +1,6 @@
 """Castro and Liskov's corner cases: each shipped scenario reaches its situation, and fails when the
 relevant rule is broken."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 import pytest

@@ -1,7 +1,5 @@
 """Elections that fail are counted, and the outage is attributed to them and to slow disks."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.dashboard.app import App

@@ -1,7 +1,5 @@
 """The declared fault model selects the quorum, the faults that are drawn, and the checks."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import pytest

@@ -1,7 +1,5 @@
 """Only the validators of ``consensus.leaders`` lead, and a variant may have its own order."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Rule 29: a light observer follows the chain despite Byzantine and crashed validators."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

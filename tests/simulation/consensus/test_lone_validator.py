@@ -1,7 +1,5 @@
 """A validator without peers sends no votes, but observers follow its certificates."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.support.exit_codes import ExitCode

@@ -1,7 +1,5 @@
 """A new epoch keeps its leader, and replicas and clients adopt its settings."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

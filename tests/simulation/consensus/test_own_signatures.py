@@ -1,7 +1,5 @@
 """A simulation skips the verification of the Ed25519 signatures that it made, and of no others."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

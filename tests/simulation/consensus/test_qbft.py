@@ -1,7 +1,5 @@
 """Behaviour specific to QBFT, in complete runs."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.testing import CheckFailed, Cluster, cluster

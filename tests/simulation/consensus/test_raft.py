@@ -1,7 +1,5 @@
 """The built-in Raft in whole runs, and what is refused under it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A full request window is named as the limit, also beside a slow validator that isn't needed."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.report.wording.outcome.remarks import full_window_notes, lag

@@ -1,7 +1,5 @@
 """Validators and figures follow ``consensus.quorum``; checks and proofs keep the safe quorum."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The shipped state transfer scenarios (rule 22), with and without mutants."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.mutants import Planted, planted

@@ -1,7 +1,5 @@
 """A subclass of a shipped replica gets the same faults and searches as that replica."""
 
-from __future__ import annotations
-
 import threading
 
 import pytest

@@ -1,7 +1,5 @@
 """A laggard with a single way back must use it, and forged answers must not mislead it."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario

@@ -1,7 +1,5 @@
 """Networks whose capacity is known by calculation, and measurements of them under overload."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from typing import NamedTuple
 

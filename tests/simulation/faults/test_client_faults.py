@@ -1,7 +1,5 @@
 """Clients resume their work after crashes, pauses and disk faults."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The effects of wrong clocks on block times and timers (PBFT rule 8)."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

@@ -1,7 +1,5 @@
 """Each fault, injected and healed, leaves a network that behaves like an undisturbed one."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Whole runs in which a fault does nothing: the summary says why, and ``sometimes`` fails."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

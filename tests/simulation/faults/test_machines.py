@@ -1,7 +1,5 @@
 """Cores, downlinks, values per node, payloads, replies and block bytes, against arithmetic."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Validators keep working under overload. ``tools/acceptance/overload.py`` has the long runs."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.cases import sized

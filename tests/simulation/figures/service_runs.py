@@ -1,7 +1,5 @@
 """Runs a small network with faults, and finds its periods of impaired service."""
 
-from __future__ import annotations
-
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
 from scenarios.loader import load_text

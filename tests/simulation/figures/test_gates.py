@@ -4,8 +4,6 @@ All runs have the same expectations. The healthy run meets them, and each other 
 that must fail the gates listed for it.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from typing import Final, NamedTuple

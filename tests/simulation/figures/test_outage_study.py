@@ -1,7 +1,5 @@
 """A sample of the acceptance area ``outages``, and proof that its calculation can object."""
 
-from __future__ import annotations
-
 import pytest
 
 from scenarios.workload import WORKLOADS

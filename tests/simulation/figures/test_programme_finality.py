@@ -1,7 +1,5 @@
 """The finality of the shipped ``programme`` measures the network, not the length of its steps."""
 
-from __future__ import annotations
-
 import pytest
 
 pytestmark = pytest.mark.slow

@@ -1,7 +1,5 @@
 """Predictions agree with the published figures of docs/reference/measurements.md."""
 
-from __future__ import annotations
-
 import pytest
 
 from tools.acceptance import published, testbed

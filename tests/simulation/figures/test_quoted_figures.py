@@ -1,7 +1,5 @@
 """Headline figures and verdicts of small runs, against values that follow from their settings."""
 
-from __future__ import annotations
-
 import datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """A figure that could be taken for another says what it covers."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

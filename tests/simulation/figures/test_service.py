@@ -1,7 +1,5 @@
 """The service timeline of small scenarios, against figures that follow from their settings."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

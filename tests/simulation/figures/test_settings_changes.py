@@ -1,7 +1,5 @@
 """A run reports its changes of settings, and judges each wait by the settings of its time."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Uptime follows from what parties could do, and not from who happens to be waiting."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

@@ -1,7 +1,5 @@
 """A market in euros, and the auction, offer, trade and payments that tests add to it."""
 
-from __future__ import annotations
-
 MARKET = """
 schema = 2
 name = "market"

@@ -1,7 +1,5 @@
 """A market in real days, for tests of opening hours and their extension."""
 
-from __future__ import annotations
-
 from scenarios.loader import load_text
 
 MARKET = """

@@ -1,7 +1,5 @@
 """Exact rounding, for amounts that tests calculate without the ledger."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from math import floor
 

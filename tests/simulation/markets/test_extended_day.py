@@ -1,7 +1,5 @@
 """``calendar.extension``, and the extension that a run without it would have needed."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import msgspec

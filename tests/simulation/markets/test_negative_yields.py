@@ -1,7 +1,5 @@
 """Auctions at negative and zero yields, which rules version 7 adds. The audit checks each run."""
 
-from __future__ import annotations
-
 import json
 from decimal import Decimal
 

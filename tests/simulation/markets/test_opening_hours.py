@@ -1,7 +1,5 @@
 """Figures and cut-offs under ``calendar.hours``, against values that follow from the scenario."""
 
-from __future__ import annotations
-
 import csv
 from collections import defaultdict
 from pathlib import Path

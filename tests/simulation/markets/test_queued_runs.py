@@ -1,7 +1,5 @@
 """Whole runs with queued payments and matched trades: their obligations, summary and export."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The rules that version 3 changes, in whole runs. Every amount is worked out by hand."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

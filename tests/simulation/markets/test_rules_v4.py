@@ -1,8 +1,6 @@
 """Tax rates of single holders, and advice on old rules, in whole runs. Amounts are worked out by
 hand: each holder's coupon is 10,000.00 USD x 6 % / 2 = 300.00 USD."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

@@ -1,8 +1,6 @@
 """Equal coupons, a simple yield in the last period and a first coupon date, in scenarios and whole
 runs. Amounts are worked out by hand, for 1,000,000,000,000.00 CAD of a 5 % bond."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

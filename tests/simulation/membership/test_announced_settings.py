@@ -1,7 +1,5 @@
 """Clients that are idle during a ``configure`` follow it with their next request."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

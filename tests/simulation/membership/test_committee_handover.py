@@ -1,7 +1,5 @@
 """Rule 29: a returning node finds the committee after every member it knew was replaced."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """PBFT rule 28 in complete runs: no leader times out for lack of a newcomer's vote."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.simulation.runs import Run

@@ -1,7 +1,5 @@
 """Onboarding, licences and seats change by stated rules, in files and in a running network."""
 
-from __future__ import annotations
-
 import tomllib
 import warnings
 

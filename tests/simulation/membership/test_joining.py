@@ -1,7 +1,5 @@
 """Clients and nodes join a running network, alike for typed verbs and for the saved file."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.dashboard.actions.commands import execute

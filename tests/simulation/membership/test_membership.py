@@ -1,7 +1,5 @@
 """Rules 25 to 29 in complete runs: reconfiguration, key rotation and recovery."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Observers, evidence, proofs and ``show`` follow an epoch's settings and its first leader."""
 
-from __future__ import annotations
-
 import json
 
 import msgspec

@@ -1,7 +1,5 @@
 """The verb ``configure`` in whole runs and in the test kit, and networks that grow from one."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

@@ -1,7 +1,5 @@
 """Checks, story and dashboard follow who takes part in a run, and who is still honest."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

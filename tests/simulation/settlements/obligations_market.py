@@ -1,7 +1,5 @@
 """A small market for tests of obligations, and a payment that overdraws its account."""
 
-from __future__ import annotations
-
 from chainsim.results.figures.run_result import RunResult
 from scenarios.loader import load_text
 from scenarios.schema import Scenario

@@ -1,7 +1,5 @@
 """The summary's table of an auction, compared with amounts that are computed by hand."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tax, a second currency and metal in the summary, the report, the Python table and the exports."""
 
-from __future__ import annotations
-
 import csv
 from decimal import Decimal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Obligations of whole runs, compared with known amounts and with the ledger's own state."""
 
-from __future__ import annotations
-
 import csv
 from collections import Counter
 from datetime import date

@@ -1,7 +1,5 @@
 """Obligations of late and failed settlements, compared with amounts that are computed by hand."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date
 from typing import Any

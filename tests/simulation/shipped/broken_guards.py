@@ -1,7 +1,5 @@
 """Patches that each disable a ledger rule, and the market scenarios that must then fail."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from datetime import date

@@ -3,8 +3,6 @@
 They were written for PBFT, which has many blocks under way and keeps its primary.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 EVERYWHERE: Final = {

@@ -1,7 +1,5 @@
 """The shipped scenarios that are short enough to run in tests, and what their runs must pass."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from chainsim.api.chains import verify_folder

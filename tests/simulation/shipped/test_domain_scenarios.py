@@ -1,7 +1,5 @@
 """Market scenarios fail when the fault, policy or rule that they demonstrate is removed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Every shipped scenario meets its expectations under one seed; ``make scenarios`` runs more."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from pathlib import Path
 

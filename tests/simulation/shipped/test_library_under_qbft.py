@@ -1,7 +1,5 @@
 """Shipped scenarios under QBFT, with the exceptions listed in ``by_nature``."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.baseline import for_expectations

@@ -3,8 +3,6 @@
 ``test_library.py`` runs the scenario against these expectations.
 """
 
-from __future__ import annotations
-
 import tomllib
 from datetime import date
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Runs every scenario in ``regressions/``."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

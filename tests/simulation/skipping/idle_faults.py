@@ -1,7 +1,5 @@
 """An example of every fault and behaviour of the registries, which lasts through idle time."""
 
-from __future__ import annotations
-
 import tomllib
 
 from nodes.byzantine import BEHAVIOURS

@@ -1,7 +1,5 @@
 """A stall under a Byzantine fault is skipped within the first hour, once it has become costly."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.assembly import settings

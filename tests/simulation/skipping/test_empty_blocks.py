@@ -1,7 +1,5 @@
 """Empty blocks that are decided without their votes give the results of simulating the votes."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Long runs skip idle time from their start on lossy links, and for a ``Node`` that allows it."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

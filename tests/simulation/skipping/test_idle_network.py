@@ -1,7 +1,5 @@
 """Backing off STATUS makes idle time cheap, and a validator left behind catches up no later."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

@@ -1,7 +1,5 @@
 """Skipping a busy market's retransmissions in an outage gives the results of simulating them."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

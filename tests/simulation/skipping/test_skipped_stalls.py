@@ -1,7 +1,5 @@
 """A stall is skipped after a short sample, with the results of simulating all of it."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

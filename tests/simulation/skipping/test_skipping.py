@@ -1,7 +1,5 @@
 """Skipping idle time gives the results of simulating it, also in a watched or stepped run."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from itertools import product

@@ -1,7 +1,5 @@
 """Each fault and behaviour that is declared steady has the same results with skipped idle time."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

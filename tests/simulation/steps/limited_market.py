@@ -1,7 +1,5 @@
 """A market in which 200 million of a bond are outstanding, all at home. Ann and Bob are abroad."""
 
-from __future__ import annotations
-
 import tomllib
 import warnings
 

@@ -1,7 +1,5 @@
 """The verb ``attest``: nothing covers up its shortfall, and no delivered stock comes back."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

@@ -1,7 +1,5 @@
 """The vault of the workload ``commodity`` attests what really is left, whatever was planned."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

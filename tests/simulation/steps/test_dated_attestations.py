@@ -1,7 +1,5 @@
 """From rules version 12, the simulator says in each attestation when the vault counted."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.simulation.steps.vault_market import TONNE, after, codes, receipts, stock, with_vault

@@ -1,7 +1,5 @@
 """The verbs ``halt`` and ``resume``: their signers, their order, and the refusals they cause."""
 
-from __future__ import annotations
-
 import pytest
 import trio
 

@@ -1,7 +1,5 @@
 """Business in a commodity that states no price uses the latest fixing, whoever sent it."""
 
-from __future__ import annotations
-
 import tomllib
 from datetime import date
 

@@ -1,7 +1,5 @@
 """Fifteen situations under limits on holders, through the test kit or a scenario."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

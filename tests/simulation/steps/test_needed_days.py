@@ -1,7 +1,5 @@
 """Business days open whenever a file of schema 6 needs them, and in no other file."""
 
-from __future__ import annotations
-
 import tomllib
 import warnings
 from datetime import date

@@ -1,7 +1,5 @@
 """Business that overtakes a delayed order is a concern, for each order that the ledger declares."""
 
-from __future__ import annotations
-
 import pytest
 
 from nodes.ledger.transactions import RESTRAINTS

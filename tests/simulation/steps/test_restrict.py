@@ -1,7 +1,5 @@
 """The verb ``restrict``: its input, its upgrade, its order, and the purchases that overtake it."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

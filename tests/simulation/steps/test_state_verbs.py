@@ -1,7 +1,5 @@
 """Seizures, partial freezes, pauses, credentials, forward sales and queued deals take one line."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

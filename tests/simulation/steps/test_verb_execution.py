@@ -1,7 +1,5 @@
 """A verb waits for an absent party, stops at a refusal, and releases what it has taken."""
 
-from __future__ import annotations
-
 import datetime
 import tomllib
 from collections import Counter

@@ -1,7 +1,5 @@
 """Verbs do their business, or say at their own line why they have not."""
 
-from __future__ import annotations
-
 import io
 import re
 

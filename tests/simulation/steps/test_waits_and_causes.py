@@ -1,7 +1,5 @@
 """A step waits only from its start, fails only once it is due, and names its root cause."""
 
-from __future__ import annotations
-
 import tomllib
 
 import pytest

@@ -1,7 +1,5 @@
 """The market of ``limited_market`` with a vault. At 2 s, North gets 1,000 tonnes of wheat."""
 
-from __future__ import annotations
-
 import chainsim
 from chainsim.testing import cluster
 from tests.simulation.steps.limited_market import market

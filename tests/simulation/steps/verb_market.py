@@ -1,7 +1,5 @@
 """A market of two banks and an investor, for the tests of how verbs are executed."""
 
-from __future__ import annotations
-
 import tomllib
 import warnings
 

@@ -1,8 +1,6 @@
 """Small markets in US dollars whose results are computed by hand. A day lasts 10 s from Monday,
 2 March 2026; bond B pays 3 % on 4 March to the holders of 3 March."""
 
-from __future__ import annotations
-
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 

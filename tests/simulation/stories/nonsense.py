@@ -4,8 +4,6 @@ Every piece of prose gets other words at each place where it is written, and los
 So code that compares or splits it takes another path. The parsers of fixed texts are left alone.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

@@ -1,7 +1,5 @@
 """A run tells each Byzantine validator by what it did, and an attack by the waits during it."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

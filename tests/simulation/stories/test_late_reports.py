@@ -1,7 +1,5 @@
 """A shortfall follows from what a vault counted and when, however late its report arrives."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

@@ -1,7 +1,5 @@
 """A vault's shortfall and a token's halt show in the verdict, the figure and on every page."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from datetime import date

@@ -1,7 +1,5 @@
 """No figure, tone or exit code depends on wording, and no name is taken for a word."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

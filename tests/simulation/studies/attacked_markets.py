@@ -3,8 +3,6 @@
 Success is read here from balances and blocks, without the code that judges the demonstrations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

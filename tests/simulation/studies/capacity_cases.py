@@ -1,7 +1,5 @@
 """Networks that are bound by one resource or setting each, with their capacity by arithmetic."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import NamedTuple
 

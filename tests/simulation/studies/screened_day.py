@@ -1,7 +1,5 @@
 """A business day for tests that screen outages."""
 
-from __future__ import annotations
-
 DAY = """
 schema = 3
 name = "day"

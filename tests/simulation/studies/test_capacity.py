@@ -1,7 +1,5 @@
 """The capacity search and its bottlenecks, against arithmetic."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

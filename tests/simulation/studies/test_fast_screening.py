@@ -1,7 +1,5 @@
 """The fast path of screening gives the ordinary path's estimates, or is not taken."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

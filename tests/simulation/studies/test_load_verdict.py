@@ -1,7 +1,5 @@
 """A load test's verdict and window, against networks whose capacity follows from arithmetic."""
 
-from __future__ import annotations
-
 import json
 import warnings
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Studies that don't run a scenario's plan still follow its changes of settings."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

@@ -1,7 +1,5 @@
 """A load test names a limit only after a trial, on networks whose limit follows from arithmetic."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Child processes work under an ignored SIGCHLD, and receive every descriptor that is sent."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

@@ -1,7 +1,5 @@
 """An interrupted run is judged only by what more time could not repair."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.results.figures.run_result import RunResult

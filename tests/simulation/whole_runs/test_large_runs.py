@@ -1,7 +1,5 @@
 """Tests that idle parties, crashed validators and long tables cost no more than their work."""
 
-from __future__ import annotations
-
 import io
 import weakref
 from pathlib import Path

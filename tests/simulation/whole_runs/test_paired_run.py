@@ -1,7 +1,5 @@
 """A run whose baseline branches off in a fork equals two separate runs, and leaves no process."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import signal

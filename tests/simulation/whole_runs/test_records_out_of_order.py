@@ -1,7 +1,5 @@
 """Subscribers that take records in any order get the same ones, without slowing the run."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """After its duration, a run continues only as long as open requests need."""
 
-from __future__ import annotations
-
 import gc
 
 import pytest

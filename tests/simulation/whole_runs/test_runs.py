@@ -1,7 +1,5 @@
 """Complete runs: determinism, exact message counts, and detection of broken protocols."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Trace records of messages and CPU work."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A DataFrame stands wherever a data file can, and goes through the same reader."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The API's functions: agreement with the command line, errors, notebooks and permissions."""
 
-from __future__ import annotations
-
 import asyncio
 import csv
 import gc

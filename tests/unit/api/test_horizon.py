@@ -1,7 +1,5 @@
 """Costs over years, market hours and business days, against calculations by hand."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

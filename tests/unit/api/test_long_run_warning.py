@@ -1,7 +1,5 @@
 """A run whose idle time alone makes it long is announced before it starts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

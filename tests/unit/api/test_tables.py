@@ -1,7 +1,5 @@
 """The tables of a run: exact amounts, agreement with the exports, and display."""
 
-from __future__ import annotations
-
 import csv
 from decimal import Decimal
 from pathlib import Path

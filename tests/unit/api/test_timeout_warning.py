@@ -1,7 +1,5 @@
 """The warning about a time-out that links or disks outlast."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.api import loading

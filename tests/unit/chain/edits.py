@@ -1,7 +1,5 @@
 """Edits a stored chain as a careless tool or a forger without keys would."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """``verify`` and ``replay --verify`` report edits to a run's stored chain."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Synthetic claims of an external protocol, and the check's verdict on them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from chainsim.checks.base import CheckResult

@@ -1,7 +1,5 @@
 """Traces of a real ledger that tests of the money checks can falsify."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date
 from typing import Any

@@ -1,7 +1,5 @@
 """A synthetic run of one request, and the liveness check's verdict on it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from chainsim.checks.base import CheckResult

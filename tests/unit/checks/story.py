@@ -4,8 +4,6 @@
 record of it, or write one themselves, and see which check speaks up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Messages are read after the earlier steps that await an fsync."""
 
-from __future__ import annotations
-
 from chainsim.checks.conformance.arrival_order import ArrivalOrder
 from chainsim.trace.records import Arrived
 from consensus.messages import Prepare

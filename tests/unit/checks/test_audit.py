@@ -1,7 +1,5 @@
 """Each rule of the money checks passes the real ledger, and fails one with a matching bug."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date
 from typing import Any

@@ -1,7 +1,5 @@
 """The bounded-memory check compares peak buffer sizes with the caps of PBFT rule 32."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

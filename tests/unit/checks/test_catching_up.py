@@ -1,7 +1,5 @@
 """Which steps of a lagging node postpone its deadline."""
 
-from __future__ import annotations
-
 from chainsim.checks.liveness.catching_up import MAX_STATES, CatchingUp
 
 

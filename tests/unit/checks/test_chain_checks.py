@@ -1,7 +1,5 @@
 """The chain-integrity, validity and exactly-once checks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The check of claims: the rules, the order of values, and whose claims count."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

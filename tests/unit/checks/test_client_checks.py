@@ -1,7 +1,5 @@
 """The client-history and durability checks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """The checks of agreement, prepared and signed digests, state roots and accusations."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Every container of a validator or client has a bound, and leaks break these bounds."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from functools import cache

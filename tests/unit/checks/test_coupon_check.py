@@ -1,7 +1,5 @@
 """The coupons and entitlements checks detect wrong amounts, holders and repeated payments."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Every check is registered and declares what the report needs."""
 
-from __future__ import annotations
-
 import pkgutil
 from importlib import import_module
 

@@ -1,7 +1,5 @@
 """A validator that executes a batch differently is reported with the first difference."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """After round 0, a QBFT validator forwards a request to all members of the epoch that it is in."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.checks.liveness.cluster import ClusterState

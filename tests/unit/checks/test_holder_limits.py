@@ -3,8 +3,6 @@
 200 million of the bond are outstanding, all at home. Ali and the second dealer are from abroad.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """The ledger checks pass every correct transaction and detect falsified receipts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The light-observers check compares accepted proofs with the honest chain."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

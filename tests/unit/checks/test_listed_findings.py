@@ -1,7 +1,5 @@
 """A summary lists the findings behind a check's first one, within a bound."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 

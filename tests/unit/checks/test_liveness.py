@@ -1,7 +1,5 @@
 """The liveness check on synthetic traces: deadlines, open requests, timers and diagnosis."""
 
-from __future__ import annotations
-
 from copy import copy
 from datetime import date
 from typing import Any

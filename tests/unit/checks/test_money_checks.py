@@ -1,7 +1,5 @@
 """The conservation and delivery-versus-payment checks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """Valid and invalid causes of a view change, on synthetic traces."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

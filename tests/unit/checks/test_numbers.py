@@ -1,7 +1,5 @@
 """The compact set of request numbers."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The participation check on synthetic traces: absence, exemptions and unjudged runs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

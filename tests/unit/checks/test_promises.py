@@ -1,7 +1,5 @@
 """A boot must restore or supersede each durable promise."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

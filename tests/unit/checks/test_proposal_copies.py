@@ -1,7 +1,5 @@
 """Copies of a QBFT proposal that have one digest, and differ in their unsigned justification."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

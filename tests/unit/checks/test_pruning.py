@@ -1,7 +1,5 @@
 """Pruning frees the memory of checks without changing a verdict."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

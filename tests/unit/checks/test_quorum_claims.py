@@ -1,7 +1,5 @@
 """The rules ``backed`` and ``covers``: whose votes count, and what a finding says."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Rehearsed steps expose lapses in catching up and forwarding that other paths make up for."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario

@@ -1,7 +1,5 @@
 """A split of the chain counts as repaired only if the validators' last headers prove it."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.trace.records import Installed

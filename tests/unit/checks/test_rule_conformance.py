@@ -1,7 +1,5 @@
 """Checks of recovered state and of stored assets."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

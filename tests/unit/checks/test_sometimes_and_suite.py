@@ -1,7 +1,5 @@
 """Coverage, and the suite that feeds all checks."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.checks.suite import CHECKS, CheckSuite

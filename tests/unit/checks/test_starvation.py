@@ -1,7 +1,5 @@
 """A network that serves everybody but one client is not called deadlocked."""
 
-from __future__ import annotations
-
 from tests.unit.checks.liveness_story import LATER, told, verdict
 from tests.unit.checks.story import SECOND, Act
 

@@ -1,7 +1,5 @@
 """Each listed check is necessary: it detects a mutant that survives all other checks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager
 from typing import Any

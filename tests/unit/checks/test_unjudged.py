@@ -1,7 +1,5 @@
 """A check that had nothing to judge says so, and is never counted as one that holds."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.checks.base import CheckResult

@@ -4,8 +4,6 @@
 of pipes, signals, hash seeds and start-up.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

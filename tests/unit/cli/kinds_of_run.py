@@ -1,7 +1,5 @@
 """One small run folder of each kind, for ``test_every_kind_of_run.py``."""
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Captures the text that commands and summaries print."""
 
-from __future__ import annotations
-
 import io
 
 from click.testing import CliRunner

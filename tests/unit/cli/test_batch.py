@@ -1,7 +1,5 @@
 """``run`` with several scenarios or seeds, and the JUnit XML of all commands."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from pathlib import Path

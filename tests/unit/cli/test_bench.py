@@ -1,7 +1,5 @@
 """Tests of ``chainsim bench``: units of work, failed runs and comparison with saved results."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

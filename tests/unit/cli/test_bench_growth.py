@@ -1,7 +1,5 @@
 """Tests of ``chainsim bench --growth``: its rows, its arithmetic and its command line."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Terminals and pipes get the short summary, and --verbose prints the full one."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from pathlib import Path

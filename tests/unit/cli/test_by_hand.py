@@ -1,7 +1,5 @@
 """``run --validators`` and ``--fault``: their syntax, the sandbox, and how such runs are judged."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The SQLite file of a run."""
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 from pathlib import Path

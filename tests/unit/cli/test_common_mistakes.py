@@ -1,7 +1,5 @@
 """Usual spellings are accepted, and usual mistakes get a hint."""
 
-from __future__ import annotations
-
 import pytest
 from click.testing import CliRunner
 

@@ -1,7 +1,5 @@
 """``chainsim compare``: tables, JSON, HTML and exit codes."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

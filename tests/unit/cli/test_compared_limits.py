@@ -1,7 +1,5 @@
 """``--limit`` applies to each run of a comparison."""
 
-from __future__ import annotations
-
 import csv
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """``chainsim costs``: measurements match the run, and scale to a day by duration."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

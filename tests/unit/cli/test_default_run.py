@@ -1,7 +1,5 @@
 """The scenario and the run that a command uses if it names none, or names one indirectly."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The summary says that dropped messages are sent again, if their link does so."""
 
-from __future__ import annotations
-
 import pytest
 
 pytestmark = pytest.mark.slow

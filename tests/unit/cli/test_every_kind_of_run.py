@@ -1,7 +1,5 @@
 """Every command and function that takes a run, or a run's scenario, meets every kind of run."""
 
-from __future__ import annotations
-
 import shutil
 import warnings
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Precedence of exit codes when several outcomes apply."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.support.exit_codes import ExitCode, decisive_exit_code

@@ -1,7 +1,5 @@
 """``chainsim export``: a journal that bean-check accepts, tables, and reports that stay private."""
 
-from __future__ import annotations
-
 import csv
 import gzip
 import os

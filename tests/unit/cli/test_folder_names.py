@@ -1,7 +1,5 @@
 """A folder either holds a command's results, or is refused before the work begins."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """A long run says how long it will take and why. The real clock is replaced by a fake one."""
 
-from __future__ import annotations
-
 import json
 from itertools import count
 

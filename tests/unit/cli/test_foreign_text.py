@@ -1,7 +1,5 @@
 """Untrusted text from scenarios and clients is sanitised in every output format."""
 
-from __future__ import annotations
-
 import csv
 import json
 import re

@@ -1,7 +1,5 @@
 """``chainsim forensics``: output, evidence files and exit codes."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every output of a forked run leads with the fork, and none calls the ledger common."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

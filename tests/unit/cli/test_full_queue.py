@@ -1,7 +1,5 @@
 """An outage that fills the ledger's queue makes settlements fail, and the results say so."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.checks.money import queues as queue_check

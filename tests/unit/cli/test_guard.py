@@ -1,7 +1,5 @@
 """Mistakes in a user's node, check or attack, and stored runs whose code has changed since."""
 
-from __future__ import annotations
-
 import copyreg
 import json
 import re

@@ -1,7 +1,5 @@
 """Runs with imported balances and bids: what is printed, and the round trip of an export."""
 
-from __future__ import annotations
-
 import csv
 import json
 import shutil

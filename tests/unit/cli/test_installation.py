@@ -1,7 +1,5 @@
 """Start-up checks reject a broken installation and disabled assertions."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """On a terminal of 80x24, a failed run ends with what went wrong and its verdict."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

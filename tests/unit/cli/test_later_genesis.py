@@ -1,7 +1,5 @@
 """A stored genesis with fields of a later release is not simply called changed."""
 
-from __future__ import annotations
-
 import json
 import sqlite3
 import zlib

@@ -1,7 +1,5 @@
 """Oversized and damaged input is refused with exit code 2, before it exhausts the machine."""
 
-from __future__ import annotations
-
 import zipfile
 from io import BytesIO
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The summary lists every validator that was ever a member, and when it joined or left."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 

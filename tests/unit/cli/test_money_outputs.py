@@ -1,7 +1,5 @@
 """Late and failed money in ``run --vary``, ``compare``, runs of several scenarios and Python."""
 
-from __future__ import annotations
-
 import csv
 import datetime
 import json

@@ -1,7 +1,5 @@
 """A user's own checks, in runs, sweeps, the Python API and the test kit."""
 
-from __future__ import annotations
-
 import importlib
 import pickle
 import sys

@@ -1,7 +1,5 @@
 """Errors in a custom protocol are attributed to that protocol and not to chainsim."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """Expectations about cities, owners and downtime fail a run, and agree with ``seats``."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from xml.etree import ElementTree

@@ -1,7 +1,5 @@
 """The sentences in which ``validate`` describes what it read from data files."""
 
-from __future__ import annotations
-
 import datetime
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Progress goes to standard error: one line that redraws itself, or plain lines."""
 
-from __future__ import annotations
-
 import os
 import signal
 

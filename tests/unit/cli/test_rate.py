@@ -1,7 +1,5 @@
 """``run --rate`` and ``--duration``: the fields that they set, the row of the load, and tables."""
 
-from __future__ import annotations
-
 import csv
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Text for people gives amounts separators and units; output for programs keeps its notation."""
 
-from __future__ import annotations
-
 import html
 import io
 import json

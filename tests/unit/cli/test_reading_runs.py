@@ -1,7 +1,5 @@
 """``export``, ``compare`` and ``open_run`` execute nothing that a run folder names."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The notes with which ``run --real`` begins."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """``costs`` and ``report`` simulate no more than their figures need."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock

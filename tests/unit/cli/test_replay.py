@@ -1,7 +1,5 @@
 """Record-by-record comparison of a replay with its recording."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

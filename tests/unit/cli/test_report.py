@@ -1,7 +1,5 @@
 """``chainsim report``: output files and error messages."""
 
-from __future__ import annotations
-
 import filecmp
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A resumed sweep of an external protocol never reports results of older code."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """``chainsim run`` and ``replay``: output, run folders and exit codes."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,10 +1,7 @@
 """Creation, naming and lookup of run folders."""
 
-from __future__ import annotations
-
 import errno
 import os
-import sys
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The way of advice on a data file to the command line, the Python API and the test kit."""
 
-from __future__ import annotations
-
 import warnings
 
 import pytest

@@ -1,7 +1,5 @@
 """Scenario commands that run nothing: list, show, validate, schema and new."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

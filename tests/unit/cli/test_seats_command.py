@@ -1,7 +1,5 @@
 """``chainsim seats``: coalitions and downtime per year, before and after a change."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

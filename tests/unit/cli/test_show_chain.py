@@ -1,7 +1,5 @@
 """``chainsim show`` on the folders of runs and validators."""
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from contextlib import closing

@@ -1,7 +1,5 @@
 """A signal at any stage of a command leaves no half-written folder."""
 
-from __future__ import annotations
-
 import pkgutil
 import signal
 import threading

@@ -1,7 +1,5 @@
 """``chainsim report --format pdf|png|svg``: chart files and errors."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

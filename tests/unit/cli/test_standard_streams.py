@@ -1,7 +1,5 @@
 """Closed, broken and full standard streams, and the encoding of JSON."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -4,8 +4,6 @@ Everything runs in new processes, even the run that a command reads, so earlier 
 To find the importer of an unwanted module, run the command under ``python -X importtime``.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A stress test says when its fast path fails to reproduce the run without faults."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A token's decimals, from scenario and data files to every output; amounts computed by hand."""
 
-from __future__ import annotations
-
 import json
 from decimal import Decimal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``run --vary``: the table of settings, and the search for a limit."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """``chainsim verify``: output and exit codes."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

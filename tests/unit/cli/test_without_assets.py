@@ -1,7 +1,5 @@
 """Scenarios without assets: plain nodes and requests, and outputs without finance."""
 
-from __future__ import annotations
-
 import io
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Hypothesis strategies for every protocol message, with small domains so that values meet."""
 
-from __future__ import annotations
-
 from hypothesis import strategies as st
 
 from consensus.checkpoint_state import CheckpointState

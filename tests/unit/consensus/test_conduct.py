@@ -1,7 +1,5 @@
 """Code above ``consensus`` learns how a protocol behaves from its declaration alone."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

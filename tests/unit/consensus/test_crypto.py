@@ -1,7 +1,5 @@
 """Ed25519 against RFC 8032's vectors, and what the fast double promises."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Storage, wire format, clients and faults all follow a protocol's declaration."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """The signed encoding: domain separation, round trips, and what a decoder makes of junk."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import msgspec

@@ -1,7 +1,5 @@
 """A protocol with records of its own in its vote log gets them back when it boots."""
 
-from __future__ import annotations
-
 import msgspec
 
 from chainsim.examples.two_phase import TwoPhase

@@ -1,7 +1,5 @@
 """The receivers of one view change verify its certificates once, but each judges for itself."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A replica's permissions follow its flags, and the invariants refuse an illegal combination."""
 
-from __future__ import annotations
-
 from itertools import product
 
 from consensus.common.states import Permissions, StateFlags

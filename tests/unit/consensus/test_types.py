@@ -1,7 +1,5 @@
 """Quorum arithmetic (rule 1) and the committee."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

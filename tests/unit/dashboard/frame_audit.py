@@ -3,8 +3,6 @@
 The frames are read as text. ``make acceptance AREA=dashboard`` does so for all small scenarios.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Dashboard test support: a small scenario with a primary crash, and functions to drive it."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from itertools import takewhile

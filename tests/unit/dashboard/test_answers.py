@@ -1,7 +1,5 @@
 """The dashboard's tiles and notes, read from the screen and compared with the simulation."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

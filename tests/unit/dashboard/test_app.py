@@ -1,7 +1,5 @@
 """The dashboard's key handling, panel cache, breakpoints and view model."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from unittest.mock import patch

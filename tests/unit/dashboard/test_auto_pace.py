@@ -1,7 +1,5 @@
 """The automatic pace, on a wall clock that the tests advance."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

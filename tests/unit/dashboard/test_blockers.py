@@ -1,7 +1,5 @@
 """At 80x24 the dashboard names the validators that block the quorum first."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.dashboard.app import App

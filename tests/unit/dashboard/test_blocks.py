@@ -1,7 +1,5 @@
 """The list of blocks with their transactions, and the overlay of one block."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

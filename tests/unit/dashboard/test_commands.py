@@ -1,7 +1,5 @@
 """The ``:`` prompt: verbs, faults and heal, and that a saved run repeats them."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

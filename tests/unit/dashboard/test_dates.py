@@ -1,7 +1,5 @@
 """Dates, clock times, names and protocol terms in the dashboard."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import pytest

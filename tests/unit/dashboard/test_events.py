@@ -1,7 +1,5 @@
 """The event log: its words, its filter in every view, and the message of a single step."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

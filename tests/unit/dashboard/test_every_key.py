@@ -1,7 +1,5 @@
 """Every key and every entry of the fault menus works under every protocol."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The dashboard's figures and verdict, which must be those of the summary."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

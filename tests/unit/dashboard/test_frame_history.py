@@ -1,7 +1,5 @@
 """The preview shown while rewinding, and the header of a saved scenario."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

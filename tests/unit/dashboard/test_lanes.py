@@ -1,7 +1,5 @@
 """The opening view's lanes and history: bands, zoom, folds and short rows."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

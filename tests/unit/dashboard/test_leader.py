@@ -1,7 +1,5 @@
 """The view and the primary that the dashboard shows are those of the quorum."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

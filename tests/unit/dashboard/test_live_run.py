@@ -1,7 +1,5 @@
 """A run that is paused, rewound or given live faults matches the scenario that it saves."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

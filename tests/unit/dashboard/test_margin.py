@@ -1,7 +1,5 @@
 """The quorum margin and connectivity under crashes and cut links."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.dashboard.model.margin import Margin, quorum_margin

@@ -1,7 +1,5 @@
 """The market view: its amounts, its keys and the cost of reading it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """With observers and reconfiguration, the dashboard shows the committee of the displayed time."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.dashboard.app import App

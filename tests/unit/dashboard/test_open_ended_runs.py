@@ -1,7 +1,5 @@
 """The markets that ``--live`` lengthens: typing into them, and saving, replaying and rewinding."""
 
-from __future__ import annotations
-
 import gc
 import re
 import weakref

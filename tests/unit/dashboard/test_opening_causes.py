@@ -1,7 +1,5 @@
 """The opening view at 80x24 blames the right party, and says what a finished run warns of."""
 
-from __future__ import annotations
-
 import pytest
 
 from scenarios.loader import load, load_text

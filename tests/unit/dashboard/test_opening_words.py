@@ -1,7 +1,5 @@
 """The opening view at 80x24 says what happened, in words that can't be taken for something else."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The programme view has the figures of ``show``, and one line for each deal or refusal."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 

@@ -1,7 +1,5 @@
 """Typing at the prompt: editing keys, quotes, completion, forms and unknown words."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

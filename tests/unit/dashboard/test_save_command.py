@@ -1,7 +1,5 @@
 """The command ``save FILE`` of the ``:`` prompt."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

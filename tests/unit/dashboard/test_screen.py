@@ -1,7 +1,5 @@
 """Terminal output, key decoding and pacing of virtual time."""
 
-from __future__ import annotations
-
 import pytest
 from rich.cells import cell_len
 

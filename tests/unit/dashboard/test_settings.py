@@ -1,7 +1,5 @@
 """The dashboard marks a change of settings, and doesn't take it for a change of validators."""
 
-from __future__ import annotations
-
 import pytest
 
 from scenarios.loader import load

@@ -1,7 +1,5 @@
 """The command ``show``, which opens the pages of ``chainsim show`` in a live run."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.dashboard.app import App

@@ -1,7 +1,5 @@
 """The tiles agree with their figures, and the sentence below them names every cause."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.dashboard.drawing.terminal import color_system

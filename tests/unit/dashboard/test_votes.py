@@ -1,7 +1,5 @@
 """The table of votes, the sentences above it, and the branches of a fork."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

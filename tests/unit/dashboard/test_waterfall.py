@@ -1,7 +1,5 @@
 """A block's waterfall as it is drawn, and the key that steps through it."""
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 

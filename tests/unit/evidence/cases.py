@@ -1,7 +1,5 @@
 """Valid evidence of every kind of misbehaviour, signed with a test bench's keys."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

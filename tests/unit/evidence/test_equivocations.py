@@ -1,7 +1,5 @@
 """An equivocating leader is convicted by combining the proposals that different peers received."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

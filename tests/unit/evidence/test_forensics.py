@@ -1,7 +1,5 @@
 """Rule 34: fork forensics convicts the right validators, case by case."""
 
-from __future__ import annotations
-
 from consensus.accountability.evidence import Rules, verify
 from consensus.accountability.forensics import Findings, Log, investigate_forks
 from consensus.messages import (

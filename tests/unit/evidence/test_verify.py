@@ -1,7 +1,5 @@
 """Rules 33 and 34: valid evidence verifies, and nothing else does."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

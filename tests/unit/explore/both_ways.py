@@ -1,7 +1,5 @@
 """Compares a run on all fast paths (vote counting, CPU lookahead, memo) with a plain run."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

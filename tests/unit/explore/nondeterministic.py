@@ -1,7 +1,5 @@
 """Nondeterministic mutants that ``--twice`` must detect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 

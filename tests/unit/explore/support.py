@@ -1,7 +1,5 @@
 """A base that runs in a few milliseconds, and models without Byzantine validators."""
 
-from __future__ import annotations
-
 from concurrent.futures import Future
 from functools import cache
 from typing import Any

@@ -1,7 +1,5 @@
 """The additions to a timed draw supply the inputs for which they exist."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 

@@ -1,7 +1,5 @@
 """Aimed faults: the moves of the ``Aimer``, their replay, and the shares of a default sweep."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

@@ -1,7 +1,5 @@
 """A sweep's finding names the epoch, a recent state transfer, and a message that was refused."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.checks.base import Finding

@@ -1,7 +1,5 @@
 """In some seeds of a default sweep, progress depends on a laggard's recovery and on resends."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

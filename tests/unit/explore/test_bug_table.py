@@ -1,7 +1,5 @@
 """Statistics of the mutation table, and the campaign journal."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

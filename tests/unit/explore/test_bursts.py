@@ -1,7 +1,5 @@
 """The drawn faults of a scenario in real days lie around one burst of its traffic."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Minimal reference scenarios detect their mutants, and shrinking approaches their size."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.generate.model import FaultModel

@@ -1,7 +1,5 @@
 """A sweep on a dask.distributed cluster: a real scheduler and two workers, on loopback."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

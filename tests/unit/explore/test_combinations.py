@@ -1,7 +1,5 @@
 """Sweeps draw two conditions at once, within the fault model, and each pair exposes its mutant."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """The ``explore`` and ``shrink`` commands."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

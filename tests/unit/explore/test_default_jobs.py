@@ -1,7 +1,5 @@
 """Without ``--jobs``, a sweep begins in this process, and moves to all cores if it proves long."""
 
-from __future__ import annotations
-
 import sys
 from concurrent.futures import ProcessPoolExecutor
 from multiprocessing import spawn

@@ -1,7 +1,5 @@
 """Sweeps draw every setting, or the manual says why they don't."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from itertools import islice

@@ -1,7 +1,5 @@
 """Most seeds of a long scenario end soon after their last fault, as valid scenarios."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

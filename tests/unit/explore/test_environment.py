@@ -1,7 +1,5 @@
 """The environment of drawn faults: continuing traffic and slow networks."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """The rare inputs of runs on a ledger alone: they reach their guards, and find a lost one."""
 
-from __future__ import annotations
-
 import inspect
 from contextlib import contextmanager
 

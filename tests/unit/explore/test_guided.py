@@ -1,7 +1,5 @@
 """The ``coverage`` strategy: corpus, mutations and protocol states."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

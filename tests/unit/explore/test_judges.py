@@ -1,7 +1,5 @@
 """The specification check in sweeps, replay and shrinking."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Sweeps follow a scenario's list of leaders, and draw one where it can't raise a false alarm."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The strategy ``ledger``: what it draws, what it finds, and how a failure is repeated."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from datetime import date

@@ -1,7 +1,5 @@
 """Failure probability of a run that is reseeded at different times."""
 
-from __future__ import annotations
-
 import json
 from concurrent.futures import Future
 from functools import cache

@@ -1,7 +1,5 @@
 """Drawn limits: each gets small in some seeds, stays live, and shrinks back to its default."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import asdict, replace
 

@@ -1,7 +1,5 @@
 """The strategy ``locks``: the cuts of ``Splitter``, and the locks that they produce."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import pytest

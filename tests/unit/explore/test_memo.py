@@ -1,7 +1,5 @@
 """Memoised block execution gives the same results as executing at every validator."""
 
-from __future__ import annotations
-
 from itertools import count
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The main table of mutants: they apply, revert cleanly and are detected."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.checks.suite import SPECIFICATION

@@ -1,7 +1,5 @@
 """The ``chainsim mutants`` command."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The mechanical mutants of ``tools.mutation``: their sites, probes and limits."""
 
-from __future__ import annotations
-
 import ast
 import signal
 from functools import partial

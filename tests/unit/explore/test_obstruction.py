@@ -1,7 +1,5 @@
 """Runs whose deals are obstructed: the lost guards that they find, and how a failure repeats."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Sweeps draw observers, and faults of every kind of node."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 from typing import get_args

@@ -1,7 +1,5 @@
 """Drawn power cuts during file compaction."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

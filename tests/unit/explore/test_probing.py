@@ -1,7 +1,5 @@
 """Runs with probes: what they draw, what they find, and how a failure is repeated."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """A journal's results count only for the code that produced them."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """QBFT mutants apply and revert cleanly."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.mutants import Planted, load, planted

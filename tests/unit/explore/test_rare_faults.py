@@ -1,7 +1,5 @@
 """Drawn clock faults and malicious clients."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """Drawn reconfigurations are valid, keep the fault budget and start new epochs."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import msgspec

@@ -1,7 +1,5 @@
 """Recovery and replay faults are drawn, and the mutants that they expose fit the code."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 

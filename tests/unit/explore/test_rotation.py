@@ -1,7 +1,5 @@
 """Consecutive seeds of the default strategy take the attacks in turn."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

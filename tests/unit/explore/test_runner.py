@@ -1,7 +1,5 @@
 """A sweep's result is independent of its executor and of interruptions."""
 
-from __future__ import annotations
-
 from concurrent.futures import BrokenExecutor, Future, ThreadPoolExecutor
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The schedule-based strategies: twins, byzzfuzz and pct."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A default sweep runs every strategy, and its report names what was left out."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

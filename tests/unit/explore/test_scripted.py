@@ -1,7 +1,5 @@
 """The scripted runs of the default strategy reach their situations, and expose bugs in them."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

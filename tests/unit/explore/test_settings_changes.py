@@ -1,7 +1,5 @@
 """Sweeps draw changes of the consensus settings, shrink them, and find replicas that forget one."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

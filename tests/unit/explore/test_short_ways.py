@@ -3,8 +3,6 @@
 `make acceptance AREA=speed` compares thousands of seeds like these.
 """
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

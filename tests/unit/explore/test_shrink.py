@@ -1,7 +1,5 @@
 """Shrinking yields a smaller, loadable scenario with the same failure."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import msgspec

@@ -1,7 +1,5 @@
 """Schedules of stages, their abstract states, and their place in sweeps."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

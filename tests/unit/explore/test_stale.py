@@ -1,7 +1,5 @@
 """Messages that are held for a later view, and the strategy ``stale``, which draws such faults."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.generate.budget import CantDraw

@@ -3,8 +3,6 @@
 The clock advances only when a test says so.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 from concurrent.futures import Future, ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Strategies draw deterministic, loadable scenarios within the fault budget."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

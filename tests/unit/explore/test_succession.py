@@ -1,7 +1,5 @@
 """Sweeps draw changes of the validator set that build on each other, and each exposes a mutant."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

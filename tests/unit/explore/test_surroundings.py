@@ -1,7 +1,5 @@
 """A user's files hide no modules in child processes, and a sweep says if none repeated a run."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """``--twice`` detects nondeterministic nodes."""
 
-from __future__ import annotations
-
 import json
 from concurrent.futures import Future
 from typing import Any

@@ -1,7 +1,5 @@
 """A sweep passes only what its runs have tested, and its digest covers all of them."""
 
-from __future__ import annotations
-
 from xml.etree import ElementTree
 
 import pytest

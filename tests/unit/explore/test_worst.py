@@ -1,7 +1,5 @@
 """``explore --worst``: the search for the attack that makes a figure worst."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

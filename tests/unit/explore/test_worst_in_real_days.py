@@ -1,7 +1,5 @@
 """``explore --worst`` in a long scenario: attacks around the business, and the budget of events."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A table whose only mutant can't be applied."""
 
-from __future__ import annotations
-
 from chainsim.explore.mutants import Mutant
 
 MUTANTS = {1: Mutant(number=1, name="later", breaks="nothing", note="nothing to break yet")}

@@ -1,7 +1,5 @@
 """A nondeterministic replica, for testing determinism checks."""
 
-from __future__ import annotations
-
 from consensus.effects import Compute, Effect
 from consensus.events import Event
 from consensus.pbft.replica import Replica

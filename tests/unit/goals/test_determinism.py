@@ -1,7 +1,5 @@
 """Replaying under another PYTHONHASHSEED detects a nondeterministic node."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

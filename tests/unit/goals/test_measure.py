@@ -1,7 +1,5 @@
 """Tests of the acceptance measurements and of the ``goals`` command."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

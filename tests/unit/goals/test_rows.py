@@ -1,7 +1,5 @@
 """Tests that each goal is rated as reached, short, partly measured or missing."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Steps that take a test ledger through a coupon's record date and payment."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Variants of the test genesis: with holders of bills, and with other validators."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis, OpeningBalance, Seat

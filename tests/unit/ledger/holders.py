@@ -1,7 +1,5 @@
 """A market whose bond has limits on holders, and investors at home and abroad."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

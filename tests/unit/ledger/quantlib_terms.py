@@ -1,7 +1,5 @@
 """Builds a bond's terms for both the ledger and QuantLib."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

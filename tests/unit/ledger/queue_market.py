@@ -1,7 +1,5 @@
 """Three firms that queue payments, and the restraints that can hold them up."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Subsets of the sample transactions, for tests of rules that concern only some of them."""
 
-from __future__ import annotations
-
 from tests.unit.ledger.samples import ALL
 from tests.unit.ledger.support import GENESIS, Desk
 

@@ -4,8 +4,6 @@ Each sample prepares a ledger and returns (sender, body, co-signers). The access
 thing at a time: sender, co-signers, licence or pause.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date
 from typing import Any, TypeAlias

@@ -1,7 +1,5 @@
 """A small genesis for ledger tests, and a driver that sends transactions."""
 
-from __future__ import annotations
-
 import csv
 from datetime import date
 from hashlib import sha256

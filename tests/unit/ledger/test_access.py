@@ -3,8 +3,6 @@
 The expectations are read here from the specification itself, not through the ledger's reader.
 """
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Callable, Iterator
 from pathlib import Path

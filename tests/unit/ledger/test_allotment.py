@@ -1,7 +1,5 @@
 """The arithmetic of a multiple-price auction."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """An approval counts as a co-signature only under the key of a registered party."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Auctions on the ledger, including a replay of the State Bank's published bid log."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal, localcontext
 from typing import Any

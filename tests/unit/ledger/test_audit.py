@@ -1,7 +1,5 @@
 """The ledger's own audit, on which the other ledger tests rely, reports each kind of corruption."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Barring parties from the market, and recovering lost or stolen keys."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

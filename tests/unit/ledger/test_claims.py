@@ -1,7 +1,5 @@
 """Claims and approvals: trusted issuers, expiry and revocation."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tokenised gold: never more than the vault attests, at the price of the day, and redeemable."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 from typing import Any

@@ -1,7 +1,5 @@
 """Compliance modules of a series: country, claims, ceilings, windows, approvals, supply."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

@@ -3,8 +3,6 @@
 A QuantLib coupon has one day count, so the reference is built from its schedules and day counts.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from decimal import Decimal
 from itertools import pairwise

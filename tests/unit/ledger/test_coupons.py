@@ -1,7 +1,5 @@
 """Coupons: each holder at the record date is paid exactly once."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Intraday credit, with amounts worked out by hand. The audit must agree with each test's chain."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import date
 from typing import Any

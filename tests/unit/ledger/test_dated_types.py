@@ -1,7 +1,5 @@
 """Every handler that reads the business date is declared "dated", or listed here with a reason."""
 
-from __future__ import annotations
-
 import inspect
 from types import CodeType
 

@@ -3,8 +3,6 @@
 ``test_audit.py`` checks that each type has an audit rule, and ``test_market.py`` a generator.
 """
 
-from __future__ import annotations
-
 import inspect
 import pkgutil
 from importlib import import_module

@@ -1,7 +1,5 @@
 """The templates of refusals: their hashed text, and the fields that are read back from it."""
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

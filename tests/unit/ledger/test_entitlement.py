@@ -3,8 +3,6 @@
 The bond pays 3.5 per 100. Each case is also verified by the trace-based entitlements check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import date
 from typing import Any

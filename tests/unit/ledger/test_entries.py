@@ -1,7 +1,5 @@
 """All of the ledger's state is in its entries: a snapshot of them restores it entirely."""
 
-from __future__ import annotations
-
 import pytest
 
 from nodes.ledger.store.state import State

@@ -1,7 +1,5 @@
 """The envelope and PBFT rule 30: each request executes once, failures leave a receipt."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """EVIDENCE: only valid proof flags a validator, once per kind."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

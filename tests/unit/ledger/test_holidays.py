@@ -1,7 +1,5 @@
 """HOLIDAYS_ADD: the calendar of a running chain, and what was scheduled under the old one."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """Check digits, against python-stdnum: LEI (ISO 17442) and ISIN (ISO 6166)."""
 
-from __future__ import annotations
-
 import string
 
 import pytest

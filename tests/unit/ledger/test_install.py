@@ -1,7 +1,5 @@
 """Rule 22: a ledger that installs a snapshot behaves exactly like its source."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.messages import Request

@@ -1,7 +1,5 @@
 """A body's ``legs()`` agree with what the ledger moves. Plans and settlements rely on them."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

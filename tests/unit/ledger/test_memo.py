@@ -1,7 +1,5 @@
 """The cache of block results: keys, read-only views and eviction."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.messages import Batch

@@ -1,7 +1,5 @@
 """Merkle trees (RFC 9162, section 2.1): published vectors and properties of proofs."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Cash, transfers, freezes and pauses."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Gridlock resolution against brute force."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

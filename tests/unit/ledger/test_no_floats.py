@@ -1,7 +1,5 @@
 """No float anywhere in the ledger: looked for in the syntax trees of its modules."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from pathlib import Path

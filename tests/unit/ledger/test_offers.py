@@ -1,7 +1,5 @@
 """Fixed-price sales and buy-backs, and cash tokens, on a bare ledger."""
 
-from __future__ import annotations
-
 from datetime import date
 from fractions import Fraction
 from typing import Any

@@ -1,7 +1,5 @@
 """Freezes and forced transfers, including reserved amounts and future inflows."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

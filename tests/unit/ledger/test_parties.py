@@ -1,7 +1,5 @@
 """Parties, keys, accounts, licences, business days and exchange rates."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

@@ -4,8 +4,6 @@ Hypothesis draws the terms; agreement is to 1e-6. QuantLib computes in floats, s
 of ties and rounding: those are tested by hand below it.
 """
 
-from __future__ import annotations
-
 import os
 from datetime import date, timedelta
 from decimal import Decimal

@@ -1,7 +1,5 @@
 """Queued payments and matched trades on a bare ledger, whose chain the money checks also judge."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """A new transaction type that lacks an entry of its recipe fails here, with that entry's name."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.checks.money.audit import RULES

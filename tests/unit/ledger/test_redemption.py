@@ -1,7 +1,5 @@
 """Redemption: face value at maturity, nothing outstanding afterwards, the programme released."""
 
-from __future__ import annotations
-
 from datetime import date
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Licence revocation removes a firm's validator, one at a time and never below four members."""
 
-from __future__ import annotations
-
 from nodes.ledger.execution import Ledger
 from nodes.ledger.values.receipts import Receipt
 from tests.unit.ledger.geneses import SIX, with_validators

@@ -1,7 +1,5 @@
 """Rules version 11: a vault reports any stock, and two authorities halt one series."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 from msgspec.structs import replace

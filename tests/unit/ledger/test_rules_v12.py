@@ -1,8 +1,6 @@
 """Rules version 12: an attestation says when the vault counted, a halt can stop redemptions,
 and nothing is accepted that names no commodity, currency or series of the ledger."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

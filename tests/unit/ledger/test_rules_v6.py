@@ -1,7 +1,5 @@
 """Refusals of the terms of rules version 6, by the ledger and by the money checks."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 

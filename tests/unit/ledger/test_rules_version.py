@@ -1,7 +1,5 @@
 """Rules versions: the upgrade, and the results that version 2 corrects."""
 
-from __future__ import annotations
-
 from datetime import date
 from itertools import pairwise
 

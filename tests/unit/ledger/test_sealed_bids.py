@@ -1,7 +1,5 @@
 """Sealed bids stay secret during the bidding window and cannot be changed afterwards."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """SETTINGS_UPDATE, the first leader of a new epoch, and the growth of a small validator set."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec import UNSET
 from msgspec.structs import replace

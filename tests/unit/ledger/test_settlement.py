@@ -1,7 +1,5 @@
 """Delivery versus payment: two legs at one height or none, and no reservation outlives its DvP."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

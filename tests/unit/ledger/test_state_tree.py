@@ -1,7 +1,5 @@
 """The authenticated map: roots, and proofs of presence and absence."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from itertools import count
 

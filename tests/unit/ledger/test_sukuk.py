@@ -1,7 +1,5 @@
 """Ijara sukuk: backed by one asset, sold at a uniform price, a new issue bid in rental rate."""
 
-from __future__ import annotations
-
 from datetime import date
 from fractions import Fraction
 from typing import Any

@@ -1,7 +1,5 @@
 """Generic terms on the ledger: currencies, yield auctions, floating coupons and record dates."""
 
-from __future__ import annotations
-
 from datetime import date
 from decimal import Decimal
 from typing import Any

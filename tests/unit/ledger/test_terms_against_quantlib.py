@@ -3,8 +3,6 @@
 The money checks have their own arithmetic, which is compared with the same references.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from decimal import Decimal
 from fractions import Fraction

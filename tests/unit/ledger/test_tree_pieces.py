@@ -1,7 +1,5 @@
 """Rule 22: a state tree travels in pieces that are checked one by one, and only what differs."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """VALIDATOR_UPDATE: quorum, scheduling and validation (rules 27, 28)."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

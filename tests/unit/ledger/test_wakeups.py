@@ -1,7 +1,5 @@
 """The ledger and the audit retry only what has changed, and miss nothing that could settle."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress

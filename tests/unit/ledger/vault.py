@@ -1,7 +1,5 @@
 """A vault's attestations and reports, and the mints and redemptions that they back."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from nodes.ledger.values.receipts import Receipt

@@ -1,7 +1,5 @@
 """A chain with short epochs, and the validators' votes on it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Small Raft and Tendermint networks in which a test schedules every message and time-out."""
 
-from __future__ import annotations
-
 import json
 import runpy
 import shlex

@@ -1,7 +1,5 @@
 """A schedule for each bug of ``tests/mutants/published.py``."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

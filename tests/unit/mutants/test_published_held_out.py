@@ -1,7 +1,5 @@
 """A schedule for each bug of ``tests/mutants/published_held_out.py``."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

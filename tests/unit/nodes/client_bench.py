@@ -1,7 +1,5 @@
 """One client, whose validators a test plays by hand."""
 
-from __future__ import annotations
-
 import datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A chain with real blocks, validators that prove it, and a light observer that asks them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

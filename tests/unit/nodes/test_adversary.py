@@ -1,7 +1,5 @@
 """An adversary has its own keys, those of its coalition, and nothing else."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

@@ -1,7 +1,5 @@
 """Individual Byzantine behaviours: the events and effects that each alters or leaves alone."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """Byzantine behaviours that act per view: twins and mutate-round."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Byzantine behaviours against state transfer: forged pieces and forged checkpoints (rule 22)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The client: numbers, window, retransmission with back-off, and f+1 equal verified replies."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """Client restarts: no request is lost, and no request number is used twice."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """``alter-messages`` builds false certificates of every form, and forges no honest vote."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Byzantine behaviours that alter exactly one field of a message."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 import msgspec

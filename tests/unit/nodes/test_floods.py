@@ -1,7 +1,5 @@
 """Rule 32 outside of the replica: validator, client and verifier under a flood."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

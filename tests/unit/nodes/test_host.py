@@ -1,7 +1,5 @@
 """The host's ordering of effects: some act at once, others wait for an fsync."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import pytest

@@ -1,7 +1,5 @@
 """Client attacks: their capabilities, their messages and their timer."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.crypto import FastScheme

@@ -1,7 +1,5 @@
 """Rule 29: tampered proofs of headers, receipts and balances are rejected."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The mempool: fairness, caps, dedupe by number; and a state machine against a naive model."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

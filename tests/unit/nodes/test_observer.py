@@ -1,7 +1,5 @@
 """Rule 29: a light observer accepts only proven data, and survives silent validators."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Rule 29: a light observer detects false responses and asks another validator."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Rules 29 and 32: a validator proves only what it has, in bounded answers, to known nodes."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.messages import FetchHeaders, FetchProof, FetchReceipts, signed

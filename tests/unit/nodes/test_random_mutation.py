@@ -1,7 +1,5 @@
 """``random-mutation``: the effect of each mutation, and the check that makes it harmless."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 

@@ -1,7 +1,5 @@
 """Booting from a block file that contains blocks of two chains, or a damaged snapshot."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """A Byzantine primary or client cannot harm a validator or its other clients."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """Rule 25: reading a durable file detects all damage and never raises."""
 
-from __future__ import annotations
-
 import functools
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Four whole validators, whose messages a test delivers."""
 
-from __future__ import annotations
-
 import datetime
 
 from consensus.crypto import FastScheme

@@ -1,7 +1,5 @@
 """Vote logs that real replicas wrote."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from typing import Any

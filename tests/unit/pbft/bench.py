@@ -4,8 +4,6 @@ Deliveries are in order of sending unless a test says otherwise; a ``rule`` sees
 first and may drop it. Execution is a running hash, so replicas that execute alike agree.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable
 from typing import Any

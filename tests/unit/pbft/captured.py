@@ -1,7 +1,5 @@
 """Messages of each kind, captured from a run on the bench."""
 
-from __future__ import annotations
-
 from consensus.messages import Message
 from tests.unit.pbft.bench import Bench
 

@@ -1,7 +1,5 @@
 """A bench that crashes a replica between any two of its effects."""
 
-from __future__ import annotations
-
 from consensus.accountability.sign_guard import statement
 from consensus.effects import Effect, Persist
 from consensus.encoding import encode

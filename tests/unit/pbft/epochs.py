@@ -1,7 +1,5 @@
 """Takes a bench through a change of its committee."""
 
-from __future__ import annotations
-
 from consensus.types import Member
 from tests.unit.pbft.bench import Bench
 

@@ -4,8 +4,6 @@ The simulator offers each message to the fast path, ``count``, and calls ``handl
 that it leaves. Every rule must hold that way, and also with ``handle`` alone.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from tests.unit.pbft.bench import Bench

@@ -3,8 +3,6 @@
 ``held`` finds containers by introspection, so a new one fails the tests until it has a limit.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Rule 17 on an idle network: who backs off, and what Byzantine peers can do about it."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Rule 32: what a peer can make a replica store, and that no input raises."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec
@@ -112,7 +110,7 @@ def test_rule_32_replica_never_raises_on_a_message_with_a_corrupted_field(
     raw[name] = data.draw(OF_TYPE.get(type(raw.get(name)), values) | st.none())
     try:
         mutated: Message = decode(encode(raw))
-    except (msgspec.DecodeError, OverflowError):
+    except msgspec.DecodeError, OverflowError:
         return
     reached("decoded")
     bench = Bench(4, checkpoint_interval=2, window=4)

@@ -1,7 +1,5 @@
 """Regression schedules with a Byzantine peer, a replay or an unlucky message loss."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.messages import (

@@ -1,7 +1,5 @@
 """Rules 17 and 22: catching up ends while the chain grows, and a source's memory stays bounded."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

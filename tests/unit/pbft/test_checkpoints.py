@@ -1,7 +1,5 @@
 """Rules 9 to 11 and 23: checkpoints, garbage, and what the log must still hold."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.checkpoint_state import CheckpointState

@@ -1,7 +1,5 @@
 """Rule 32: the bounds that the check ``bounded-memory`` applies, at their edges."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.common.self_checks.containers import Bound, LedgerFacts, in_window

@@ -6,8 +6,6 @@ disk), and boots from the bytes there. It must never contradict
 what it signed before, and the network must agree and go on.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from tests.cases import sized

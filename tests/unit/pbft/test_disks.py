@@ -1,7 +1,5 @@
 """Rule 25 with whole validators: what each kind of damage means for the key."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

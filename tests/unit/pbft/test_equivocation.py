@@ -1,7 +1,5 @@
 """Rule 33: replicas detect equivocation by comparing certificates, and report complete proofs."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

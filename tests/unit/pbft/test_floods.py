@@ -1,7 +1,5 @@
 """Rule 32: every table of a replica stays within its limit under a flood."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Rules 27 to 29: a committee change takes effect at an epoch boundary on all replicas."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

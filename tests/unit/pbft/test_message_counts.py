@@ -1,7 +1,5 @@
 """PBFT's exact message counts for a decision, a checkpoint and a view change."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.effects import Compute

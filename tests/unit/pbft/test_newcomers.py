@@ -4,8 +4,6 @@ QBFT shares the rule (its rule 17), so most tests run on both benches. No status
 after the change is ordered: what the newcomer has, it has got without asking.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

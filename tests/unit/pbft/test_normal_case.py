@@ -1,7 +1,5 @@
 """Rules 2 to 8: the three phases, and what they refuse."""
 
-from __future__ import annotations
-
 import datetime
 from typing import Any
 

@@ -4,8 +4,6 @@ The validator splices the effects of execution in at ``Deliver``, and they may c
 later write of the original event could then restore an older log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from consensus.effects import Compute, Deliver, Effect

@@ -1,7 +1,5 @@
 """Rules 7 and 18 under a backlog: flow control, and deadlines of clients that wait their turn."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.common.pacing import LARGE_LOAD, MIN_IN_FLIGHT, MIN_RESTART, Pacer

@@ -1,7 +1,5 @@
 """Rules 16, 23 and 24: a replica's state after a crash."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.messages import Batch, Checkpoint, Commit, Message, PrePrepare, ViewChange, signed

@@ -1,7 +1,5 @@
 """Rules 13, 23, 24 and 27: the vote log and the block file stay consistent over two crashes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -5,8 +5,6 @@ PRE-PREPARE n-1, PREPARE (n-1)^2, COMMIT n(n-1), together 2n(n-1); VIEW-CHANGE (
 n-1 when the primary has crashed.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.messages import Checkpoint, Prepare

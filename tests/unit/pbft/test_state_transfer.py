@@ -1,7 +1,5 @@
 """Rule 22: a replica far behind fetches the state, verifies it and installs it atomically."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import msgspec

@@ -1,7 +1,5 @@
 """Rules 18, 20 and 21: request forwarding, and time-outs that back off and recover."""
 
-from __future__ import annotations
-
 from heapq import heappop, heappush
 
 import pytest

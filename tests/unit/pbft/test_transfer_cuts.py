@@ -5,8 +5,6 @@ dies right after its k-th effect, for every k, and boots from its disk: the inst
 there as a whole or not at all, and nothing that it signed is ever contradicted.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.accountability.sign_guard import statement

@@ -1,7 +1,5 @@
 """Rules 12 to 20: leaving a view, and starting the next with what was prepared."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

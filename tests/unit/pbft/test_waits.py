@@ -1,7 +1,5 @@
 """The ``waits_for`` diagnosis of a PBFT replica in each kind of stall."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """A test bench of complete validators, with real ledgers, snapshots and block files."""
 
-from __future__ import annotations
-
 import datetime
 from typing import Any, cast
 

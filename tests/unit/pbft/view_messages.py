@@ -1,7 +1,5 @@
 """Builders of the signed messages of a view change."""
 
-from __future__ import annotations
-
 from consensus.messages import (
     Batch,
     NewView,

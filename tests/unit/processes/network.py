@@ -1,7 +1,5 @@
 """A deployed network in one process: real files, streams in memory, a clock that jumps."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Operations on a deployment in memory: paying, collecting its records and losing its disks."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Peers still show their certificates, and the node's own code verifies the claims in them.
 """
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Only validators and listed observers get the ledger, and only they owe progress."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

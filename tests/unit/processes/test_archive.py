@@ -1,7 +1,5 @@
 """A validator's folder keeps the whole chain, and mistakes with its files are diagnosed."""
 
-from __future__ import annotations
-
 import csv
 import os
 import shutil

@@ -1,7 +1,5 @@
 """``chainsim.AsyncParty`` against validators in memory."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 from functools import partial

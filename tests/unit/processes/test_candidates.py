@@ -1,7 +1,5 @@
 """A deployed candidate follows the chain before it gets a seat, and ``submit`` warns otherwise."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

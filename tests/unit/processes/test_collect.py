@@ -1,7 +1,5 @@
 """``chainsim collect`` finds violations, and doesn't mistake skew or stale copies for one."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import sqlite3

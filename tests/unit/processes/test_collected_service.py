@@ -1,7 +1,5 @@
 """The availability that ``chainsim collect`` reports when parties come, go and lose records."""
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from contextlib import closing

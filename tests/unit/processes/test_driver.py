@@ -1,7 +1,5 @@
 """Real validators and clients over streams in memory: kills, full disks, wrong clocks, new keys."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Unknown peers, invalid frames, floods and slow readers affect only their own connection."""
 
-from __future__ import annotations
-
 import struct
 from functools import partial
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """The folder of a party without a node has no balances, and still lets it pay and co-sign."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

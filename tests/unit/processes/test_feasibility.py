@@ -1,7 +1,5 @@
 """``run --real`` refuses simulation-only faults, or skips them on request."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.cli import main

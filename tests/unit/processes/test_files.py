@@ -1,7 +1,5 @@
 """A node's real files keep synced records, in the format of the simulated disk."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

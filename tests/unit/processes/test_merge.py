@@ -1,7 +1,5 @@
 """Merging several processes' records in time order."""
 
-from __future__ import annotations
-
 from chainsim.processes.local.merge import Merge
 from chainsim.trace.records import NodeChanged
 

@@ -1,7 +1,5 @@
 """The operator's interface: folders, error messages, logs, health, metrics and calibration."""
 
-from __future__ import annotations
-
 import errno
 import io
 import json

@@ -1,7 +1,5 @@
 """``submit`` reads an amount or a price as a scenario file does, or refuses it."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

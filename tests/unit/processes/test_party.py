@@ -1,7 +1,5 @@
 """``chainsim.Party`` against validators in memory; ``tests/live/`` uses real processes."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor

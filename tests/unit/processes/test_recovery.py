@@ -1,7 +1,5 @@
 """Recovery after a lost quorum, against balances that the tests compute themselves."""
 
-from __future__ import annotations
-
 import shutil
 from collections import Counter
 from pathlib import Path

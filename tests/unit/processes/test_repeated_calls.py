@@ -1,7 +1,5 @@
 """A call that repeats a reference gets the first result, also if the folder has forgotten it."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

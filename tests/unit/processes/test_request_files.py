@@ -1,7 +1,5 @@
 """Co-signing through request files, key rotation in one folder, and joining a network."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

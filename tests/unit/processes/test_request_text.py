@@ -1,7 +1,5 @@
 """The description of a transaction that its co-signer and its sender read."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The steps that are due: worked cases, and generated markets against the register."""
 
-from __future__ import annotations
-
 import json
 import re
 import sqlite3

@@ -1,7 +1,5 @@
 """Operators change a deployed network's consensus settings, and grow a network of one or two."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """References, files of transactions, questions, and the notation of bodies."""
 
-from __future__ import annotations
-
 import datetime
 import json
 

@@ -1,7 +1,5 @@
 """The output of ``chainsim submit`` after recoveries, outages and kills."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Upgrades of the rules in a network whose nodes run different releases."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

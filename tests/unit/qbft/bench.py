@@ -1,7 +1,5 @@
 """The PBFT test bench with QBFT replicas, and builders of signed QBFT messages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

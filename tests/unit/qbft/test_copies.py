@@ -1,7 +1,5 @@
 """The fast path discards only copies that the full handler would ignore."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.common.ballot import MORE

@@ -1,7 +1,5 @@
 """Rules 1 to 7: a height is decided, and the next one begins."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """Rules 12 and 13: a replica never contradicts its own signatures, whenever it crashes."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.effects import Broadcast, Persist

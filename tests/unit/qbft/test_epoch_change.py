@@ -1,7 +1,5 @@
 """Rules 3 and 17: a change of the validators costs no time-outs beyond the ordinary ones."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.causes import Cause

@@ -1,7 +1,5 @@
 """Rule 15: what proves misbehaviour, and what an honest validator may sign."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Rule 14: whatever one member sends, no table outgrows its limit, and each table has one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import product
 from typing import Any

@@ -1,7 +1,5 @@
 """Each invariant of a QBFT replica reports the corrupt state or the missed step that it covers."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Rule 9: the size and consistency of a proposal's justification."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

@@ -1,7 +1,5 @@
 """Regression tests for bugs that other implementations of this protocol family had."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.messages import Message

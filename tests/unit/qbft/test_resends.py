@@ -1,7 +1,5 @@
 """Rules 7, 15 and 16: what was lost is sent again, and decided blocks prove themselves."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

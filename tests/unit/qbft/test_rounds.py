@@ -1,7 +1,5 @@
 """Rules 8 to 11: leaving a round, and what the next one may decide."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """Rule 17: checkpoints, state transfer and changes of the committee work for QBFT as for PBFT."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.types import Member

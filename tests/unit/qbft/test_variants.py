@@ -1,7 +1,5 @@
 """Rules 21 to 23: executing before voting, checked block times, and dropped COMMITs."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.effects import Compute, SupplyBlocks

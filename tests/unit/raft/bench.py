@@ -1,7 +1,5 @@
 """One Raft replica of three, whose peers a test plays by hand."""
 
-from __future__ import annotations
-
 from typing import Any, TypeVar
 
 from consensus.crypto import FastScheme

@@ -1,7 +1,5 @@
 """Rule 19: each of Raft's claims exposes its mistake in a run that ends without a fork."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Terms and elections (rules 1 to 9)."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.effects import Persist, Send

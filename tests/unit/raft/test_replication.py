@@ -1,7 +1,5 @@
 """Replication, commitment, restarts and client requests (rules 10 to 18)."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

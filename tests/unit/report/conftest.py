@@ -1,7 +1,5 @@
 """One recorded run with faults, replayed once for all report tests."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Compares the data of a report's explorer with the values of ``run.chain``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

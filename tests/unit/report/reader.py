@@ -1,7 +1,5 @@
 """Reads a report page without a browser."""
 
-from __future__ import annotations
-
 from html.parser import HTMLParser
 
 

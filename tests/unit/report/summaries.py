@@ -1,7 +1,5 @@
 """Hand-written summaries of a quiet, a stuck and a forked run."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from chainsim.results.values.money.market import Settlement

@@ -1,7 +1,5 @@
 """The report follows changes of the validator set."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Excel reads a CSV file as UTF-8 only if it begins with a byte-order mark."""
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The exact text of the detail rows that no simulated run of the tests needs."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

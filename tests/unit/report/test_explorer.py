@@ -1,7 +1,5 @@
 """The selection of screens that a report's explorer embeds."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The first screen of the report gives the cause of an outcome, and each party's share in it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import cast
 

@@ -1,7 +1,5 @@
 """The summary of a hand-written run is accurate, and its opening is free of consensus terms."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The report of a large run comes from its recording, and from a replay of its start."""
 
-from __future__ import annotations
-
 import gzip
 import shutil
 from pathlib import Path

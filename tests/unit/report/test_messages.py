@@ -1,7 +1,5 @@
 """Sampling messages for the diagram, and formatting their content."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

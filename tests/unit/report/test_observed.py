@@ -1,7 +1,5 @@
 """The data collected by a replay agrees with the recorded run."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

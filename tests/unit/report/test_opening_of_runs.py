@@ -1,7 +1,5 @@
 """The summary mentions unsettled auctions and late answers."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from chainsim.report.comparison.comparison_words import comparison_text

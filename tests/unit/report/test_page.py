@@ -1,7 +1,5 @@
 """The HTML report matches the summary and is self-contained."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import json

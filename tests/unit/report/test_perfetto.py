@@ -1,7 +1,5 @@
 """The Perfetto trace follows the Trace Event Format and matches the run."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from typing import Any

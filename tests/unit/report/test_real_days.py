@@ -1,7 +1,5 @@
 """The report of an outage in a run with real days: its opening, dates and names."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

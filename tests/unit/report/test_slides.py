@@ -1,7 +1,5 @@
 """Slide charts: their captions and their output files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A market with one auction, which an outage can leave unsold."""
 
-from __future__ import annotations
-
 AUCTION = """
 schema = 3
 name = "unsold"

@@ -1,7 +1,5 @@
 """Builds recorded blocks by hand."""
 
-from __future__ import annotations
-
 import msgspec
 
 from consensus.messages import Batch, Commit, CommitCertificate, CoSignature, Request

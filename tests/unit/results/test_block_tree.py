@@ -1,7 +1,5 @@
 """Branches in trees of blocks that runs seldom produce. Each letter of a word is a block."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

@@ -1,7 +1,5 @@
 """Exit codes of runs, and the actual values that expectations report."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

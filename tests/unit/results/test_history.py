@@ -1,7 +1,5 @@
 """``History`` on synthetic trace records."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from chainsim.results.history.run_history import Stop

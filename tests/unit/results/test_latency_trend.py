@@ -1,7 +1,5 @@
 """The rule on steady loads, applied to queues whose latency is a known function of time."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.results.tables.requests.latency_trend import (

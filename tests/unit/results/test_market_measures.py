@@ -1,7 +1,5 @@
 """Market infrastructure metrics, which count business days in virtual time, not ledger dates."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """The table of requests and the figures that follow from it, on traces small enough to check."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

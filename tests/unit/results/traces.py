@@ -1,7 +1,5 @@
 """Measures synthetic traces, whose client is called ``a``."""
 
-from __future__ import annotations
-
 from chainsim.results.figures.measures import Measures
 from chainsim.results.history.request_log import RequestLog
 from chainsim.results.history.run_history import History

@@ -1,7 +1,5 @@
 """Executes a scenario's planned transactions on one ledger, without a network."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import groupby
 

@@ -1,7 +1,5 @@
 """A market with an issuance programme of bills."""
 
-from __future__ import annotations
-
 TEXT = """schema = 3
 name = "bills"
 duration = 2027-03-10T18:00:00

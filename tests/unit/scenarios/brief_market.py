@@ -1,7 +1,5 @@
 """A hand-written market that leaves out all that it can, for tests of defaults and notations."""
 
-from __future__ import annotations
-
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 

@@ -1,7 +1,5 @@
 """Writes Excel and OpenDocument workbooks with number formats, errors and merged cells."""
 
-from __future__ import annotations
-
 import zipfile
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A valid file of each kind of imported table, and the values that it gives a scenario."""
 
-from __future__ import annotations
-
 import json
 
 from hypothesis import strategies as st

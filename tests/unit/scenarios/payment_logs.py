@@ -1,7 +1,5 @@
 """A market of three banks that loads payment logs and account statements."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from scenarios.loader import load_text

@@ -1,7 +1,5 @@
 """A small market for tests of registers and bid books, and a user who answers their questions."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The JSON Schema of scenario files, built once."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from scenarios.json_schema import json_schema

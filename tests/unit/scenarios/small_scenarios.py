@@ -1,7 +1,5 @@
 """Small scenarios that tests vary with overrides."""
 
-from __future__ import annotations
-
 from chainsim.results.figures.run_result import RunResult
 from chainsim.runs.build import build
 from scenarios.loader import load_text

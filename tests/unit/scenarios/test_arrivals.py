@@ -1,7 +1,5 @@
 """Even and random arrivals, and the warning about even load that locks onto the block timer."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The ``auction`` workload: its bids, cut-off and allotments."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from pathlib import Path
 

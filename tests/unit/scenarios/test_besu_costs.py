@@ -1,7 +1,5 @@
 """The preset ``besu``: its cost of a transaction, and the keys of Besu's genesis file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Reading the transaction body of a scripted step."""
 
-from __future__ import annotations
-
 from nodes.ledger.transactions import AuctionClose, CashMint, DvpPropose, Money
 from scenarios.support.keys import Keys
 from scenarios.workload.bodies import read_body

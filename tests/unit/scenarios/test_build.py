@@ -1,7 +1,5 @@
 """Building and running scenarios: expectations and exit codes."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Placing validators in cities, and matching the spellings of a city."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

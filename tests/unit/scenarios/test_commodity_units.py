@@ -1,7 +1,5 @@
 """Commodities that state their unit: in a genesis, in typed amounts, and in logs."""
 
-from __future__ import annotations
-
 import pytest
 
 from scenarios.files.quantities.typed_amounts import TypedAmounts

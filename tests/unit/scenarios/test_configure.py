@@ -1,7 +1,5 @@
 """Loading the verb ``configure``: the settings that it sends, its errors and its warnings."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus.settings import EpochSettings, Settings

@@ -1,7 +1,5 @@
 """The ``coupons`` workload: its timing, and its pages if the issuer has or lacks the cash."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Dates and clock times, compound durations and face values in major units."""
 
-from __future__ import annotations
-
 import re
 from datetime import date, datetime, time, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The ``days`` workload: opening business days, and fixing exchange rates that may change."""
 
-from __future__ import annotations
-
 import datetime
 
 import pytest

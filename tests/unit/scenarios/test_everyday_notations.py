@@ -1,7 +1,5 @@
 """Times, weights, prices and thousands as people write them."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

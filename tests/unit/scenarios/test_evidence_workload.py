@@ -1,7 +1,5 @@
 """The ``evidence`` workload: delay, deduplication and size limit."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """A scenario that extends another equals the one that is written out in full."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

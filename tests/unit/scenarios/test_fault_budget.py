@@ -1,7 +1,5 @@
 """The fault budget: only a control run may have over f Byzantine validators or wrong clocks."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Every fault is registered and declares what reports, the dashboard and the manual need."""
 
-from __future__ import annotations
-
 import pkgutil
 from importlib import import_module
 

@@ -1,7 +1,5 @@
 """A fault states its effects as typed values, and every wording covers all of them."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.report.wording.network.effects import hit_messages, labels, messages_clause

@@ -1,7 +1,5 @@
 """Mistakes in a user's first market get a message with a remedy."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

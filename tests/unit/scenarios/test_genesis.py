@@ -1,7 +1,5 @@
 """The ``[genesis]`` section: merging, keys and conversion to the ledger's genesis."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """The currency, terms and withholding tax of a series, as scenarios write them."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The rule for "did you mean", and what an error says in its place."""
 
-from __future__ import annotations
-
 import pytest
 
 from scenarios.errors import did_you_mean, typo_hint

@@ -1,7 +1,5 @@
 """A series' limits on holders in a scenario: rules version, notation, errors and warnings."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.processes.deployed.orders import operation_of

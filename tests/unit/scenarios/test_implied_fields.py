@@ -1,7 +1,5 @@
 """A file may leave out its name and validators."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

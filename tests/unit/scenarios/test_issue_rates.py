@@ -1,7 +1,5 @@
 """The warning about an issue without a recent fixing, compared with what the ledger answers."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

@@ -1,7 +1,5 @@
 """The JSON Schema describes file notation, and accepts shipped scenarios and examples."""
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

@@ -1,7 +1,5 @@
 """Loading scenarios, applying overrides, and writing them back."""
 
-from __future__ import annotations
-
 import datetime
 import pickle
 

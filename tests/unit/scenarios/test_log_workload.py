@@ -1,7 +1,5 @@
 """The ``log`` workload: placing rows in time, and the outcome of each row."""
 
-from __future__ import annotations
-
 import csv
 import io
 import re

@@ -1,7 +1,5 @@
 """The ``market`` workload: its generators, its use of any genesis, and its explicit steps."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 

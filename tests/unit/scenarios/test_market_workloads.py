@@ -1,7 +1,5 @@
 """The dvp, commodity and onboarding workloads, and genesis crowds."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

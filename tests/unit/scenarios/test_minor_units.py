@@ -1,7 +1,5 @@
 """Amounts in the notation of the first rules, and of series that are named like currencies."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

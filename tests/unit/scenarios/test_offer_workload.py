@@ -1,7 +1,5 @@
 """The ``offer`` workload, and crowds of investors."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.benchmark import retail

@@ -1,7 +1,5 @@
 """Opening hours as periods of virtual time."""
 
-from __future__ import annotations
-
 import pytest
 
 from scenarios.calendar.opening_hours import OpeningHours

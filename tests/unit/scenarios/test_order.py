@@ -1,7 +1,5 @@
 """The plan's rounds, the steps that may overlap in one, and each transaction type's order."""
 
-from __future__ import annotations
-
 import pytest
 
 from nodes.ledger.transactions import TYPES

@@ -1,7 +1,5 @@
 """Ready-made workloads with series that a script defines, and the fields of rules version 3."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.runs.build import build

@@ -1,7 +1,5 @@
 """Workloads that use the ledger's queues, and the measures of their runs."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """An error names the user's mistake, and nothing that the user's file doesn't contain."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """A step of a workload that the ledger refuses is reported, unless the scenario expects it."""
 
-from __future__ import annotations
-
 import pytest
 from rich.console import Console
 

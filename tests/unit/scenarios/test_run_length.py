@@ -1,7 +1,5 @@
 """Durations that no run can reach are refused, and long ones that cost nothing are not."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

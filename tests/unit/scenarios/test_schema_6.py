@@ -1,7 +1,5 @@
 """The defaults of schema 6, and what older files and their variants keep."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

@@ -1,7 +1,5 @@
 """A script's price, rate or claim must name something that the scenario has."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

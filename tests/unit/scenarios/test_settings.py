@@ -1,7 +1,5 @@
 """Each setting is declared once and completely: described, passed on, and read by some code."""
 
-from __future__ import annotations
-
 import ast
 from functools import cache
 from typing import Annotated, Any

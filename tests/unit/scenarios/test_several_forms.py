@@ -1,7 +1,5 @@
 """Fields with several forms: the error names them all, and ``hold_days`` takes a duration."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.dashboard.actions.command_syntax import read_verb

@@ -4,8 +4,6 @@ An expectation must fail against one of two synthetic results: an empty run, or 
 figure at the maximum that the scenario allows.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from functools import cache

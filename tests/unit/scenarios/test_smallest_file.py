@@ -1,7 +1,5 @@
 """A file with top-level ``parties`` implies its market and its end."""
 
-from __future__ import annotations
-
 import tomllib
 from pathlib import Path
 

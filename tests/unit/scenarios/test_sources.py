@@ -1,7 +1,5 @@
 """Finding, decoding and parsing a scenario file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

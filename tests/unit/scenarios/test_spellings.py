@@ -1,7 +1,5 @@
 """Settings, limits, amounts and latencies are read, and quoted, however they are spelled."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

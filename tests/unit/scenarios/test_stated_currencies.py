@@ -1,7 +1,5 @@
 """An amount's currency is checked wherever a scenario or an operator states one."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

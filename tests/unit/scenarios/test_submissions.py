@@ -1,7 +1,5 @@
 """The plan of a whole scenario: its order, request numbers and revoked licences."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -1,7 +1,5 @@
 """Ordinary mistakes in a scenario file get a remedy, or a warning if the file is valid."""
 
-from __future__ import annotations
-
 import sys
 from decimal import Decimal
 

@@ -1,7 +1,5 @@
 """The timeline of ``chainsim show``: fault windows, load density and scale."""
 
-from __future__ import annotations
-
 import io
 
 import pytest

@@ -1,7 +1,5 @@
 """A series' price is the default of issues, sales and trades, and traders own what they sell."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

@@ -1,7 +1,5 @@
 """The ``transfers`` workload: its times, amounts and accounts."""
 
-from __future__ import annotations
-
 import math
 import statistics
 from collections import Counter

@@ -1,7 +1,5 @@
 """The settings that a protocol declares as its own: read, refused, described."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

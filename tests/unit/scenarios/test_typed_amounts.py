@@ -1,7 +1,5 @@
 """Values as people type them, and the spellings that schema 5 refuses."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Exact parsing and formatting of quantities."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A verb that lacks one of its entries fails here, with the name of that entry."""
 
-from __future__ import annotations
-
 import inspect
 import pkgutil
 

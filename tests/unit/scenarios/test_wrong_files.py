@@ -1,7 +1,5 @@
 """Every file in tests/wrong_scenarios gives exactly the errors in the .expected beside it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

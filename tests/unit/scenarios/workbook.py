@@ -1,7 +1,5 @@
 """Writes workbooks as small as they can be."""
 
-from __future__ import annotations
-
 import zipfile
 from collections.abc import Iterable
 from datetime import date

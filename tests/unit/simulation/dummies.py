@@ -1,7 +1,5 @@
 """Small nodes and worlds for the tests of the simulation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, ClassVar
 

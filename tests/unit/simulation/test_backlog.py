@@ -1,7 +1,5 @@
 """The backlog gives its subscribers the same records as a recorder does, only later."""
 
-from __future__ import annotations
-
 from chainsim.trace.backlog import BATCH_SIZE, Backlog
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import NodeChanged, Reached, Record, TimerExpired

@@ -1,7 +1,5 @@
 """Clocks that are wrong: what a node reads, when its timers run out, and that it ends."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

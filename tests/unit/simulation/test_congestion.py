@@ -1,7 +1,5 @@
 """The queues of a congested link and of a saturated CPU."""
 
-from __future__ import annotations
-
 from chainsim.simulation.devices.cpu import CLIENTS, CONSENSUS, Ingress
 from consensus.effects import Broadcast, Send, SetTimer
 from consensus.messages import Request

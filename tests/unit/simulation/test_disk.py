@@ -1,7 +1,5 @@
 """The simulated disk: bytes made late are the same bytes, and what a crash leaves of them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Disks that lie, tear, rot, fill up and slow down, and power that goes at the worst moment."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

@@ -1,7 +1,5 @@
 """Identities and how often they occurred."""
 
-from __future__ import annotations
-
 from chainsim.simulation.draws import Draws, Key, Occurrences, type_number
 from consensus.messages import MESSAGE_TYPES, Commit, Prepare, Reply
 from tests.unit.simulation.dummies import Ping

@@ -1,7 +1,5 @@
 """Faults: who, when exactly, how they compose, and that healing leaves nothing behind."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

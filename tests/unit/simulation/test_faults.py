@@ -1,7 +1,5 @@
 """The structs of faults: what they refuse, and the primitives that they ask for."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Law 2, the CPU, timers and the disk: what a machine does with a node's effects."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.simulation.devices.disk import Disk

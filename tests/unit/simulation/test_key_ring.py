@@ -1,7 +1,5 @@
 """Which keys a validator's process holds: the one in force and all that came after it."""
 
-from __future__ import annotations
-
 from chainsim.simulation.devices.key_ring import KeyRing
 from consensus.crypto import FastScheme
 

@@ -1,7 +1,5 @@
 """Clogs, flapping lines, damaged messages and ``mangle``: who gets what, and when exactly."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

@@ -1,7 +1,5 @@
 """Lines: latency, bandwidth, chance, and that draws hang on a message's identity alone."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 

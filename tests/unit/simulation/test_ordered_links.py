@@ -1,7 +1,5 @@
 """Ordered links, judged only by what the nodes send and are given."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from itertools import permutations

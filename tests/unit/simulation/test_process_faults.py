@@ -1,7 +1,5 @@
 """Processes that freeze or start late, and validators in hostile hands."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

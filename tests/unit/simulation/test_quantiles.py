@@ -1,7 +1,5 @@
 """The committed quantile tables are what they say. ``python -m`` this module to write them anew."""
 
-from __future__ import annotations
-
 from decimal import Decimal, localcontext
 from pathlib import Path
 from statistics import NormalDist

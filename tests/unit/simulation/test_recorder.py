@@ -1,7 +1,5 @@
 """The recorder: digest, subscribers, file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Streams: golden vectors, and that draws are even and independent."""
 
-from __future__ import annotations
-
 import pytest
 
 from scenarios.support.rng import Stream, derive_bytes

@@ -1,7 +1,5 @@
 """The order of events, and how a run ends."""
 
-from __future__ import annotations
-
 import gc
 from itertools import permutations
 from typing import Any

@@ -1,7 +1,5 @@
 """The fault ``stage``: its sequence, cues, steps, and the fate of stopped messages."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

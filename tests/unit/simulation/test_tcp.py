@@ -1,7 +1,5 @@
 """The TCP model, compared with the Mathis formula and with timers worked out from the RFCs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import sqrt
 from typing import Any

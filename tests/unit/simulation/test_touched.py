@@ -1,7 +1,5 @@
 """What each fault touched is counted, and one that touched nothing says why."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

@@ -1,7 +1,5 @@
 """The world as a whole: stopping, stepping, counting, and one seed giving one run."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -12,9 +12,9 @@ def test_affinity_limits_the_cores(monkeypatch, tmp_path) -> None:
     assert available_cores(tmp_path) == 3
 
 
-def test_system_without_affinity_has_all_its_cores(monkeypatch, tmp_path) -> None:
-    monkeypatch.setattr(os, "process_cpu_count", lambda: 64)
-    assert available_cores(tmp_path) == 64
+def test_system_with_an_unknown_number_of_cores_has_one(monkeypatch, tmp_path) -> None:
+    monkeypatch.setattr(os, "process_cpu_count", lambda: None)
+    assert available_cores(tmp_path) == 1
 
 
 def version_1(folder, quota_us):

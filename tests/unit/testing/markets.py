@@ -1,7 +1,5 @@
 """A market with business of its own, and the check that a saved test repeats its run."""
 
-from __future__ import annotations
-
 from chainsim.runs.build import build
 from chainsim.testing import Cluster
 from scenarios.loader import load_text, resolved_toml

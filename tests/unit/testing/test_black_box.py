@@ -1,7 +1,5 @@
 """A killed test reports its seed and leaves a replayable run."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

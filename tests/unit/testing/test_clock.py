@@ -1,7 +1,5 @@
 """Tests what holds the clock of the fixture ``network``, and what runs beside it."""
 
-from __future__ import annotations
-
 import sys
 import threading
 from contextlib import aclosing, nullcontext

@@ -1,7 +1,5 @@
 """``Cluster``: its operations, usage errors, and saved scenarios."""
 
-from __future__ import annotations
-
 import doctest
 from collections.abc import Callable
 from functools import partial

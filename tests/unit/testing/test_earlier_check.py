@@ -1,7 +1,5 @@
 """A ``check()`` in the middle of a test changes neither a later verdict nor its diagnosis."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.testing import CheckFailed, cluster

@@ -1,7 +1,5 @@
 """The distribution of generated scenarios, and the command that sweeps them."""
 
-from __future__ import annotations
-
 from operator import attrgetter
 
 import pytest

@@ -1,7 +1,5 @@
 """Each hook of a shipped replica changes what it names, and the checks don't follow it."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """``Cluster``: predicates, replicas, balances, histories, stalls and missing verdicts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

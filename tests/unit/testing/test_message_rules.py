@@ -1,7 +1,5 @@
 """Held messages, functions as filters, and the table of messages."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import count
 

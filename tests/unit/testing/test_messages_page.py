@@ -1,7 +1,5 @@
 """Runs the released examples of protocols with custom messages."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """Tests the fixture ``network``: trio tasks in simulated time."""
 
-from __future__ import annotations
-
 import threading
 
 import pytest

@@ -1,7 +1,5 @@
 """A test fails at its end for a violation that it has not seen, and for a fault without effect."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Runs the released examples of the lower interface, and compares their output."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import tomllib

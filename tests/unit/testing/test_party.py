@@ -1,7 +1,5 @@
 """Tests the parties of a cluster, the results of orders, and saving what they did."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim import Refused

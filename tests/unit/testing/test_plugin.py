@@ -1,7 +1,5 @@
 """Tests the pytest plugin through nested pytest runs."""
 
-from __future__ import annotations
-
 import os
 import re
 import runpy

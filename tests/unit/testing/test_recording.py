@@ -1,7 +1,5 @@
 """Recorded cluster operations round-trip through scenario files."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from decimal import Decimal
 

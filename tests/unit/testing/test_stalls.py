@@ -1,7 +1,5 @@
 """Tests which stalls the fixture ``network`` waits out, and which it fails."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -1,7 +1,5 @@
 """A Hypothesis state machine chooses the operations on a cluster. The manual links to this file."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import Phase, settings
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_state_machine_as_test

@@ -1,7 +1,5 @@
 """``party.statement``: the lines after a cursor."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The Hypothesis strategies for fault schedules and transactions."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import find, given, settings
 from hypothesis import strategies as st

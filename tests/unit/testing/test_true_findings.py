@@ -1,7 +1,5 @@
 """The kit says what a fault really does, and what its checks could not see."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim import ScenarioWarning

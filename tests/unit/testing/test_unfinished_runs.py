@@ -1,7 +1,5 @@
 """Judging or interrupting a run during an fsync records no step that is not yet durable."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """An unknown method or fault of the test kit lists the valid ones, and makes no loose guess."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import textwrap

@@ -1,7 +1,5 @@
 """No call of the kit is ignored in silence. One that would weaken its test raises."""
 
-from __future__ import annotations
-
 import pickle
 from collections import Counter
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A test reads and changes the shipped replicas by their public names."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

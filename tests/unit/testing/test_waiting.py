@@ -1,7 +1,5 @@
 """``run_until`` stops where it says, and a test can look into a node on the way."""
 
-from __future__ import annotations
-
 import ast
 
 import pytest

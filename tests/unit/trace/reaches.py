@@ -1,7 +1,5 @@
 """Builds the model of who can decide, for validators whose names are single letters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from chainsim.trace.quorums import Pattern, Reach

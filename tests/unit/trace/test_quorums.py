@@ -1,7 +1,5 @@
 """The model of who can decide, and the rule that it is the only one."""
 
-from __future__ import annotations
-
 import ast
 from itertools import permutations
 from pathlib import Path

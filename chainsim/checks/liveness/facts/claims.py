@@ -7,8 +7,6 @@ The key's *family* is its name without height and round: ``vote2``. A *step* is 
 event, effects) for one event that a node handled.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator

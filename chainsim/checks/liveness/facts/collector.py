@@ -5,8 +5,6 @@ reports facts instead: which faults were active, which timers fired, and which m
 They come from the validators' *steps*: a tuple (time, node, event, effects) for each handled event.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial

@@ -7,8 +7,6 @@ receiver sent while handling it, such as a vote in reply to a proposal. ``workin
 validators whose state the report describes.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
@@ -215,7 +213,7 @@ def _content(message: Message) -> str:
         return abbreviate_json({key: n for key, n in fields if isinstance(n, int)}, CONTENT_LENGTH)
     try:
         data = json.decode(message.data)
-    except (DecodeError, ValueError, RecursionError):  # such as a number that is out of range
+    except DecodeError, ValueError, RecursionError:  # such as a number that is out of range
         return cut(message.text(), CONTENT_LENGTH)
     if isinstance(data, dict):
         data = {key: value for key, value in data.items() if value != message.KIND}

@@ -6,8 +6,6 @@ an event that it handled: (time, node, event, effects). The report is about the 
 ``recent_us`` on, which are called *recent*.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping

@@ -6,8 +6,6 @@ stalled. Instead, the report lists what was observed (``StallFacts``): faults, m
 which the same is true share one sentence, such as "No timer is pending at v1, v2."
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator
 from typing import Final, TypeVar
 

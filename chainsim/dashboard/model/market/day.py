@@ -4,8 +4,6 @@ An *item* is a payment, a trade or a similar settlement. The day is divided into
 which are numbered from the start of the run.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from itertools import accumulate

@@ -5,8 +5,6 @@ An item stands for one such row, or for the many rows of one coupon payment or o
 may also stand for a *step* (a planned transaction) that moves no value, such as a bid.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple

@@ -3,8 +3,6 @@
 A *party* is an institution or investor on the ledger. It sends transactions through its *client*.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from typing import Final, NamedTuple

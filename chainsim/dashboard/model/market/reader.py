@@ -5,8 +5,6 @@ that have ended, wait too long, are under way or are upcoming. A finished paymen
 once, so the cost of a frame doesn't grow with the length of the run.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Mapping
 from typing import Final

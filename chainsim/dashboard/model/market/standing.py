@@ -1,8 +1,6 @@
 """Splits the value of a run's settlements by state, such as on time or overdue, for the
 dashboard."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Literal

@@ -5,8 +5,6 @@ each settlement. An item that moves no value, such as a bid, has only a ``step``
 transaction. A ``Market`` is the state of the market at the moment that is shown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

@@ -9,8 +9,6 @@ share their keys. ``draw.budget`` is the number of validators that may still bec
 behaviours use the last two, so that they don't change what the main stream draws for a seed.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any, Final
 

@@ -10,8 +10,6 @@ their protocol and time-out (``cast``). ``can_add_traffic`` says whether a run m
 load.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

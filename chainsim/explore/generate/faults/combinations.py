@@ -8,8 +8,6 @@ A *change* names one alteration of a message field, such as "prepare.view=next",
 behaviour ``wrong-field`` makes. An *opaque* protocol is one whose messages can't be read.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

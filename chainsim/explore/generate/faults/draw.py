@@ -5,8 +5,6 @@ as a validator's third commit. Several methods return a dict of keyword argument
 class. Probabilities are in parts per million.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from chainsim.explore.generate.model import Cast, FaultModel, last_beginning_us

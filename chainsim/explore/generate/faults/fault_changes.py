@@ -7,8 +7,6 @@ random and appended to the faults of the user's *base* scenario. A ``Stream`` is
 random numbers, whose chances are in parts per million.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

@@ -9,8 +9,6 @@ The search for bugs calls this with a ``Draw``: the random stream, and facts abo
 messages.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from chainsim.checks.liveness.single_source_catch_up import BY_BLOCKS, BY_STATE, intervals_per_step

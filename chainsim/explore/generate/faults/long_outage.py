@@ -5,8 +5,6 @@ exponential back-off reaches its maximum, and the simulator skips idle time whil
 waiting. Skipping shifts the timers and time stamps of every node, which could hide or cause bugs.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec.structs import replace

@@ -1,8 +1,6 @@
 """Draws the permanent loss of a leader, for a random search of an *opaque* protocol: one whose
 messages and timers the simulator can't read."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.explore.generate.faults.draw import Draw

@@ -8,8 +8,6 @@ delays the messages that it selects. Lengths are multiples of the time-out of th
 protocol.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from chainsim.explore.generate.faults.draw import Draw

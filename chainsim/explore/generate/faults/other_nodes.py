@@ -10,8 +10,6 @@ holds the random ``stream``, the allowed faults (``model``), and the validators 
 (``cast``). All faults added here end, and only a validator that forges proofs counts against f.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import Any, Final
 

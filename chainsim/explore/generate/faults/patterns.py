@@ -8,8 +8,6 @@ A ``Stream`` supplies random numbers. A ``Cast`` describes the scenario's valida
 time-out. A ``Draw`` bundles both with what has been drawn for the run so far.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from chainsim.explore.generate.faults.draw import Draw

@@ -9,8 +9,6 @@ These faults are drawn last, from a random stream of their own. So they don't ch
 faults of a seed, and most seeds have none of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

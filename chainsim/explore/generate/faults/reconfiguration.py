@@ -9,8 +9,6 @@ A ``Draw`` holds the random stream, the validators (``cast``) and the ``changes`
 lowers the budget too, so that no validator set of the run has more than f Byzantine members.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import msgspec

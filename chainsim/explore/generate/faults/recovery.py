@@ -6,8 +6,6 @@ that provokes one of these events, and crashes validators when it occurs. All pa
 same arguments: ``draw`` (the random stream and the faults' limits) and the checkpoint interval.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Final
 

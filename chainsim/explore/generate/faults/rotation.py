@@ -6,8 +6,6 @@ With a share of one half, seed 0 gets the first attack, seed 1 none, and seed 2 
 attack depends only on the seed's number, so it is the same in every sweep.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

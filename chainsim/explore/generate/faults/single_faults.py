@@ -6,8 +6,6 @@ million. The argument ``draw`` has the random ``stream``, the ``cast`` (the vali
 and view-change time-out), and the ``budget``: how many more validators may become Byzantine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 

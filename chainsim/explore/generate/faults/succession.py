@@ -10,8 +10,6 @@ and the ``budget``: the number of validators that may still become Byzantine. Pr
 parts per million (ppm).
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from chainsim.explore.generate.environment import with_traffic

@@ -7,8 +7,6 @@ window, and further faults begin with its transfer. ``draw`` holds the random st
 of Byzantine validators still allowed (``budget``). A ``Mangle`` fault drops or delays messages.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from chainsim.explore.generate.faults.draw import Draw

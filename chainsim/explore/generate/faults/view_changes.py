@@ -5,8 +5,6 @@ A view change by time-out happens only after the old view has gone quiet. An ord
 one. ``Draw`` holds the search's random stream, and its ``cast`` describes validators and protocol.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from chainsim.explore.generate.faults.draw import Draw

@@ -7,8 +7,6 @@ an honest validator, with harmless messages of its own and with forgeries in its
 ``Plan``: random transactions, grouped in rounds, for a ledger without a network.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import product

@@ -14,8 +14,6 @@ The ledger's state consists of *entries*, each under a key such as ("account", "
 Probabilities are in tenths. A value that is repeated in the argument of ``pick`` is more likely.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import timedelta

@@ -14,8 +14,6 @@ The authorities are the central bank (``sbp``), the licensor (``pvara``) and the
 (``mof``). A ``Draft`` is an unsigned transaction: (sender, body, co-signers).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple

@@ -8,8 +8,6 @@ No client waits for a result in such a run. So any well-formed transaction is al
 locks its sender out or replaces the validators.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Iterator
 from datetime import timedelta

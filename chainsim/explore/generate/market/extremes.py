@@ -9,8 +9,6 @@ Among the participants, ``sbp`` is the central bank, ``mof`` the ministry of fin
 is a bank.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from operator import attrgetter
 from typing import Final, TypeAlias

@@ -6,8 +6,6 @@ needs no code here. A name that ends in ``_us`` is a time in microseconds, and a
 ``_e4`` is a number in ten-thousandths.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import suppress

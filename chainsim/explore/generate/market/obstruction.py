@@ -18,8 +18,6 @@ vault's attestation may be renewed only after a refusal. A *remedy* is a transac
 such a missing condition.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, TypeAlias

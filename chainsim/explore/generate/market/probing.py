@@ -14,8 +14,6 @@ again once the ledger would accept it. An entry's key is a tuple of its kind and
 ("account", "bank-a/cash").
 """
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence

@@ -9,8 +9,6 @@ from named random streams of the scenario's seed. ``stream.below(n)`` is zero on
 value that ``stream.pick`` is given twice is twice as likely.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from decimal import Decimal
 from typing import Final

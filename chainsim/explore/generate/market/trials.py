@@ -8,8 +8,6 @@ Trials only guide the search, so they may be inexact. They skip the checks of th
 such as its signature, and the expiry of trades at the start of a block.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable
 from functools import lru_cache

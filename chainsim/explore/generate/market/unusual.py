@@ -7,8 +7,6 @@ Its rules may list *topics*: attestations such as "accredited" that each holder 
 firm.
 """
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from decimal import Decimal
 from typing import Final, get_args

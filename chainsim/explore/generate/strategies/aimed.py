@@ -14,8 +14,6 @@ Each of these is an ordinary fault, so the scenario with all of them can be repl
 Every run picks its own probabilities (swarm testing), and so omits some kinds of fault.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any, Final, NamedTuple
 

@@ -12,8 +12,6 @@ whole workload. A long scenario is mostly idle, so there faults are instead *aim
 *business*, the moments at which transactions are planned. Probabilities are in parts per million.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple, get_args
 

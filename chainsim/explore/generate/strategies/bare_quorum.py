@@ -10,8 +10,6 @@ away from a bad one. So these runs remove all that slack:
    watermarks.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec.structs import replace

@@ -8,8 +8,6 @@ moments: its planned transactions (*steps*). Between them lie *gaps*, which the 
   ``confined`` makes it *rest* (switches it off) in the gaps.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Collection, Iterable, Iterator
 from itertools import pairwise

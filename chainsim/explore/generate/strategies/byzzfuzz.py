@@ -11,8 +11,6 @@ strategy ``stages`` is used instead, with a Byzantine validator that alters mess
 A ``Draw`` holds the random stream, and its ``cast`` describes the validators and their protocol.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec.structs import replace

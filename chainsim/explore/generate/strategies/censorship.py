@@ -6,8 +6,6 @@ such as the last bids of an auction, or if it delays an authority's order, such 
 the money has moved.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from nodes.ledger import transactions as tx

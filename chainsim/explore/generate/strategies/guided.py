@@ -8,8 +8,6 @@ if the search begins at another seed, so each failure stores its scenario. ``swe
 the protocol states.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

@@ -12,8 +12,6 @@ once prepared. ``Splitter`` watches a run and adds faults as messages are sent:
    include the holders of the conflicting locks.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from msgspec.structs import replace

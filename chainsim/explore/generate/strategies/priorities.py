@@ -7,8 +7,6 @@ that falls only slowly with the length of a run. Timers keep running here, so in
 strict order, the fault ``priorities`` delays messages by their validator's rank.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.explore.generate.budget import Budget

@@ -7,8 +7,6 @@ isolate v1 until a new leader is elected, and then isolate that leader until the
 ``StageDrawer`` draws each stage; this module chains them and fits the run's length to them.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

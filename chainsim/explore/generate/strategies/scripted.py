@@ -15,8 +15,6 @@ A ``Draw`` holds the random stream and the ``cast``: the validators, their order
 protocol's time-out. A ``Mangle`` fault here drops the messages that match its fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from functools import partial
 from typing import Final

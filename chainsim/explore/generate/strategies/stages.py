@@ -13,8 +13,6 @@ In the *typical* pattern, each stage spares one validator, and the next stage is
 Each run draws its own probabilities (swarm testing), so runs follow the pattern more or less often.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final, NamedTuple
 
 from chainsim.explore.generate.faults.single_faults import drawn_kinds

@@ -11,8 +11,6 @@ holds back the messages of one phase, until their receiver has sent a message in
 In some runs a Byzantine leader also *stalls*: it repeats one message instead of sending the next.
 """
 
-from __future__ import annotations
-
 from statistics import median_high
 from typing import Final
 

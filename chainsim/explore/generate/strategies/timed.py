@@ -10,8 +10,6 @@ A ``Draw`` holds a random stream, the model, and facts about the cluster (``cast
 moves the faults of a long, mostly idle scenario into one burst of its traffic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

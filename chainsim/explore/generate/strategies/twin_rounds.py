@@ -13,8 +13,6 @@ Below, ``doubled`` are the validators with a twin, ``single`` the others, and ``
 scenario's validators and protocol.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -13,8 +13,6 @@ and the attacker adds three moves:
   and gets the earlier messages again, except those for the incumbent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any, Final

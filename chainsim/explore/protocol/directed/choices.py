@@ -1,7 +1,5 @@
 """Random choices for a *directed run*, which steers a consensus protocol towards a fork."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, Final, TypeVar
 

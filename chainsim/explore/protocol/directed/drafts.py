@@ -9,8 +9,6 @@ A *path* is the keys that lead to a part. An object's class is under the key ``M
 set is wrapped, as in {"@list": [...]}. Edits copy only what they change, and share the rest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 

@@ -11,8 +11,6 @@ The driver learns to tell two sorts of timer apart, and notes them in the ``Prot
 usually by leaving the round.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Final
 

@@ -12,8 +12,6 @@ mask. A ``Place`` is a position in a message that may be changed, and the key ``
 object's class name. A message's *labels* are its log index and round.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable
 from itertools import islice

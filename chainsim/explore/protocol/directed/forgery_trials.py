@@ -7,8 +7,6 @@ is the meaning of a message that the node sends in response, such as a vote for 
 round.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import Final
 

@@ -10,8 +10,6 @@ strings (*tokens*), and a ``ValueSet`` is a bit mask of them. A ``Statement`` is
 message, such as "prepare A at index 1".
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.explore.protocol.directed.driver import Driver

@@ -10,8 +10,6 @@ proposed values. A message *is labelled* if it names a round. *Gossip* is a mess
 forwards requests or asks for a status.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable
 from typing import Final, NamedTuple

@@ -12,8 +12,6 @@ value that is decided or leading, and a *rival* is any other. A *phase* is all m
 in one round. To *hold back* a message is to postpone its delivery.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.explore.protocol.directed.choices import Choices

@@ -11,8 +11,6 @@ as the PREPAREs for a block. A *statement* is a message's content, which a resen
 Each ``_PERCENT`` constant is the probability of the event that its docstring describes.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final, NamedTuple

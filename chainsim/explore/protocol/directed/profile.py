@@ -5,8 +5,6 @@ learns most of that from a *healthy run*, which has no faults. The *kernel* runs
 *token* is a client's request, and a *phase* is all messages of one kind in one round.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final
 

@@ -14,8 +14,6 @@ votes. The ``kernel`` runs the nodes, the ``driver`` delivers their messages, an
 probabilities of all choices. The package's docstring has an example.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from chainsim.explore.protocol.directed import odds

@@ -5,8 +5,6 @@ when the *group* (the validators that can reach each other) has no message left 
 is a timer that only resends or asks for a status, and a *time-out* one that makes its node act.
 """
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 from chainsim.explore.protocol.directed.choices import Choices

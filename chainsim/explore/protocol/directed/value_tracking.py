@@ -12,8 +12,6 @@ example, if a proposal of A causes a vote for the id 3f9c01, that id stands for 
 block contains its parent's id, so its values include its parent's.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 

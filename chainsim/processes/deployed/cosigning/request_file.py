@@ -8,8 +8,6 @@ has no free-text description that could mislead, and each signature covers the w
 Under version 1 of the ledger's rules, only RULES_UPGRADE can be signed in this way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated, Final, Literal, Self

@@ -5,8 +5,6 @@ can't supply a misleading description. A *series* is an issued asset, such as a 
 token. *Minor units* are an asset's smallest units, such as cents.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator
 from decimal import Decimal

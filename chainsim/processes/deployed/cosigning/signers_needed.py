@@ -6,8 +6,6 @@ genesis and the newest validator set. So a requirement that depends on later cha
 newly registered party or an upgrade of the rules, is not reported here; the ledger still checks it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from chainsim.processes.deployed.cosigning.request_text import escape_control_chars

@@ -6,8 +6,6 @@ messages were lost") or as a label without a verb ("25 % of messages lost"). Eve
 label covers all its effects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

@@ -7,8 +7,6 @@ A Byzantine validator may do less than the scenario told it to do, so its phrase
 happened. ``line.deeds`` counts each validator's actual acts, such as the messages it withheld.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 

@@ -6,8 +6,6 @@ signed votes prove that they caused the fork. The argument ``cheats`` has those 
 any misbehaviour, and ``name`` turns an id into a display name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 

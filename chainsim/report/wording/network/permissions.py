@@ -3,8 +3,6 @@
 Customers' holdings are *stranded* if they are kept by a custodian whose licence is not in force.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final
 

@@ -4,8 +4,6 @@ A scenario can set ``consensus.quorum`` lower than the protocol needs for safety
 of its blocks are then *short*: they have too few votes, whether or not the chain forks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.results.values.summary import RunSummary

@@ -9,8 +9,6 @@ A *token* is a short string that stands for a batch of requests. A *lie* is a me
 Byzantine node has forged. A *twin* is a second copy of a Byzantine node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

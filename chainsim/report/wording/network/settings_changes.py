@@ -1,7 +1,5 @@
 """Describes a change of the consensus settings, for the summary, the report and the dashboard."""
 
-from __future__ import annotations
-
 from chainsim.results.values.settings_changes import (
     ChangedSetting,
     SettingsChange,

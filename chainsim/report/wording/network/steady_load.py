@@ -8,8 +8,6 @@ To find out why it falls behind, chainsim may repeat the run with a setting rais
 serves more, the setting is reported as the *limit*.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 

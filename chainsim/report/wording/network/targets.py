@@ -11,8 +11,6 @@ A ``FaultLine`` is the summary's record of one period of a fault. Its ``targets`
 the scenario wrote them, and its ``nodes`` are the ids of the nodes that were actually hit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

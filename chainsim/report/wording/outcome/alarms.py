@@ -8,8 +8,6 @@ agree again, the split is *repaired*, and the check has a ``repair`` text. It is
 lasts, or if the repair undid the block that was decided first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Final
 

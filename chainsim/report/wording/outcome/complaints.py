@@ -1,7 +1,5 @@
 """Lists the ways in which a run differs from what its scenario's ``[expect]`` table requires."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from chainsim.checks.base import CheckResult

@@ -5,8 +5,6 @@ fault that did nothing. ``outcome_of`` lists them by name, the most serious firs
 the phrases on money.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple

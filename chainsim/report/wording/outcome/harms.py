@@ -4,8 +4,6 @@ They cover settlements that failed, were late or are still open, an issuer's def
 balances that differ from the run without faults. The package ``settlements`` writes each phrase.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.report.wording.outcome.concerns import Phrase

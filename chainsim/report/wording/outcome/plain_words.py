@@ -1,7 +1,5 @@
 """Plain-language phrases for faults and figures, for non-technical readers."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.results.values.summary import RunSummary

@@ -8,8 +8,6 @@ Both objectives are about the network, so they apply only if its service stopped
 A run has *real days* if a business day takes 24 hours of virtual time, and is not compressed.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 import msgspec

@@ -4,8 +4,6 @@ They report things such as unsent transactions, long waits, a saturated CPU or a
 Most functions yield one phrase, or nothing if the run gives no reason for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -1,8 +1,6 @@
 """Describes a *shortfall* for a run's summary: a period in which a vault held less of a commodity,
 such as gold, than the ledger had tokens for it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

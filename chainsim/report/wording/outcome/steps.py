@@ -4,8 +4,6 @@ A *step* here is an action that the scenario plans, such as ``pay``, with the ou
 expects. A party is *absent* if a fault kept it from sending its part of a step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ counts of checks and expectations. The others are the most serious *concerns*, w
 warn, such as late settlements or an outage. Whatever doesn't fit into the line becomes a note.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Final

@@ -4,8 +4,6 @@
 differ, each with its cause. A ``Cost`` is the effect on one party in one asset.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.results.values.changes import ChangedReceipt, Changes, Cost, Kind

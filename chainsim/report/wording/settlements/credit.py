@@ -4,8 +4,6 @@ Each bank can borrow up to its own limit, its credit *line*. Credit that is not 
 day stays *overnight*. ``money`` is the part of a run's summary with the settlement figures.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from chainsim.results.values.money.totals import Settlements

@@ -4,8 +4,6 @@ An extension keeps the ledger open after its regular close. It *saves* the settl
 outstanding at the close and settle in the added time.
 """
 
-from __future__ import annotations
-
 from chainsim.results.values.money.extension import Extension
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.values.units import MINUTE_US

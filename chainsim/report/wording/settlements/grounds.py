@@ -5,8 +5,6 @@ authority's order (such as a freeze), a refusal by the ledger (a code that begin
 another *ground*, which is a key of ``GROUNDS``. A *step* is an action that the scenario plans.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.report.wording.settlements.obligations import LIMITS

@@ -9,8 +9,6 @@ it settle despite the order. A run may be *compared* with the same run without f
 occurs in both happens *anyway*. A run is *cut short* if it stopped before its planned end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from functools import partial

@@ -5,8 +5,6 @@ outcome. A ``Total`` adds up those with the same subject and outcome; most funct
 The argument ``owed`` has all obligations of the run, and the decimals of their currencies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Final

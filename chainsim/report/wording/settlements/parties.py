@@ -5,8 +5,6 @@ that it needed. If the scenario sets ``expect.beside``, which compares the run w
 faults, the tables count only what the faults added.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

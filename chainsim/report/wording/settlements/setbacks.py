@@ -4,8 +4,6 @@ A setback is a group of settlements that failed, were late or were delayed for t
 Summaries that older releases stored have none, so theirs are rebuilt from the totals.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec import UNSET

@@ -14,8 +14,6 @@ An example is "5.00 EUR failed to settle (2 transfers), because of the faults". 
   despite the order.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple

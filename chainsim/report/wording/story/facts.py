@@ -4,8 +4,6 @@
 and its failed settlements they tell that the network was down and which payments failed.
 """
 
-from __future__ import annotations
-
 import msgspec
 from msgspec.structs import replace
 

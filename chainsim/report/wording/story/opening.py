@@ -16,8 +16,6 @@ A ``Story`` has the facts of the run. A ``Phrase`` is a clause with its topic, a
 parties that had no service while others did. A phrase with an empty text is dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -4,8 +4,6 @@ An example is "no violation found, but 2 settlements came late". Such a reason t
 *concern*.
 """
 
-from __future__ import annotations
-
 from typing import Final, get_args
 
 from chainsim.report.wording.network.quorum import quorum_verdict

@@ -4,8 +4,6 @@ A *check* tests a property, such as agreement. An *expectation* is a result that
 for, such as the outcome of a *verb* (an action such as ``pay``) or of a single scripted step.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.report.wording.outcome.verdict import counted

@@ -8,8 +8,6 @@ An *escape* is a payment that an authority's order, such as a freeze, would have
 settled because of a fault.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

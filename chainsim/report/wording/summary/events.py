@@ -5,8 +5,6 @@ The events are changes of licences and of the validator set, transactions that t
 custodian) and redemptions from a vault that is short.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

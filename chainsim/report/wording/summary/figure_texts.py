@@ -4,8 +4,6 @@ Each function returns the text of one row; ``rows`` decides which rows appear, a
 *step* is one action that the scenario plans: either a raw transaction, or a *verb* such as ``pay``.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.report.wording.outcome.remarks import (

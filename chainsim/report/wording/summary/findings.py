@@ -4,8 +4,6 @@ A fork or a stall breaks many checks at once. The rows explain one failure of ea
 the others. The separate table of checks lists every *finding*, which is one violation of a check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

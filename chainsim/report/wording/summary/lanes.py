@@ -11,8 +11,6 @@ A last lane lists the *site switches*, in which a node restarts at its standby s
 shown in a fault's lane, because a run doesn't record which fault caused a switch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 

@@ -3,8 +3,6 @@
 A payment log is a table of payments that a scenario sends to the ledger; each *row* is one payment.
 """
 
-from __future__ import annotations
-
 from chainsim.results.values.money.market import LogDelays
 from chainsim.support.text.quantities import long_duration, plural
 

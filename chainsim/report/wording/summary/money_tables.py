@@ -5,8 +5,6 @@ gives the parties' display names, and ``limit`` is the maximum number of rows. A
 with ">" marks a column of numbers or times, and ``page_only`` columns appear only in HTML.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter

@@ -5,8 +5,6 @@ and keep no ledger), and a comparison with the same run without faults. A headin
 ">" marks a column of numbers. A ``Cell`` may also have the path of its number in ``summary.json``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, Literal
 

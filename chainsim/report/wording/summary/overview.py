@@ -3,8 +3,6 @@
 ``overview_of`` collects all its texts in an ``Overview``, so that those outputs only lay them out.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from chainsim.report.wording.names import Names, names_of

@@ -1,7 +1,5 @@
 """Builds the summary's rows on the payments and matched trades that queued on the ledger."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.results.values.money.market import Queues

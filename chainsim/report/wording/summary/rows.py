@@ -42,8 +42,6 @@ This module, ``validator_rows`` and ``settings_rows`` make rows with these label
 - ``warning``, ``note``: Any other concern or remark.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Sequence
 from functools import partial
 from typing import Final, Literal, NamedTuple

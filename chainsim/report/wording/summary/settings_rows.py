@@ -4,8 +4,6 @@ For each change, the rows "before", "across" and "after" give the *waits* (the t
 took to become final). "before" and "after" also count the *stops* (outages).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.report.wording.network.faults import format_moment

@@ -1,8 +1,6 @@
 """The types of the rows and tables in a run's summary, which the terminal and HTML pages lay
 out."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 from typing import Final, Literal, NamedTuple

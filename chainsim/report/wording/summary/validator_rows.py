@@ -5,8 +5,6 @@ down)". A validator *censors* if it keeps requests out of blocks, and *diverges*
 a block's result. Another part of the summary, the *timeline*, has a line for each fault.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from typing import NamedTuple

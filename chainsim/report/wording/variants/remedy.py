@@ -8,8 +8,6 @@ The figures are the value of the payments that never settled, that settled late,
 the mean delay, and the intraday credit that banks failed to repay by the end of the day.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

@@ -5,8 +5,6 @@ Reports that compare runs use it to label each value of the setting that they va
 by its ``path``, such as ``validators[0].standby``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from typing import Any, Final

@@ -4,8 +4,6 @@ Reports that compare runs use it. A setting is identified by its *path*, so that
 ``workload[2].closes`` becomes "close of auction march". An *entry* is one table in an array.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
@@ -132,7 +130,7 @@ class Settings:
         for position, step in enumerate(steps, 1):
             try:
                 here = here[step]
-            except (LookupError, TypeError):
+            except LookupError, TypeError:
                 here = None
             if isinstance(step, str):
                 fields.append(step)

@@ -9,8 +9,6 @@ Within a group, the solver branches on one unit: it solves the case in which the
 case in which it is down. With that unit settled, the group may fall apart into smaller ones.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.results.figures.downtime.model import Counts, Layout, add

@@ -10,8 +10,6 @@ outages within a case are independent. Probabilities are complex numbers, whose 
 carries a failure rate (see ``model``); only the real part is used here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from math import prod
 

@@ -10,8 +10,6 @@ Leaders are assumed to follow each other in the order of the validator set, or o
 ``consensus.leaders``. Units are assumed to fail one at a time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

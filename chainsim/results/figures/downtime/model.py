@@ -9,8 +9,6 @@ of the unit's failures per year times the derivative of P(no quorum) by its own 
 imaginary part of the result is that sum times ``STEP`` (complex-step differentiation).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 

@@ -11,8 +11,6 @@ share of P(no quorum). Keeping the best (beam search) finds the largest causes. 
 sample (the resampling of Fearnhead and Clifford) gives an unbiased estimate of the total.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from itertools import accumulate

@@ -13,8 +13,6 @@ Probabilities are complex numbers. The real part is the probability itself, and 
 carries the scaled rate of failures; ``model`` explains why.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from math import expm1
 from typing import Final, NamedTuple

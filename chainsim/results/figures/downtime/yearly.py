@@ -16,8 +16,6 @@ With ``calendar.hours``, the figures and ``expect.max_downtime_per_year`` count 
 the year from ``calendar.start``. Failures and repairs are taken to be equally likely at all times.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from math import log

@@ -16,8 +16,6 @@ A row's *twin* is the same settlement in the run without faults. ``minor`` is an
 units, such as cents, and a ``unit`` is the currency or asset in which amounts are added up.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import chain, count

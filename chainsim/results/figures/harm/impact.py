@@ -9,8 +9,6 @@ others*. Value has *escaped* if it settled although an authority's order, such a
 it in the run without faults.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date

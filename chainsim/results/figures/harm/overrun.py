@@ -7,8 +7,6 @@ A settlement's *twin* is the same settlement in the run without faults. A *unit 
 home currency, or an asset that has no exchange rate to it.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 
 import msgspec

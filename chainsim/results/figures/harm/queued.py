@@ -4,8 +4,6 @@ Amounts are converted to the home currency. An asset without an exchange rate ge
 own. Either is called a *unit of valuation*.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 

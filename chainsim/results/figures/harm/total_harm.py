@@ -10,8 +10,6 @@ lowers the unsettled value, so it is reported too, lest it pass for a gain. It i
 that needs a second run without faults.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from datetime import date
 from typing import Final

@@ -8,8 +8,6 @@ So B's wait doesn't count as harm of the fault, and neither does that of a payme
 funds. What A itself could not send does count. ``Spans`` is a set of time intervals.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Mapping
 from itertools import accumulate

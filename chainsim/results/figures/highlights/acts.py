@@ -7,8 +7,6 @@ lapse is an allotment of bonds that was cancelled because it would break a *limi
 ``pay``, that sent the transaction.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Container, Iterable, Iterator, Sequence
 from decimal import Decimal

@@ -5,8 +5,6 @@ reports success before the request was executed. A ``FaultLine`` is one period i
 active. ``fault.traits`` has the flags of the fault's Byzantine behaviour.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final
 

@@ -7,8 +7,6 @@ is not in force. The *baseline* is the same run without faults. The ``Completion
 settlements due on days with outages were completed all the same.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import get_args

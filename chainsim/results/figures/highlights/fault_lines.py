@@ -9,8 +9,6 @@ A line's ``nothing`` says why the fault had no effect, and is empty if it had on
 ``unobserved`` time is that in which it may have stopped the service unnoticed.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
 from operator import attrgetter

@@ -6,8 +6,6 @@ Without such a request, the fault's time is *unobserved*, except while the servi
 down, or while a request is under way that meets no outage.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from itertools import accumulate
 from typing import Final

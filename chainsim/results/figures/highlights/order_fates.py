@@ -5,8 +5,6 @@ explanation is the order's *fate*: ``unsent`` if the order was never sent, ``lif
 executed but no longer in force when the value settled, and otherwise ``other``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from chainsim.results.figures.money.totals import escaped_rows

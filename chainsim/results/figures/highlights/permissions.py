@@ -4,8 +4,6 @@ One decision on a licence can take several LICENCE_SET transactions (*stages*), 
 application and its approval. These are shown as one change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from itertools import pairwise
 from typing import Final

@@ -4,8 +4,6 @@ The changes cut the run into *periods*. For each period, this module measures th
 the times that requests took to become final, and the *stops*, which are the outages.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import pairwise

@@ -5,8 +5,6 @@ A *verb* is a scenario action such as ``pay`` or ``issue``, which sends several 
 of the auction that carries it out. A *settlement* is one movement of value.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from chainsim.results.figures.money.loss_attribution import ground_of

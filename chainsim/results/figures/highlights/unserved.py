@@ -3,8 +3,6 @@
 That happens while a party is *absent*, for example because its client is down or cut off.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final
 

@@ -7,8 +7,6 @@ A request is planned for ``due_us``, handed to its client at ``offered_us``, and
 ledger at ``executed_us``. An auction may also have a fixed end of bidding, ``closes_at``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Final
 

@@ -4,8 +4,6 @@ They come from the table of settlements and not from the postings, so a payment 
 failed. Payment-system simulators call them the lower and the upper bound of liquidity.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from datetime import date

@@ -4,8 +4,6 @@ The run without faults is the *baseline*. The day shown is that on which the fau
 value (the peak of a ``HoldUp``). Each curve is reduced to ``MAX_POINTS`` points.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence

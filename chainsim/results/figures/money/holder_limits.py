@@ -3,8 +3,6 @@
 A bond series can limit, for example, its number of holders or the share that one may hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from chainsim.checks.money.books import Books

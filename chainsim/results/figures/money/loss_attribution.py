@@ -12,8 +12,6 @@ if it was only slow. For the summary, rows that went wrong in the same way are g
 The *plan* is the scenario's list of actions (*steps*) with their times.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date

@@ -4,8 +4,6 @@ If a scenario replays the bids of a real auction, each row shows the ledger's fi
 that the central bank published in its *log* of bids.
 """
 
-from __future__ import annotations
-
 import csv
 from collections import Counter
 from collections.abc import Iterable

@@ -7,8 +7,6 @@ is therefore enough to compute the shortest extension with which none would have
 A *row* is a ``Movement``: one settlement, or several like ones with an entry each in ``amounts``.
 """
 
-from __future__ import annotations
-
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.extension import Extension, Kind

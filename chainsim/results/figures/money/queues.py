@@ -5,8 +5,6 @@ payments at once. It counts as an *offset* if they were gridlocked, so that they
 settled one by one.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Mapping
 from typing import Final

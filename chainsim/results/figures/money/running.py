@@ -8,8 +8,6 @@ Rebuilding the whole table for each frame would be slow. A payment that has ende
 therefore costs only as much as the open payments and the steps that are no payments, such as bids.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple

@@ -8,8 +8,6 @@ A report takes effect here at the time when the vault counted, even if it reache
 never. So trades made in the meantime belong to the shortfall. An attestation counts on its arrival.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial

@@ -9,8 +9,6 @@ An *order* is an authority's instruction, such as a freeze. A row *escapes* an o
 stops it in the baseline, but it settles in the run with faults.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date

@@ -5,8 +5,6 @@ only for the scenario's own duration, so that the fault doesn't change what part
 payments are therefore never sent, and the summary lists them separately.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.checks.money.books import Books

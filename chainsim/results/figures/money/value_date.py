@@ -4,8 +4,6 @@ A payment's value date is the business day on which it was requested; an obligat
 date. With opening hours that day ends at the close, and a later request belongs to the next day.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 

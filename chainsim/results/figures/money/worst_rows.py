@@ -5,8 +5,6 @@ owed, such as coupons. A row (``Movement``) has one amount per account: a coupon
 holder. ``day_us`` is the length of a business day in simulated time.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date

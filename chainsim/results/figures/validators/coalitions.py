@@ -14,8 +14,6 @@ restricts who may lead, a coalition with all the leaders alone decides what is p
 leader can only withhold votes and depose leaders.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from enum import Enum

@@ -4,8 +4,6 @@ A quorum of validators must sign each VALIDATOR_UPDATE. A Byzantine coalition ca
 one by not signing, or tip one by signing. The run's summary lists both cases.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from chainsim.results.figures.run_result import RunResult

@@ -1,8 +1,6 @@
 """Builds the summary's table of nodes: each node's final state, and the ranges of block heights
 (*terms*) in which it was a validator."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

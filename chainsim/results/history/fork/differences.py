@@ -5,8 +5,6 @@ which the branches have different blocks. A *posting* is one change of a balance
 ``tree.errors`` has the wrong postings that a ``diverge`` fault injected without any receipt.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction

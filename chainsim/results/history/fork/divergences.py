@@ -7,8 +7,6 @@ For each wrong block, the trace has a ``Diverged`` record, and then the usual ``
 ``Installed`` record. The usual record alone thus means that the validator is correct again.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

@@ -7,8 +7,6 @@ A run has a second cause of branches: the fault ``diverge`` makes a validator mi
 so that its ledger differs although consensus agreed. ``Divergences`` collects such blocks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from string import ascii_uppercase
 from typing import Final

@@ -9,8 +9,6 @@ first that is the branch whose blocks were executed first. It often dies out, so
 can switch to the longest one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Final

@@ -15,8 +15,6 @@ but a cut-off client would wait even if the network were healthy. So an outage n
 waiting client whose wait can only be blamed on the network.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final

@@ -9,8 +9,6 @@ is missing, so that its state is unknown. Clients may send through *entry nodes*
 validators.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping
 from itertools import chain, pairwise

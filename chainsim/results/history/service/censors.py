@@ -9,8 +9,6 @@ which its client sends, has failed.
 Faults are identified by their index in the scenario.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import cache
 from typing import Final, NamedTuple

@@ -8,8 +8,6 @@ protocol's rules and from the times at which timers expired.
 A *blockage* is a period in which faults rule out any service, such as one without a quorum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 from typing import Final, NamedTuple

@@ -4,8 +4,6 @@
 as an outage.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from chainsim.checks.liveness.cluster import ClusterState

@@ -4,8 +4,6 @@ The service periods judge waits by it. The checks' ``Bounds`` would be too lenie
 they allow for the slowest settings that the chain has ever had.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

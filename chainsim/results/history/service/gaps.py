@@ -16,8 +16,6 @@ block was due. Otherwise it counts only if it is longer than network delays can 
 Raft, can't be inspected.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from operator import itemgetter

@@ -4,8 +4,6 @@ That happens with a new list of leaders, and under ledger rules before version 1
 begins with the first validator.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from chainsim.results.history.run_history import History

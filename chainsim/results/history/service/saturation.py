@@ -6,8 +6,6 @@ for a CPU, link or disk; full blocks; and full *windows*. A client's window is t
 requests that it may have open at once, so a full window holds its next requests back.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Iterable

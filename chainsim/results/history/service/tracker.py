@@ -14,8 +14,6 @@ counts from 10 s. If the fault censors only some requests, it counts from 40 s, 
 have passed. An *absence* is a period in which one client has no service because of its own trouble.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date

@@ -5,8 +5,6 @@ was examined, so that a reader notices if a run passed only because nothing happ
 the function for each key of the table.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 

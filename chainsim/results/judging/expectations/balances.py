@@ -6,8 +6,6 @@ custodian, and then has old and new accounts. Each planned transaction of a move
 which names the investor (``customer``) and the accounts involved, with the new account last.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 

@@ -15,8 +15,6 @@ measured value keeps them:
   lasts. So a limit on that load's latency fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Final

@@ -8,8 +8,6 @@ An *obligation* is a settlement that is owed, such as a coupon, and not merely r
 *escapes* an authority's *order*, such as a freeze, if it settles only because of the faults.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import partial

@@ -7,8 +7,6 @@ faults that are still to come could meet it. A *step* is one planned transaction
 action such as ``pay`` that consists of several steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 

@@ -8,8 +8,6 @@ An *obligation* is a settlement that is owed, such as a coupon. A *step* is a pl
 it is *held* while it waits for earlier ones.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Final

@@ -9,8 +9,6 @@ Each function returns an ``ExpectationLine``, in which ``covered`` says what was
 ``doubt`` is a warning that accompanies a pass.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Final, Literal

@@ -8,8 +8,6 @@ A run may be judged before all its planned actions have happened (``facts.ahead`
 that is unmet may then still come true, so ``unless_early`` marks it as not yet due, not as failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from chainsim.checks.sometimes import NOT_APPLICABLE, unobservable_events

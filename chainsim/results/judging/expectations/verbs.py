@@ -8,8 +8,6 @@ A *move* is the verb that takes an investor's holdings to another custodian. Wha
 accounts is a ``Leftover``, and what is paid into them afterwards a ``LateCredit``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 

@@ -4,8 +4,6 @@ The growth is only reported. Whether a network keeps up is decided in ``latency_
 backlog also grows while a sustainable load warms up.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from math import isqrt

@@ -5,8 +5,6 @@ the lead, or while it is the *entry node* through which the client sends. The re
 blame delays. ``Spans`` are sets of time intervals, with the operators ``&``, ``|`` and ``~``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial

@@ -23,8 +23,6 @@ network's latency rose for 25 s and then stayed flat.
 Latency excludes the time in which a request's own client was down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fractions import Fraction
 from math import ceil

@@ -15,8 +15,6 @@ The trace names only one awaited step and one absent client per request, so othe
 Only downtime is left out. Time in which a client is cut off from the network still counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

@@ -11,8 +11,6 @@ are fixed when it is planned. If it is delayed, a later move can *overtake* it, 
 The module ``root_causes`` uses this to blame the move for such failures.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple

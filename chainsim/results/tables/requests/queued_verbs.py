@@ -4,8 +4,6 @@ A *verb* is a scenario's action, such as ``pay``. One with ``queue = true`` has 
 transactions once its deal is queued. The ledger settles or expires that deal later, by itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

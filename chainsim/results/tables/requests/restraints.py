@@ -11,8 +11,6 @@ This is only a first filter, so a doubtful row counts as stopped. A comparison w
 faults then measures what really escaped.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.results.history.request_log import RequestRow

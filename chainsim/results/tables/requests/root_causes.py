@@ -11,8 +11,6 @@ still waited for. Any other refusal is its own root, since nothing proves which 
 to it.
 """
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 from msgspec.structs import replace

@@ -11,8 +11,6 @@ verdict counts. The served rate depends on it:
   if a backlog built up, it is the *pace*: the rate of results between the first and the last.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence

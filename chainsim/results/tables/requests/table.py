@@ -10,8 +10,6 @@ planned time simply follows the previous verbs. The time that those normally tak
 doesn't count as its wait. ``Spans`` is a set of time intervals.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy

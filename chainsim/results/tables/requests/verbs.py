@@ -5,8 +5,6 @@ a verb fails half-way, *clean-up* requests cancel what it has begun. The verb ``
 customers to a new custodian, with one *lane* of transactions for each customer.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Final

@@ -10,8 +10,6 @@ slow step excuses nothing. For example, if three steps take 1 s, 60 s and 1 s, t
 waited 61 s: only the first step's second is left out.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right, insort
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

@@ -5,8 +5,6 @@ every receipt that changes it. This module reads those totals, so nothing is val
 ``Books`` is the checks' own copy of the ledger's state.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.checks.money.books import Books

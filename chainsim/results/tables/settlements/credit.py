@@ -8,8 +8,6 @@ day.
 Draws and repayments don't count as settlements, so the report's totals of settlements omit them.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date

@@ -9,8 +9,6 @@ The *plan* is the scenario's list of timed transactions (*steps*). A *verb* is a
 as ``pay``. A verb without the field ``at`` has no time of its own, and follows the one before it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 

@@ -7,8 +7,6 @@ counts as spent from the moment at which it is reserved. Credit is a way to fund
 neither a draw nor a repayment changes it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from datetime import date

@@ -9,8 +9,6 @@ The *plan* is the list of transactions (*steps*) that the scenario sends. A *ver
 several steps, such as ``issue``. A *void* row was never meant to settle, and so is no failure.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType

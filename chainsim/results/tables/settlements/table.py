@@ -8,8 +8,6 @@ A *move* is an investor's change of custodian. The *baseline* is the same run wi
 is *idle* if it stopped early because nothing more would have happened.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import date

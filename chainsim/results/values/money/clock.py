@@ -5,8 +5,6 @@ executes that later. A stalled chain opens no new days, so by the ledger's own d
 ever be late. A day that is not planned begins when the ledger opens it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Mapping
 from datetime import date, datetime, time

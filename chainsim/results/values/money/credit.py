@@ -4,8 +4,6 @@ A bank draws credit during the day and should repay it by the evening. A debt th
 *overnight*.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

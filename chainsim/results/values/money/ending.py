@@ -4,8 +4,6 @@ A movement either settles, ends in a ``Failure``, or has an ``Excuse``. An excus
 a losing bid, was never meant to settle. It is called *void*, and counts as no failure.
 """
 
-from __future__ import annotations
-
 import datetime
 from typing import Final, Literal, get_args
 

@@ -8,8 +8,6 @@ Lengths are microseconds on the market's clock, like ``calendar.extension``, eve
 compresses a day into less than 24 hours.
 """
 
-from __future__ import annotations
-
 import datetime
 from typing import Literal
 

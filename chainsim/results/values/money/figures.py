@@ -9,8 +9,6 @@ currency, and separately for every asset that has no exchange rate to that curre
 them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Final

@@ -5,8 +5,6 @@ compared with the *published* ones. For a log of payments, each row's settlement
 the time in the log. A field that is rarely needed is ``UNSET`` otherwise, which omits it from JSON.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -7,8 +7,6 @@ The *baseline* is the same run without faults. Amounts are in minor units, such 
 in microseconds.
 """
 
-from __future__ import annotations
-
 import datetime
 from typing import Final, Literal, TypeAlias, get_args
 

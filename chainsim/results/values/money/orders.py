@@ -6,8 +6,6 @@ faults. That payment *escapes* the order. This also counts if the payer first ch
 action ``move``), but the transfer to the new custodian is no escape by itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

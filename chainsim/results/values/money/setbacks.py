@@ -8,8 +8,6 @@ A *row* is one settlement (a payment or delivery), and a *step* is a planned tra
 happens ``anyway``.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

@@ -13,8 +13,6 @@ A field that is ``UNSET`` is left out of the JSON. The docstrings in ``Settlemen
 manual of that JSON, which is why they list the fields of nested objects.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Sequence
 from typing import Final, Literal, NamedTuple, cast, get_args

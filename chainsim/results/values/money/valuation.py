@@ -4,8 +4,6 @@ A run's totals, such as the value that failed, need this to add up several curre
 without a stated rate is not converted, and gets a total of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from typing import Final

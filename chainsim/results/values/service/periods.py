@@ -9,8 +9,6 @@ Validators double their time-out after each failed leader change. So an outage c
 while they wait for a *doubled time-out*; such a period has ``reason.timeout_us``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby

@@ -4,8 +4,6 @@
 the reason reads the fields. Only runs of old releases, which stored just the text, must be parsed.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final, Literal
 

@@ -3,8 +3,6 @@
 The event is found by following the *records* of a run's trace in their order.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

@@ -4,8 +4,6 @@ A summary stores the record, because a trace file has neither the state of the l
 that change the validator set.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 import msgspec

@@ -4,8 +4,6 @@ The *offered* rate is what clients send, and the rate *served* what the network 
 ``RunRow`` has one run's measurements, and its ``point`` is its combination of settings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

@@ -5,8 +5,6 @@ Liquidity is the parties' opening cash, or the haircut on the collateral for the
 one such measurement, such as ``mean_delay``.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import Any, Final

@@ -4,8 +4,6 @@ By default, it shows throughput and finality (the wait until a transaction is fi
 gets ``latency_chart`` instead, and varied cash or credit gets ``liquidity_chart``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final

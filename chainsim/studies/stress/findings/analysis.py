@@ -13,8 +13,6 @@ A stress test simulates many outages, such as "Lagos is down from 10:00", and ra
   groups of settlements that were delayed or failed for one reason.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Final

@@ -6,8 +6,6 @@ order. A setting may choose the outage's *target* (``faults[0].node=city:lahore`
 hours. The ``Ranking`` holds all runs, the most harmful first.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple

@@ -7,8 +7,6 @@ that *confirmed* them. Money *escapes* if it settles although an authority's ord
 freeze, would have stopped it without the outage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

@@ -6,8 +6,6 @@ settings, each compared with the original, which is ``findings.remedies[0]``. Th
 is used mainly to format amounts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from chainsim.results.judging.remedy import Harm

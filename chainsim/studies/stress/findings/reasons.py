@@ -10,8 +10,6 @@ and ``code`` are the immediate reason, such as a lack of cash, and its ``cause``
 A *move* is a restart at a standby site, and a *hold-up* the most value that waits at one moment.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Final

@@ -13,8 +13,6 @@ A ``Point`` is the tuple of ``PATH=VALUE`` overrides that defines a run or a set
 run is a quick estimate, made without simulating consensus.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 

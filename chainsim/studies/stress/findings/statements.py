@@ -6,8 +6,6 @@ of all settlement), the largest failure, and the latest finish after the market'
 is what an outage takes down, such as a city, a bank or a pair of banks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 

@@ -8,8 +8,6 @@ of the other settings. A *screened* run is a quick estimate instead of a full si
 ``point`` is its combination of settings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 

@@ -14,8 +14,6 @@ A stress test simulates a market many times, each time with one outage, and comp
 Amounts are in minor units of their section's asset, and lengths of time in microseconds.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import msgspec

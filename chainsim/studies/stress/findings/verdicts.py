@@ -6,8 +6,6 @@ judged against the first. A ``Judgement`` has a verdict, such as "helps" or "tra
 overall one, one for a *normal day* without an outage, and one for the harm that outages add.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -10,8 +10,6 @@ A stress test takes down each *target*, such as a city or a bank, at many *start
 - A start is *beyond the budget* if the search for the worst starts had no time left to try it.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import Collection, Iterator
 from typing import Final

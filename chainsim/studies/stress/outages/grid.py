@@ -11,8 +11,6 @@ be compared fairly.
 After the grid has run, a search for the worst outage tries more starts, with ``OutageGrid.moved``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import combinations, product

@@ -4,8 +4,6 @@ A stress test starts its outages at regular intervals, which may miss these time
 here add the starts that hit them, and move those that would give a misleading result.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple

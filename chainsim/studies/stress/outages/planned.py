@@ -6,8 +6,6 @@ business is tested, or a *remedy*. Any other setting counts as a remedy, because
 see whether it reduces the harm. A *selector* names a node, or all nodes of a city or an owner.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 from functools import lru_cache

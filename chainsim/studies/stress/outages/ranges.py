@@ -15,8 +15,6 @@
 A fault names its nodes by *selectors*: an id, or a group such as ``city:NAME``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final

@@ -8,8 +8,6 @@ A *market* is the scenario without faults. If the test compares several settings
 markets under all of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

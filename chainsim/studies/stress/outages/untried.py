@@ -5,8 +5,6 @@ kind of *gap*: ``close`` if no outage ends exactly at the close of business, and
 covers the whole of an auction's bidding. The module ``variants`` reports the gaps to the user.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence, Set
 from datetime import datetime
 from typing import Literal

@@ -7,8 +7,6 @@ scenario without faults. A *figure* is a measured result, such as the value that
 takes down one *target*, such as a bank, at a *start* time.
 """
 
-from __future__ import annotations
-
 import re
 from collections import ChainMap
 from collections.abc import Callable, Iterator, Sequence

@@ -6,8 +6,6 @@ the same site or route share a clause, such as "A and B send through the entry n
 The page is a printable report, whose first sheet is a short summary.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

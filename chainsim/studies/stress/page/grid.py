@@ -9,8 +9,6 @@ value of the payments that wait at one moment. A *screened* run is a quick estim
 full simulation. A *sample* is one tested day with one seed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import ceil
 from typing import Final, NamedTuple

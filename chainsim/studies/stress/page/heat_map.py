@@ -7,8 +7,6 @@ them. A *screened* run is a quick estimate, unlike a full simulation. ``escape_f
 keeps matplotlib from reading a text as a formula.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from itertools import groupby

@@ -7,8 +7,6 @@ up* while it waits because of the outage. A ``Point`` is the tuple of overrides 
 run, such as ``("network.loss=0.05",)``. The page's first *sheet* has the findings; details follow.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain

@@ -9,8 +9,6 @@ grid of the harm by target and start. Later ones describe single runs, and the m
 a changed setting that the test compares with the original.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 

@@ -13,8 +13,6 @@ A party's *net debit* is what it has paid minus what it has received on a day. I
 liquidity that the party needs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 

@@ -9,8 +9,6 @@ which are compared with their *twins*: the same payments in the *undisturbed* ru
 A payment's *position*, or ``step``, is its index in the plan of all transactions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

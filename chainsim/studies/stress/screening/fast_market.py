@@ -12,8 +12,6 @@ subclass takes two shortcuts for them, neither of which changes any time or resu
 - A payment bypasses the dispatcher if it waits for no step, and no step will have to wait for it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from heapq import heappush

@@ -10,8 +10,6 @@ the next block. Its result returns to the dispatcher as an event. The subclass `
 fast path for simple payments.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from heapq import heappop, heappush

@@ -9,8 +9,6 @@ payer's lowest balance, and later gives the audit two made-up receipts. If a bal
 to 20 to 70, they post -80 and +50, and the audit sees both the peak and the right final balance.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final

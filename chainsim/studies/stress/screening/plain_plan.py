@@ -10,8 +10,6 @@ As a safeguard, each stress test first runs without faults on both paths. If the
 back to the ordinary one, and says so.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from chainsim.results.tables.requests.table import Requests

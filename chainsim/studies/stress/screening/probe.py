@@ -18,8 +18,6 @@ A *halt* is a period in which the network serves no client at all. Some faults c
 such as those that cause a lasting halt; ``Probe.schedule`` explains these cases.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence

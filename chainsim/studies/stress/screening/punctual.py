@@ -8,8 +8,6 @@ planned time. It is *held up* if it settles more than that tolerance later than 
 run, the one without faults. Its ``source`` is (account, asset), and ``step`` its index in the plan.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from copy import copy

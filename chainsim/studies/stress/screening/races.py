@@ -11,8 +11,6 @@ planned transaction. An *ordered* step is sent only after the earlier steps that
 which its entry in ``setup.places`` names. An *unordered* step has no such entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

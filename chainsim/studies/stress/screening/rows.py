@@ -11,8 +11,6 @@ the order or a payment gets through first. Screening can't tell, so the estimate
 code calls such a run *racing*, or says that it *meets an order*.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing

@@ -5,8 +5,6 @@ in a short simulation, and ``market`` follows them in place of a network. ``Span
 periods (from, until), and a *halt* is a period in which the network serves no client.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 import msgspec

@@ -12,8 +12,6 @@ is searched separately. A start is *racing* if its outage could coincide with an
 such as a freeze, which makes the screened estimate unreliable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final

@@ -11,8 +11,6 @@ refines the search around the worst one. The module ``worst`` runs them. A *clos
 business day.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

@@ -7,8 +7,6 @@ that it made in the run without faults. A step's *position* is its index among a
 ``Holding`` is an (account, asset).
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 from typing import Final
 

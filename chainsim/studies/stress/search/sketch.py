@@ -11,8 +11,6 @@ it needs is cut off by the outage, and a move also needs its payer to have the c
 A ``Holding`` is an (account, asset), and a step's ``unit`` is the currency in which it is valued.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence

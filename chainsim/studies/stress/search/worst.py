@@ -13,8 +13,6 @@ Harm has several *measures*, such as failed or late value; the *ranked* one orde
 start grows with the number of *steps* (planned transactions), so budgets are in starts times steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import pairwise

@@ -10,8 +10,6 @@ A search for failures also asks "what if this node got that event?". For such a 
 the node (``NodeImage``) and gives the event to a copy (``NodeCopy``), so the run is not affected.
 """
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress

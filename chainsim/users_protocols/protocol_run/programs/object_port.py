@@ -8,8 +8,6 @@ messages by them. Its *mutable* fields are those that a Byzantine sender may for
 fields list node ids in place of signatures.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from functools import cache
 from typing import Any, Final, TypeGuard

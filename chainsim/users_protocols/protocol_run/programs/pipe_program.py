@@ -6,8 +6,6 @@ the protocol through the interfaces ``Program`` and ``Instance``, whose methods 
 JSON, and it answers with a list of *effects*, such as "send this message" or "set this timer".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final, NoReturn

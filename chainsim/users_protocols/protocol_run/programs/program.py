@@ -6,8 +6,6 @@ keeps a message's content, its *payload*, in a form of its own. A *document* is 
 JSON value, and a *token* is a string that stands for a batch of requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, NoReturn, Protocol

@@ -5,8 +5,6 @@ An immutable value is passed as it is, which is far quicker than a copy. Any oth
 JSON *document* by the ``Codec``, and each reader decodes its own copy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from enum import Enum
 from functools import cache

@@ -1,7 +1,5 @@
 """A small capped market with holders at home, abroad and without a country."""
 
-from __future__ import annotations
-
 import datetime
 import tomllib
 

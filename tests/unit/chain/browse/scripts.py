@@ -1,7 +1,5 @@
 """Runs scripts in the market of ``gridlock``."""
 
-from __future__ import annotations
-
 import chainsim
 
 FAST = {"consensus.signatures": "fast"}

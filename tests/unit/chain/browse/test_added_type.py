@@ -1,7 +1,5 @@
 """A new type of transfer needs no edit in ``browse`` or ``proofs``."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

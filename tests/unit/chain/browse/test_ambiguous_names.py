@@ -1,7 +1,5 @@
 """A name with several meanings opens the one that no sender chose, and names the others."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

@@ -1,7 +1,5 @@
 """``show --at`` and ``Chain.at`` find the right block, or refuse with a remedy."""
 
-from __future__ import annotations
-
 import datetime
 import gc
 import json

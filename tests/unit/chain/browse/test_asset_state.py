@@ -1,7 +1,5 @@
 """The screen of an asset shows a commodity's reserves, and whether matured debt is redeemed."""
 
-from __future__ import annotations
-
 import datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """``run.chain``: names, outcomes, lives and screens."""
 
-from __future__ import annotations
-
 import gc
 import pickle
 from decimal import Decimal

@@ -4,8 +4,6 @@ The note has 1,000 USD outstanding. The bank ash holds 800 at home, the foreign 
 and zed, whose country is unknown, 50. The issuer's country is KZ.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import re

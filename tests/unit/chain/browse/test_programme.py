@@ -1,7 +1,5 @@
 """The programme, in ``show``, ``run.chain``, the report and the test kit."""
 
-from __future__ import annotations
-
 import csv
 from collections import Counter
 from decimal import Decimal

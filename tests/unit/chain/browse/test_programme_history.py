@@ -1,8 +1,6 @@
 """The programme's history by day, its peak and the figure ``cap used``, with values worked out by
 hand."""
 
-from __future__ import annotations
-
 import csv
 import datetime
 import json

@@ -1,7 +1,5 @@
 """``show`` takes terms, licences, owners, names and days from the ledger."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

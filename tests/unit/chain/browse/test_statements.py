@@ -1,7 +1,5 @@
 """Statements have one line for each deal, with its counterparty and its terms."""
 
-from __future__ import annotations
-
 import tomllib
 from datetime import date
 from decimal import Decimal

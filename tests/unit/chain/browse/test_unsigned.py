@@ -1,7 +1,5 @@
 """Unsigned tables of a run never replace what its chain has signed."""
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """A scripted run for the specification, with n validators of which some may be Byzantine."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from chainsim.checks.pbft_specification import (

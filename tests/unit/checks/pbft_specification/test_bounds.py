@@ -1,7 +1,5 @@
 """Rule 32: the peak sizes of a validator's message buffers."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """Liveness rules 12, 14, 16, 17, 19 and 21: when a validator has missed a duty."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -1,7 +1,5 @@
 """The specification accepts runs of correct code and rejects mutants at their first wrong step."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Rule 2: a Byzantine validator's vote counts in a certificate only with a valid signature."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

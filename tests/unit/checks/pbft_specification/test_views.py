@@ -1,7 +1,5 @@
 """Rules 12 to 15, 18 to 20 and 27: view changes and epochs, one refused step each."""
 
-from __future__ import annotations
-
 from chainsim.checks.pbft_specification.views import view_change_violation
 from tests.unit.checks.pbft_specification.scene import NULL, Scene
 

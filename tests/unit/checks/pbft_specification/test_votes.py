@@ -1,7 +1,5 @@
 """Rules 3 to 6, 9, 10, 12, 24, 30 and 31, one refused step each."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.checks.pbft_specification import Request

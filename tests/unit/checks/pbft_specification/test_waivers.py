@@ -1,7 +1,5 @@
 """A waived rule lets a step pass and counts it as taken, while the other rules still bind."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.checks.pbft_specification.waivers import rule_numbers

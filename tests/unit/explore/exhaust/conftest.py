@@ -1,7 +1,5 @@
 """Fixtures for the tests of the search's time and memory limits."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.exhaust import search

@@ -1,7 +1,5 @@
 """Output, files and exit codes of ``chainsim exhaust``."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

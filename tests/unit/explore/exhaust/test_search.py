@@ -1,7 +1,5 @@
 """State coverage, counterexamples and limits of the exhaustive search."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import cache
 from pathlib import Path

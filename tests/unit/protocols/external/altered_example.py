@@ -1,7 +1,5 @@
 """A scenario for altered messages, and edited copies of an example protocol."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An external protocol that makes the claims that a test gives it, and its scenario."""
 
-from __future__ import annotations
-
 # At 100 ms each node writes a promise. It claims that promise in the answer to the given event.
 CHILD = """
 import json, sys

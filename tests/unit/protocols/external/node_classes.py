@@ -1,7 +1,5 @@
 """``Node`` classes for tests: a correct one with richly typed messages, and faulty variants."""
 
-from __future__ import annotations
-
 import random  # noqa: TID251
 from dataclasses import dataclass, field
 from enum import Enum

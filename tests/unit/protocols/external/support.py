@@ -1,7 +1,5 @@
 """A scenario for the protocol in ``sequencer.py``, and functions that run it."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

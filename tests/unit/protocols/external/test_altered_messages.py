@@ -1,7 +1,5 @@
 """``alter-messages``: a Byzantine instance falsifies only the fields that it declared."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The default timeline: what it shows of a fork, a stall and contradicting claims."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """Exchanges with a child process, line by line and in bulk."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import closing

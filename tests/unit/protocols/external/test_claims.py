@@ -1,7 +1,5 @@
 """Claims of a protocol behind the pipe."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

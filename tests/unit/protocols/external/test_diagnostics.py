@@ -1,7 +1,5 @@
 """The explanations that the author of an external protocol gets: stalls, traces, shrunk files."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The effects of a child happen in the order in which it gave them, also across events."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """etcd's raft behind the pipe; skipped without Go."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The etcd adapter keeps the library's contract. The tests talk to it directly, without a world."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """A protocol that keeps its tokens, under leaders that change faster than it decides."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Runs of ``Node`` classes, and the reports of their authors' mistakes."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

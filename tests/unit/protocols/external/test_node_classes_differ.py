@@ -1,7 +1,5 @@
 """Claims and block ids that differ only in the class of a value."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, make_dataclass
 from enum import Enum, IntEnum, StrEnum
 from typing import Any, NamedTuple

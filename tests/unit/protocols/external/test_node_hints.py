@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, make_dataclass
-from types import SimpleNamespace
 from typing import TYPE_CHECKING, Literal, NamedTuple, NewType
 
 import msgspec

@@ -1,7 +1,5 @@
 """The invariant of a ``Node`` class: the nodes that it sees, and the ways in which it fails."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

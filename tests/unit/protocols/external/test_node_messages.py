@@ -1,7 +1,5 @@
 """The values that a ``Node`` sends and stores, their forgeries, and the order of its actions."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass

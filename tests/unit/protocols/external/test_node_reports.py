@@ -1,7 +1,5 @@
 """Reports about a ``Node`` state no unknown view, and compare votes within one phase."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim import Node

@@ -1,7 +1,5 @@
 """SIGTERM during a ``Node``'s code ends the program, and is no failure of the protocol."""
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Kinds of messages and digests of decisions: outputs use the protocol's own terms."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The PySyncObj adapter: its disk, and the bugs of the releases that are installed in build/."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 import sys

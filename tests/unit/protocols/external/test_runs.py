@@ -1,7 +1,5 @@
 """Runs of an external protocol: decisions, disks, failing children and permission."""
 
-from __future__ import annotations
-
 import os
 import select
 import shlex

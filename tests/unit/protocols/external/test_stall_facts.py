@@ -1,7 +1,5 @@
 """A stall of an external protocol is described by facts, and no harmless fault is blamed."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

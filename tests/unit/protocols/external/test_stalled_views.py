@@ -1,7 +1,5 @@
 """``stall-view``: a leader that repeats one message stops only followers that restart a timer."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario

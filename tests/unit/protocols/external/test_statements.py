@@ -1,7 +1,5 @@
 """Verdicts, sweeps, the dashboard and the report state only what is true of the protocol."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The Tendermint example raises no false alarm; ``test_counterexamples.py`` has its bugs."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Iterator

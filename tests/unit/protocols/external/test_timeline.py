@@ -1,7 +1,5 @@
 """``replay --timeline``, and debugging output that must not change a run."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

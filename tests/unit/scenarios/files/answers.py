@@ -1,7 +1,5 @@
 """Gets the questions and warnings about a data file, and follows their advice."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Sample holiday calendars, and the days that they close."""
 
-from __future__ import annotations
-
 from datetime import date
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The fixture ``load``, which loads a market of schema 3 with any kind of data file."""
 
-from __future__ import annotations
-
 import pytest
 
 from scenarios.loader import load_text

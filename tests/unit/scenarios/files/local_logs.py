@@ -1,7 +1,5 @@
 """Writes one payment log as a spreadsheet saves it in a locale, and reads it as its user would."""
 
-from __future__ import annotations
-
 import csv
 import io
 import tomllib

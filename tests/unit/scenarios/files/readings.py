@@ -1,7 +1,5 @@
 """Reads a data file once, and returns its values, its summary or its refusal."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Sample registers, logs and scripts, and a function that writes them as text or as a workbook."""
 
-from __future__ import annotations
-
 import xlsxwriter
 
 HOLDERS_AND_SUM = "Holder,Amount\nAlpha Fund,100\nBeta Trust,5\nAll holders,105"

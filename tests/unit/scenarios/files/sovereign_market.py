@@ -1,7 +1,5 @@
 """The shipped sovereign market, with an auction that reads its bids from a file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

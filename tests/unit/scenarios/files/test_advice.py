@@ -1,7 +1,5 @@
 """The advice about a file works when it is pasted, and doesn't change what the file says."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

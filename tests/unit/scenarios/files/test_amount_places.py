@@ -1,7 +1,5 @@
 """An amount means the same as a typed value, and in a cell, a header and a title."""
 
-from __future__ import annotations
-
 import csv
 from decimal import Decimal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Each character of an amount and of its number format is understood or reported."""
 
-from __future__ import annotations
-
 import sys
 import unicodedata
 import zipfile
@@ -46,7 +44,7 @@ def test_character_beside_an_amount_is_understood_or_refused():
                     CellEntry(Decimal("5.25") if code else trimmed(cell), 1, 1, code)
                 )
                 unit = unit_in_format(code, number, has_credits=False) if code else unit_of(text)
-            except (FileError, ValueError):
+            except FileError, ValueError:
                 continue
             assert abs(number) == Decimal("5.25"), cell
             if number < 0:

@@ -1,7 +1,5 @@
 """Registers of holdings: their assets, units, accounts and holders."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Bid books: their layouts, amounts, prices and yields."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Registers of holders and lists of participants with a column of countries."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 
 import iso3166

@@ -1,7 +1,5 @@
 """Warnings on the years that a named calendar covers in part, and on days without settlement."""
 
-from __future__ import annotations
-
 import pytest
 
 import chainsim

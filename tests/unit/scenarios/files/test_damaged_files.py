@@ -1,7 +1,5 @@
 """Swapped dates, wrong weekdays, doubled logs, shared signs in headers, and JSON."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 from pathlib import Path
 

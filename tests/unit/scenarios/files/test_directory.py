@@ -1,7 +1,5 @@
 """A name in a data file resolves to the party that has it, and different names stay apart."""
 
-from __future__ import annotations
-
 import sys
 import unicodedata
 from pathlib import Path

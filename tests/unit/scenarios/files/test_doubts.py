@@ -1,7 +1,5 @@
 """Under schema 6, a data file is read rightly, or refused with the option that settles it."""
 
-from __future__ import annotations
-
 import io
 import tomllib
 

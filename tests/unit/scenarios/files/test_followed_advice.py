@@ -1,7 +1,5 @@
 """Lists of participants, logs and bids load with the right values if one follows the advice."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Finding a table's header, and giving its columns a meaning."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

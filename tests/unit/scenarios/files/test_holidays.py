@@ -1,7 +1,5 @@
 """Holidays from tables and lists: their dates, periods and footnotes."""
 
-from __future__ import annotations
-
 from datetime import date
 from pathlib import Path
 from typing import Any

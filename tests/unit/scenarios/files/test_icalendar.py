@@ -1,7 +1,5 @@
 """The days that iCalendar events close, and their recurrences."""
 
-from __future__ import annotations
-
 import re
 from datetime import date
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Steps of a script that are read from a table."""
 
-from __future__ import annotations
-
 import datetime
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The ends of rows in text files, and the folded lines of iCalendar files."""
 
-from __future__ import annotations
-
 from datetime import date
 
 import pytest

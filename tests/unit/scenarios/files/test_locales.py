@@ -1,7 +1,5 @@
 """Currency signs, dates and times as other countries write them."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from datetime import date

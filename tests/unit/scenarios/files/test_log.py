@@ -1,7 +1,5 @@
 """Reading a log of payments and trades: its columns, times, value dates and summary."""
 
-from __future__ import annotations
-
 import datetime
 import re
 from datetime import date

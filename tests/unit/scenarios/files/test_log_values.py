@@ -1,7 +1,5 @@
 """A log's zones, deadlines, repeated rows and unused defaults, and the advice about them."""
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

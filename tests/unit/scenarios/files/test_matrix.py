@@ -1,7 +1,5 @@
 """Latency matrices and lists of pairs: their layouts, units, gaps and size."""
 
-from __future__ import annotations
-
 import json
 from decimal import Decimal
 from pathlib import Path

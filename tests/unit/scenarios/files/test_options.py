@@ -1,7 +1,5 @@
 """The options beside a data file are applied and validated."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

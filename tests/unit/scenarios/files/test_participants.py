@@ -1,7 +1,5 @@
 """A list of participants declares parties and accounts, after one round of questions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The questions about a refused file, and the trials that collect them."""
 
-from __future__ import annotations
-
 import pytest
 
 from scenarios.files import kinds

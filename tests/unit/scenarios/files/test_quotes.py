@@ -1,7 +1,5 @@
 """The basis of a price, such as "dirty per unit"."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

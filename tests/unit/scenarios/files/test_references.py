@@ -1,7 +1,5 @@
 """References from a scenario to its data files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

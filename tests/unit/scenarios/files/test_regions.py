@@ -1,7 +1,5 @@
 """Columns, sections and iCalendar properties that limit a holiday to some regions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """In every kind of data file, an error or a warning has a remedy that works."""
 
-from __future__ import annotations
-
 import re
 from datetime import date, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Encodings, worksheets and size limits of data files."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

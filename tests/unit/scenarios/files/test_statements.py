@@ -1,7 +1,5 @@
 """Statements of one account, and the entries that the first question about a log has."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The records below a header: malformed rows, selected rows and further tables."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Scales and currencies in the titles and notes of a table."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

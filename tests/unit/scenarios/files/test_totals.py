@@ -1,7 +1,5 @@
 """Totals, subtotals and parts of other rows are not counted twice."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """A file loads, with the right amounts, if its user follows the advice on units."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 

@@ -1,7 +1,5 @@
 """Every column and row of a data file is read, harmless or named in an option."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

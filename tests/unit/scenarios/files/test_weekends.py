@@ -1,7 +1,5 @@
 """The weekend follows the calendar or ``genesis.weekend``."""
 
-from __future__ import annotations
-
 from datetime import date, timedelta
 
 import holidays

@@ -1,7 +1,5 @@
 """Weights and prices of metal in logs and scripts, and metal in registers."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Errors, merged cells, number formats and long numbers in xlsx, xls and ods files."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Hidden sheets and hidden rows in each format of workbook, and the parts of ods files."""
 
-from __future__ import annotations
-
 import struct
 import zipfile
 from typing import NamedTuple

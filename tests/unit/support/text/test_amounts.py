@@ -1,7 +1,5 @@
 """Amounts in major units, alone and in the details of refusals."""
 
-from __future__ import annotations
-
 import pytest
 
 from chainsim.support.text.amounts import OUNCES, Units, amount

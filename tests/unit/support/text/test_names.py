@@ -1,7 +1,5 @@
 """Node names in messages."""
 
-from __future__ import annotations
-
 from chainsim.support.text.names import node_display_name
 
 

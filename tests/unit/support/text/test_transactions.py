@@ -1,7 +1,5 @@
 """The business lines of transactions, system receipts and refusals."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -6,8 +6,6 @@ the planned time of the step that paid it. If an earlier step tried first, but l
 never executed, the delay counts from that step instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import date
 from typing import Final

@@ -11,8 +11,6 @@ custodian: a new account is opened, and the holdings of the former accounts are 
 A freeze on a former account stops that transfer, and so also stops payments from the new account.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import chain

@@ -5,8 +5,6 @@ outcome is filled in later. A row is an *obligation* (``is_owed``) if the debtor
 it. ``Books`` is the copy of the ledger's state that the checks keep.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from sys import intern
 from typing import Final

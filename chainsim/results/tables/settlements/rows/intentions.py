@@ -8,8 +8,6 @@ Only the steps themselves decide this; the scenario's ``[expect]`` table doesn't
 can't hide the harm of a fault: a step that settles only in the run without faults has failed.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import Final
 

@@ -5,8 +5,6 @@ Coupons are numbered from 1, and the number 0 stands for the redemption. A row i
 and covers one coupon or redemption with the amounts of all its holders.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import date

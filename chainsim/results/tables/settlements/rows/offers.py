@@ -4,8 +4,6 @@ A ``Share`` is the part of an offer that one order gets. A subscriber reserves c
 and a *refund* releases the part that the allotment doesn't use.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from datetime import date

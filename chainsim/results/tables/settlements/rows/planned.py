@@ -8,8 +8,6 @@ A row (``Movement``) is *owed* if it is an obligation, and *binding* if the ledg
 obligation. An *excused* or *void* row was never meant to settle, so it doesn't count as a failure.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final

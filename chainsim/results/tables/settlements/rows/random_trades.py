@@ -5,8 +5,6 @@ of the market, and the trade's row in the table of settlements becomes *void*. L
 the proceeds of the refused one. If they lack funds, they become void too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from chainsim.results.history.request_log import RequestRow

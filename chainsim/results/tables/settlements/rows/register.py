@@ -9,8 +9,6 @@ money checks (the *audit*) keep. Receipts tell when each obligation ended; ``_HA
 method for each type of receipt. ``Blocking`` marks the rows that an authority's order has stopped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from datetime import date
 from itertools import takewhile

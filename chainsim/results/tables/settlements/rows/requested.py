@@ -8,8 +8,6 @@ obligation, so their rows are built here from the accounts and amounts that they
 - payments, trade proposals and any of the above that the ledger refuses.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from msgspec.structs import replace

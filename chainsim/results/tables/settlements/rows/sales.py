@@ -11,8 +11,6 @@ Only face value that stays unsold counts as failed. Any other such row is *void*
 example because another bid took its place. A row's ``Ending`` says why it will never settle.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -7,8 +7,6 @@ row's *ending*, the reason why it never settled, with the verb's failure. ``comp
 times and causes. A row's ``reference`` is the id of its deal, which is also the id of the verb.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 
