@@ -21,7 +21,7 @@ from collections.abc import Callable, Generator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 from weakref import WeakKeyDictionary
 
 import pytest
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from chainsim.testing.false_passes.oversights import Oversight
     from chainsim.testing.trio_tests.clock import NetworkClock
 
-_C = TypeVar("_C", bound="Cluster")
 
 MOST_SAVED: Final = 2
 """Number of a failed test's most recent clusters that are saved."""
@@ -215,9 +214,9 @@ def network(request: pytest.FixtureRequest, chainsim_seed: int) -> NetworkClock:
     return NetworkClock(_seeded_cluster_factory(make_network, request, chainsim_seed), notify)
 
 
-def _seeded_cluster_factory(
-    create: Callable[..., _C], request: pytest.FixtureRequest, chainsim_seed: int
-) -> Callable[..., _C]:
+def _seeded_cluster_factory[C: "Cluster"](
+    create: Callable[..., C], request: pytest.FixtureRequest, chainsim_seed: int
+) -> Callable[..., C]:
     """Gives a factory of clusters the test's seed, and keeps its clusters for the report."""
     _set_current_test(request.config, request.node.nodeid)
     made = _CLUSTERS.setdefault(request.node, [])
@@ -225,7 +224,7 @@ def _seeded_cluster_factory(
     # A scenario keeps its own seed, unless the test is marked or overrides ``chainsim_seed``.
     has_seed = request.node.get_closest_marker("seeds") is not None or chainsim_seed != 1
 
-    def make(n: int = 4, **options: Any) -> _C:
+    def make(n: int = 4, **options: Any) -> C:
         options.setdefault("seed", chainsim_seed if has_seed else None)
         created = create(n, **options)
         made.append(created)

@@ -14,7 +14,7 @@ thus named ``view`` and ``sequence`` in every protocol; ``words`` gives the term
 
 import re
 from collections.abc import Callable, Iterable, Mapping
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Any, Literal
 
 import msgspec
@@ -44,7 +44,6 @@ from consensus.messages import (
 )
 from consensus.parameters import Parameters
 from consensus.records import LogRecord
-from consensus.support.lazy import lazy
 from consensus.types import (
     Committee,
     Digest,
@@ -203,7 +202,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def __post_init__(self) -> None:
         FaultBound.parse(self.fault_model, self.resilience)
 
-    @lazy
+    @cached_property
     def fault_bound(self) -> FaultBound:
         """The faults that the protocol tolerates: its fault model with its resilience."""
         return FaultBound.parse(self.fault_model, self.resilience)
@@ -269,7 +268,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Message type names in normal operation: request, proposal, votes, reply, checkpoint."""
         return (Request.TYPE, *self.agreement, Reply.TYPE, Checkpoint.TYPE)
 
-    @lazy
+    @cached_property
     def agreement(self) -> tuple[str, ...]:
         """Names of the proposal and vote message types."""
         return (self.proposal.TYPE, *(vote.TYPE for vote in self.votes))
@@ -279,7 +278,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Names of the message types without which no block is decided, the proposal first."""
         return self.agreement
 
-    @lazy
+    @cached_property
     def moves(self) -> tuple[str, ...]:
         """Names of the view-change message types."""
         return tuple(kind.TYPE for kind in self.changes)
@@ -288,7 +287,7 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Translate PBFT's terms in ``text`` to this protocol's, and drop PBFT rule numbers."""
         return _translate_terms(text, tuple(self.words.items())) if self.words else text
 
-    @lazy
+    @cached_property
     def types(self) -> Mapping[str, type[Message]]:
         """All message types that the protocol's replicas and clients send, by name."""
         known = (kind for kind in MESSAGE_TYPES if kind in SHARED or kind in self.messages)
@@ -305,12 +304,12 @@ class Declaration(msgspec.Struct, frozen=True, kw_only=True, dict=True):
                 known = ", ".join(self.types)
                 raise ValueError(f'no message has the type "{name}"; one of {known}')
 
-    @lazy
+    @cached_property
     def message(self) -> Any:
         """The union type of all messages that the protocol's replicas and clients send."""
         return message_union(self.messages, self.certificate)
 
-    @lazy
+    @cached_property
     def decoder(self) -> msgspec.msgpack.Decoder[Any]:
         """The decoder of the protocol's messages. Raises ``TypeError`` if two types share a tag."""
         return msgspec.msgpack.Decoder(self.message)

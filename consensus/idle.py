@@ -8,7 +8,7 @@ jump over many such periods at once. It advances the nodes' clocks, and calls th
 
 from collections.abc import Mapping
 from math import lcm, remainder
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 import msgspec
 from msgspec.structs import replace
@@ -17,7 +17,6 @@ from consensus.effects import Effect, TimerKey
 from consensus.messages import Batch, Certificate, Vote
 from consensus.types import NodeId
 
-Key = TypeVar("Key")
 MAX_MISFIT: Final = 1 / 32
 """A shortened period must be a whole multiple of each timer's period, give or take this fraction of
 its own length."""
@@ -57,7 +56,7 @@ class Skip(msgspec.Struct, frozen=True, kw_only=True):
     """The length of the period that the skipped time repeats; None if unknown."""
 
 
-def shorten(declared: Mapping[Key, Idle]) -> dict[Key, Idle]:
+def shorten[Key](declared: Mapping[Key, Idle]) -> dict[Key, Idle]:
     """Give all idle nodes one shorter period, if there is one that fits all their timers.
 
     The simulator must watch a whole period before it skips, so a shorter one lets it skip sooner.

@@ -1,14 +1,12 @@
 """Evidence of misbehaviour: signed messages that a third party can verify (rule 33)."""
 
-from typing import Generic
-
 import msgspec
 
-from consensus.messages.common import M_co
+from consensus.messages.common import Message
 from consensus.types import NodeId
 
 
-class Misbehaviour(msgspec.Struct, Generic[M_co], frozen=True):
+class Misbehaviour[M: Message = Message](msgspec.Struct, frozen=True):
     """``culprit`` signed both ``first`` and ``second``, which no honest node does.
 
     ``kind`` is one that the protocol declares (``Declaration.evidence``), with what proves it.
@@ -16,7 +14,7 @@ class Misbehaviour(msgspec.Struct, Generic[M_co], frozen=True):
 
     kind: str
     culprit: NodeId
-    first: M_co
-    second: M_co
-    proofs: tuple[M_co, ...] = ()
+    first: M
+    second: M
+    proofs: tuple[M, ...] = ()
     """For an invalid NEW-VIEW, the referenced VIEW-CHANGEs that prove it invalid, in its order."""

@@ -5,8 +5,6 @@ COMMITs are not written: an accepted PRE-PREPARE and a prepared certificate impl
 them again gives the same statement. Rule numbers refer to consensus/pbft/README.md.
 """
 
-from typing import Generic
-
 import msgspec
 
 from consensus.checkpoint_state import CheckpointState
@@ -19,7 +17,7 @@ from consensus.messages import (
     PrePrepare,
     ViewChange,
 )
-from consensus.messages.common import C
+from consensus.messages.common import Certificate
 from consensus.types import Sequence
 
 
@@ -84,7 +82,7 @@ CommonRecord = CheckpointRecord | StableRecord | EpochRecord | HaltedRecord | Mu
 LogRecord = AcceptedRecord | PreparedRecord | ViewChangeRecord | NewViewRecord | CommonRecord
 
 
-class ExecutedBlock(msgspec.Struct, Generic[C], frozen=True):
+class ExecutedBlock[C: Certificate = Certificate](msgspec.Struct, frozen=True):
     """A block replayed from the disk, as passed to a replica at boot."""
 
     sequence: Sequence

@@ -5,15 +5,14 @@ the same batch in different views, or with different votes, and must still get t
 rule 7).
 """
 
-from functools import lru_cache
-from typing import Final, Generic
+from functools import cached_property, lru_cache
+from typing import Final
 
 import msgspec
 
 from consensus.encoding import digest_of
 from consensus.messages import Batch
-from consensus.messages.common import C
-from consensus.support.lazy import lazy
+from consensus.messages.common import Certificate
 from consensus.types import Digest, Sequence
 from nodes.ledger.values.receipts import BlockOutcome, Receipt
 
@@ -31,7 +30,7 @@ class Header(msgspec.Struct, frozen=True, dict=True):
     receipts_root: Digest
     state_root: Digest
 
-    @lazy
+    @cached_property
     def hash(self) -> Digest:
         return digest_of(
             "header",
@@ -51,7 +50,7 @@ _shared_header: Final = lru_cache(maxsize=64)(Header)
 """Gives the validators of one process the same header object, so that it is hashed once."""
 
 
-class Block(msgspec.Struct, Generic[C], frozen=True, dict=True, tag="block"):
+class Block[C: Certificate = Certificate](msgspec.Struct, frozen=True, dict=True, tag="block"):
     """One executed slot, as kept in a validator's block store."""
 
     header: Header
@@ -71,7 +70,7 @@ class Block(msgspec.Struct, Generic[C], frozen=True, dict=True, tag="block"):
         return self.header.hash
 
 
-def block_of(
+def block_of[C: Certificate](
     height: Sequence, parent: Digest, batch: Batch, outcome: BlockOutcome, proof: C
 ) -> Block[C]:
     """The block of an executed batch; ``proof`` is the certificate of its decision."""

@@ -10,7 +10,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Collection
 from collections.abc import Sequence as Items
 from itertools import islice
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from consensus.common.answers import Answers
 from consensus.crypto import Signer
@@ -27,8 +27,6 @@ from nodes.ledger.execution import Ledger
 from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.values.replies import PASSED
 from nodes.proof_server import QUESTIONS, ProofServer
-
-M = TypeVar("M", bound=Message)
 
 PROOFS_PER_PARTY: Final = 4
 """Maximum distinct signed FETCH-PROOFs answered per party and half status interval."""
@@ -197,7 +195,7 @@ class Responder:
             return changed
         return signed(changed, self._signer or self.signers[-1])
 
-    def signed(self, message: M) -> M:
+    def signed[M: Message](self, message: M) -> M:
         """Sign ``message`` with this validator's current key; a non-member leaves it unsigned."""
         signer = self._signer
         return message if signer is None else signed(message, signer)

@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from hashlib import sha256
 from operator import itemgetter
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
@@ -60,12 +60,12 @@ class Branch(msgspec.Struct, frozen=True, eq=False, gc=False):
         return self.children[(bitmap & (bit - 1)).bit_count()] if bitmap & bit else None
 
 
-Leaf: TypeAlias = tuple[bytes, bytes]
+type Leaf = tuple[bytes, bytes]
 """A key and its value."""
-Node: TypeAlias = Leaf | Branch
-_Entry: TypeAlias = tuple[bytes, bytes | None]
+Node = Leaf | Branch
+type _Entry = tuple[bytes, bytes | None]
 """A key, and its new value or None to remove the key."""
-_Change: TypeAlias = tuple[str, Leaf | None]
+type _Change = tuple[str, Leaf | None]
 """A key's path, and its new leaf or None to remove the key."""
 
 

@@ -23,13 +23,11 @@ import struct
 from collections.abc import Sequence
 from functools import cached_property
 from hashlib import blake2b
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 
 from consensus.encoding import digest_of, encode
-
-T = TypeVar("T")
 
 MAGIC: Final = b"chainsim/wal/1\n"
 CHECKSUM_SIZE: Final = 16
@@ -165,7 +163,7 @@ def frame_end_offsets(data: bytes) -> list[int]:
     return result
 
 
-def decode_or_none(payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T | None:
+def decode_or_none[T](payload: bytes, decoder: msgspec.msgpack.Decoder[T]) -> T | None:
     """Decode ``payload``, or return None if it is malformed."""
     try:
         return decoder.decode(payload)

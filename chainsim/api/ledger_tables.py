@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from decimal import Decimal
 from functools import cached_property
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -30,7 +30,6 @@ from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 from scenarios.values.money import decimal_places_of
 
-_T = TypeVar("_T")
 _AMOUNT: Final = ("amount_minor", "amount_major")
 _PARTY_DAY: Final = ("date", "party", "currency")
 
@@ -211,7 +210,7 @@ class Ledger:
             ),
         )
 
-    def _read(self, query: Callable[[Database], Iterable[_T]]) -> list[_T]:
+    def _read[T](self, query: Callable[[Database], Iterable[T]]) -> list[T]:
         with open_database(self._path) as database:
             return list(query(database))
 

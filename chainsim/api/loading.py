@@ -8,7 +8,7 @@ import os
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import msgspec
 
@@ -28,7 +28,7 @@ from scenarios.syntax.toml_writer import to_toml
 PLAIN_BASE: Final = "explore-protocol"
 """The built-in scenario whose simple workload suits any protocol."""
 
-Source: TypeAlias = str | os.PathLike[str] | Mapping[str, object] | Scenario
+type Source = str | os.PathLike[str] | Mapping[str, object] | Scenario
 """A shipped scenario's name, a file, TOML text, the same fields as a dict, or a loaded scenario."""
 
 

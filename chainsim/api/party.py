@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NoReturn, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
 
 import trio
 
@@ -32,7 +32,6 @@ from scenarios.verbs.names import Names
 from scenarios.verbs.parts import travel_hash
 from scenarios.verbs.spec import VERB_NAMES, VerbError
 
-T = TypeVar("T")
 Place = str | os.PathLike[str]
 Transactions = Place | Iterable[Mapping[str, Any]]
 
@@ -181,7 +180,7 @@ class Party(_DeployedParty):
         read = partial(reading.receipt, key=key, timeout_us=self._timeout_us)
         return self._read(read)
 
-    def _read(self, read: Callable[[OperatorClient], Awaitable[T]]) -> T:
+    def _read[T](self, read: Callable[[OperatorClient], Awaitable[T]]) -> T:
         _refuse_inside_trio()
         turns = turns_of(self._folder.path)
         with turns.turn(self._timeout_us):

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from numbers import Integral, Real
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 
@@ -21,7 +21,7 @@ from scenarios.errors import join
 from scenarios.files.references import FRAME
 from scenarios.syntax.toml_writer import to_document, to_inline_toml
 
-Settings: TypeAlias = Mapping[str, object] | Iterable[str]
+type Settings = Mapping[str, object] | Iterable[str]
 """Overrides, as ``{"network.loss": 0.05}`` or as ``["network.loss=0.05"]``."""
 
 

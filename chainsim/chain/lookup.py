@@ -5,13 +5,13 @@ the conditions of queries, ``r`` is the table of receipts, and ``t`` that of tra
 """
 
 from collections.abc import Collection, Iterator
+from functools import cached_property
 from typing import Final, NamedTuple
 
 import msgspec
 
 from chainsim.chain.database import Database
 from chainsim.support.text.transactions import stored_transaction
-from consensus.support.lazy import lazy
 from nodes.ledger.transactions import Body, Transaction
 from nodes.ledger.values.receipts import DVP_EXPIRE
 
@@ -57,12 +57,12 @@ class ReceiptRow(msgspec.Struct, frozen=True, dict=True):
         """A key that sorts by execution. Trades expire first in a block, but are stored last."""
         return self.height, self.type != DVP_EXPIRE, self.position
 
-    @lazy
+    @cached_property
     def data(self) -> dict[str, str]:
         """The receipt's further results. Of several with one name, only the last is stored."""
         return _DATA.decode(self.data_json)
 
-    @lazy
+    @cached_property
     def transaction(self) -> Transaction | None:
         return stored_transaction(self.body_json, self.type) if self.body_json else None
 

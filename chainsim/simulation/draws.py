@@ -15,14 +15,12 @@ identity therefore also has an *era*, which changes when the count is dropped.
 import struct
 from functools import cache
 from hashlib import shake_128
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from zlib import crc32
 
 from consensus.messages import MESSAGE_TYPES, Message, Reply, Request
 from consensus.types import Sequence, View
 from scenarios.support.rng import derive_bytes
-
-T = TypeVar("T")
 
 Key = tuple[int, int, int, int, int]
 """Identifies a message for its random numbers: (type, peer, epoch, view, sequence or number)."""
@@ -174,7 +172,7 @@ class Occurrences:
         self._broadcasts = self._prune_counts(self._broadcasts)
         self._unicasts = self._prune_counts(self._unicasts)
 
-    def _prune_counts(self, counts: dict[Key, T]) -> dict[Key, T]:
+    def _prune_counts[T](self, counts: dict[Key, T]) -> dict[Key, T]:
         """Return the counts that a stable checkpoint keeps, and note the dropped request
         numbers."""
         kept, dropped = {}, self._dropped

@@ -3,14 +3,11 @@
 import traceback
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
-from typing import TypeVar
 
 import trio
 
-T = TypeVar("T")
 
-
-def run(main: Callable[[], Awaitable[T]]) -> T:
+def run[T](main: Callable[[], Awaitable[T]]) -> T:
     """Like ``trio.run``, but raises the first task error itself instead of an exception group.
 
     That error keeps its cause. The tracebacks of tasks that failed at the same time are attached to

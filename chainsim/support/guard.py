@@ -18,14 +18,12 @@ from bdb import BdbQuit
 from collections.abc import Callable
 from contextlib import suppress
 from types import TracebackType
-from typing import Any, Final, TextIO, TypeVar
+from typing import Any, Final, TextIO
 
 from chainsim.support import stopping
 from chainsim.support.exit_codes import Refused
 from chainsim.support.system.timers import GUARD_TIMER
 from consensus.declaring.lookup import guard_imports
-
-T = TypeVar("T")
 
 TIMEOUT_VARIABLE: Final = "CHAINSIM_EXEC_TIMEOUT"
 TIMEOUT_S: Final = 10.0
@@ -121,7 +119,7 @@ class Guard:
         self._stop_timer()  # in case this signal interrupted ``__exit__`` before it did so
         raise EndlessHandler(f"used {self._limit_s:g} s of CPU time ({TIMEOUT_VARIABLE})")
 
-    def call(self, function: Callable[..., T], *arguments: object) -> T:
+    def call[T](self, function: Callable[..., T], *arguments: object) -> T:
         """Call a user's function. Each of its failures raises an ordinary ``Exception``, whose
         traceback ends in the user's line."""
         try:

@@ -20,13 +20,11 @@ from contextvars import ContextVar
 from functools import partial
 from math import inf
 from types import FrameType
-from typing import Final, TypeVar
+from typing import Final
 
 from chainsim.support import wall_clock
 from chainsim.support.system import signals
 from chainsim.support.system.timers import DEADLINE_TIMER
-
-T = TypeVar("T")
 
 GRACE_S: float = 0.8
 """The time for saving results after the deadline."""
@@ -223,7 +221,7 @@ def signals_postponed() -> Iterator[None]:
 
 
 @contextmanager
-def _set_temporarily(variable: ContextVar[T], value: T) -> Iterator[None]:
+def _set_temporarily[T](variable: ContextVar[T], value: T) -> Iterator[None]:
     token = variable.set(value)
     try:
         yield

@@ -5,14 +5,10 @@ The errors for a protocol that fails a test are in ``chainsim.testing.control``.
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import ParamSpec, TypeVar
 
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import with_keyword_hints
 from scenarios.verbs.spec import VerbError
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class WrongUse(ValueError, Refused):
@@ -32,7 +28,7 @@ class UnknownArgument(WrongUse, TypeError):
     """A call has an unknown keyword. This is also a ``TypeError``, as is usual in Python."""
 
 
-def explains_unknown_arguments(create: Callable[P, T]) -> Callable[P, T]:
+def explains_unknown_arguments[**P, T](create: Callable[P, T]) -> Callable[P, T]:
     """Decorate a function that creates clusters, so that its error for an unknown keyword also
     points to the argument ``settings``."""
     advice = 'Give the fields of a scenario as settings={"consensus.window": 16}'

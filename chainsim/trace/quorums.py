@@ -12,6 +12,7 @@ each other's messages, so any path is as good as a direct link.
 """
 
 from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Final
 
 import msgspec
@@ -19,7 +20,6 @@ from msgspec.structs import replace
 
 from chainsim.trace.inability import Inability
 from chainsim.trace.link_graph import Link, clique, groups, outside, reached_from, unbridged
-from consensus.support.lazy import lazy
 from consensus.types import Committee, NodeId
 
 _ALL_TO_ALL: Final = ("pbft", "qbft")
@@ -56,13 +56,13 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
         """The same faults, with ``nodes`` down too."""
         return replace(self, out={**dict.fromkeys(nodes, Inability.DOWN), **self.out})
 
-    @lazy
+    @cached_property
     def alive(self) -> list[NodeId]:
         return [node for node in self.committee.ids if node not in self.out]
 
     # Certainly
 
-    @lazy
+    @cached_property
     def certain(self) -> bool:
         """Whether every correct protocol must decide blocks. A live quorum suffices if leaders take
         turns, as in PBFT and QBFT. If leaders are elected, a validator that reaches only some of
@@ -71,7 +71,7 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
             return bool(self.live_quorum)
         return len(self.interfering(self.live_quorum)) <= self.committee.max_byzantine
 
-    @lazy
+    @cached_property
     def live_quorum(self) -> frozenset[NodeId]:
         """A quorum of reliable members, a leader among them, whose messages all reach each other.
         It is empty if there is none."""
@@ -81,7 +81,7 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
             group = clique(self._reliable, unbridged(faulty, self._reliable))
         return group if self._can_lead_itself(group) else frozenset()
 
-    @lazy
+    @cached_property
     def clear_group(self) -> frozenset[NodeId]:
         """The largest group of reliable members with no faulty link among them."""
         return clique(self._reliable, self._faulty)
@@ -91,11 +91,11 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
         others = sorted(set(self.alive).difference(group))
         return [node for node in others if any((node, to) not in self.cut for to in group)]
 
-    @lazy
+    @cached_property
     def _reliable(self) -> set[NodeId]:
         return set(self.alive).difference(self.unreliable)
 
-    @lazy
+    @cached_property
     def _faulty(self) -> frozenset[Link]:
         return self.cut.union(self.impaired, *self._lost.values())
 
@@ -104,12 +104,12 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
 
     # Possibly
 
-    @lazy
+    @cached_property
     def possible(self) -> bool:
         """Whether a new block may be proposed and decided."""
         return bool(self.working) and not self.lost_type
 
-    @lazy
+    @cached_property
     def voters(self) -> list[NodeId]:
         """The members whose links let them take part in a decision; empty if there is no quorum.
 
@@ -121,7 +121,7 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
         backers = set().union(*self._backers(self.alive, {}))
         return [node for node in self.alive if node in backers]
 
-    @lazy
+    @cached_property
     def working(self) -> list[NodeId]:
         """The ``voters``, or none if no validator that may lead can get its proposals to them."""
         is_led = not self.committee.listed_leaders or any(self._backers(self._leaders, {}))
@@ -131,7 +131,7 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
     def lacks_leader(self) -> bool:
         return bool(self.voters) and not self.working
 
-    @lazy
+    @cached_property
     def lost_type(self) -> str:
         """The first message type whose dropping by a fault prevents decisions; empty if none."""
         lost: dict[str, frozenset[Link]] = {}
@@ -141,12 +141,12 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
                 return name
         return ""
 
-    @lazy
+    @cached_property
     def largest_group(self) -> frozenset[NodeId]:
         """The largest group of running members, reliable or not, with no cut link among them."""
         return clique(self.alive, self.dead)
 
-    @lazy
+    @cached_property
     def dead(self) -> frozenset[Link]:
         """The cut links that gossip, if the protocol has it, can't bypass."""
         return unbridged(self.cut, self._relays)
@@ -161,18 +161,18 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
         """Whether followers talk only to the leader, as crash-tolerant protocols do."""
         return self.committee.fault_model == "crash" and self.pattern.family not in _ALL_TO_ALL
 
-    @lazy
+    @cached_property
     def _leaders(self) -> list[NodeId]:
         return [node for node in self.committee.leaders if node not in self.out]
 
-    @lazy
+    @cached_property
     def _relays(self) -> set[NodeId]:
         """The members that pass on the others' votes. A wrong ledger state doesn't prevent that."""
         if not self.pattern.gossip:
             return set()
         return {*self.alive, *(node for node, why in self.out.items() if why in _DIVERGED)}
 
-    @lazy
+    @cached_property
     def _lost(self) -> dict[str, frozenset[Link]]:
         """The links that lose each needed type of message, for the types that a rule names."""
         lost = {}
@@ -181,7 +181,7 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
                 lost[name] = self.cut.union(*rules)
         return lost
 
-    @lazy
+    @cached_property
     def _well_linked(self) -> list[NodeId]:
         """The largest group in which each member exchanges votes with a quorum of the group. If
         followers talk only to the leader, it suffices that one member, the *hub*, does so."""
@@ -253,24 +253,24 @@ class Reach(msgspec.Struct, frozen=True, dict=True):
 
     # Who is absent
 
-    @lazy
+    @cached_property
     def sides(self) -> tuple[tuple[NodeId, ...], ...]:
         """The groups of running members that working links or gossip join, largest first."""
         return groups(self.alive, self.dead, self.alive)
 
-    @lazy
+    @cached_property
     def absent(self) -> dict[NodeId, Inability]:
         """The members that can't vote, whether their own state or their links are the reason."""
         return {**self.out, **self.unlinked}
 
-    @lazy
+    @cached_property
     def unlinked(self) -> dict[NodeId, Inability]:
         """The running members that cut links keep from voting."""
         if self.voters:
             return {node: Inability.CUT_OFF for node in self.alive if node not in self.voters}
         return self.poorly_linked
 
-    @lazy
+    @cached_property
     def poorly_linked(self) -> dict[NodeId, Inability]:
         """The running members whose links are to blame if no quorum is well linked. The largest
         side counts as the network, and the others as cut off from it."""

@@ -6,13 +6,11 @@ Rule numbers are those of ``consensus/pbft/README.md``.
 """
 
 from collections.abc import Collection
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from consensus.common.core import Core
 from consensus.messages import Vote
 from consensus.types import Committee, Digest, NodeId
-
-V = TypeVar("V", bound=Vote)
 
 MORE: Final = -1
 """Returned by the fast path ``take_quietly`` if a vote must go through the normal handler."""
@@ -21,7 +19,7 @@ _PROVEN: Final = "proven under"
 Simulated receivers share one vote object, so only the first has to verify it."""
 
 
-class Ballot(Generic[V]):
+class Ballot[V: Vote]:
     """Verified votes of one type for one (view, sequence). A member's first vote counts."""
 
     def __init__(self) -> None:

@@ -12,7 +12,7 @@ refer to ``consensus/pbft/README.md``, where rules 16 and 17 describe this modul
 """
 
 from abc import ABC, abstractmethod
-from typing import Final, Generic
+from typing import Final
 
 from consensus.certificates import in_mask, mask_to_bytes
 from consensus.common.answers import Answers
@@ -24,7 +24,7 @@ from consensus.effects import Broadcast, TimerKey
 from consensus.idle import Skip
 from consensus.limits import MAX_MASK_BYTES, MAX_VIEW
 from consensus.messages import Batch, CertifiedBatch, Message, Request, SlotStatus, Status
-from consensus.messages.common import C
+from consensus.messages.common import Certificate
 from consensus.types import NodeId, Sequence
 
 STATUS: Final[TimerKey] = ("status",)
@@ -50,7 +50,7 @@ def _keeps_progress(now: Status, before: Status) -> bool:
     )
 
 
-class CatchUp(ABC, Generic[C]):
+class CatchUp[C: Certificate = Certificate](ABC):
     """Sends this replica's STATUS, and resends the messages that peers report as missing."""
 
     def __init__(self, core: Core) -> None:

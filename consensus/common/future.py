@@ -7,15 +7,13 @@ resend them once this replica reports them missing.
 """
 
 from collections.abc import Callable
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from consensus.messages import Message
 from consensus.types import NodeId, Sequence, View
 
-M = TypeVar("M", bound=Message)
 
-
-class FutureMessages(Generic[M]):
+class FutureMessages[M: Message]:
     """Buffers messages that arrive before the replica can handle them, by sender."""
 
     def __init__(self, cap: int) -> None:

@@ -36,9 +36,7 @@ doesn't either: ``Recovery`` reads ``muted`` and ``halted`` from the vote log::
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, Generic, TypeVar
-
-T = TypeVar("T")
+from typing import TYPE_CHECKING, Final
 
 
 @dataclass(frozen=True)
@@ -80,7 +78,7 @@ NEEDS: Final = {"suspect": "muted"}
 A replica that has miscalculated once may do so again, so it must have lost its vote (rule 11)."""
 
 
-class _Flag(Generic[T]):
+class _Flag[T]:
     """An attribute that updates its owner's permissions whenever it is assigned.
 
     Flags are read for every vote and seldom change, so the work is done on assignment. At run time

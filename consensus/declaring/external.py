@@ -14,7 +14,7 @@ A *milestone* is a named event that a node records in the run's trace.
 import re
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from functools import cache
+from functools import cache, cached_property
 from typing import Any, ClassVar, Final, Literal, cast
 
 import msgspec
@@ -23,7 +23,6 @@ from consensus.declaration import Declaration
 from consensus.declaring.opaque import OpaqueDeclaration
 from consensus.encoding import encode
 from consensus.messages import NULL_DIGEST, Message, Reply, Request
-from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
 NOTE: Final = "note"
@@ -79,27 +78,27 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
     # The next five attributes tell a Byzantine sender how to forge variants of this packet. These
     # are their defaults. They are no struct fields, so they don't change its size or signature.
 
-    @lazy
+    @cached_property
     def mutable(self) -> Mapping[str, Path]:
         """Name -> path of each value in ``data`` that may be altered."""
         return {}
 
-    @lazy
+    @cached_property
     def signer_keys(self) -> tuple[str | int, ...]:
         """The keys and indexes under which ``data`` names the nodes that signed something."""
         return ()
 
-    @lazy
+    @cached_property
     def ranges(self) -> Mapping[str, tuple[int, int]]:
         """Name -> the declared (minimum, maximum) of each number that may be altered."""
         return {}
 
-    @lazy
+    @cached_property
     def rivals(self) -> Mapping[str, str]:
         """Each token in ``data`` -> another valid token that can replace it."""
         return {}
 
-    @lazy
+    @cached_property
     def admits(self) -> Callable[[Any], bool]:
         """A test of whether a receiver could parse an altered version of ``data``."""
         return lambda _document: True
@@ -108,7 +107,7 @@ class Packet(Message, frozen=True, dict=True, tag="packet"):
         """The current values, by name, of the fields that a Byzantine sender may alter."""
         return values_in(msgspec.json.decode(self.data), self.mutable) if self.mutable else {}
 
-    @lazy
+    @cached_property
     def wire_size(self) -> int:
         """The wire size in bytes, counting the batches that the packet refers to by token."""
         return len(encode(self)) + self.payload_bytes

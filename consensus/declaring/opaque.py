@@ -6,12 +6,12 @@ judge only their decisions. They have elected leaders, and no signed votes.
 """
 
 from collections.abc import Callable, Mapping
+from functools import cached_property
 
 import msgspec
 
 from consensus.declaration import LEADER_ELECTED, Contacts, Declaration
 from consensus.messages import Certificate, Message, Vote
-from consensus.support.lazy import lazy
 from consensus.types import Committee, NodeId, View
 
 
@@ -56,6 +56,6 @@ class OpaqueDeclaration(Declaration, frozen=True, kw_only=True, dict=True):
     def messages(self) -> tuple[type[Message], ...]:
         return self.others
 
-    @lazy
+    @cached_property
     def agreement(self) -> tuple[str, ...]:
         return tuple(kind.TYPE for kind in self.others)

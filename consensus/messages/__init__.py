@@ -7,7 +7,7 @@ receivers share one message object, so derived values such as ``signing_bytes`` 
 """
 
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Any, Final, TypeVar, Union
+from typing import TYPE_CHECKING, Any, Final, Union
 
 import msgspec
 
@@ -137,8 +137,6 @@ SHARED: Final[tuple[type[Message], ...]] = tuple(
 )
 """The message types that every protocol uses."""
 
-M = TypeVar("M", bound=Message)
-
 
 def message_union(own: Iterable[type[Message]], certificate: type[Certificate]) -> Any:
     """Build the union type with which a protocol decodes messages: its ``own`` types and the
@@ -161,7 +159,7 @@ else:
 _DECODER: Final = msgspec.msgpack.Decoder(ConsensusMessage)
 
 
-def rewritten(
+def rewritten[M: Message](
     message: M, before_signing: Callable[[Message], Message], name: str = "before_signing"
 ) -> M:
     """Pass a message through a replica's hook ``before_signing``, which users may override to
@@ -175,7 +173,7 @@ def rewritten(
     return result
 
 
-def signed(message: M, signer: Signer) -> M:
+def signed[M: Message](message: M, signer: Signer) -> M:
     """``message`` with its signature set."""
     payload = message.signing_bytes
     result = msgspec.structs.replace(message, signature=signer.sign(payload))

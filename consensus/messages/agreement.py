@@ -5,13 +5,13 @@ has the numbered rules. In every message, ``body`` returns the fields that the s
 ``uncovered`` describes any content outside them, which a relay could have added.
 """
 
+from functools import cached_property
 from typing import Any, ClassVar
 
 import msgspec
 
 from consensus.encoding import encode
 from consensus.messages.common import Certificate, Checkpoint, Message, Proposal, Vote, uncovered_in
-from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
 
@@ -20,7 +20,7 @@ class PrePrepare(Proposal, frozen=True, dict=True, tag="pre-prepare"):
 
     TYPE: ClassVar[str] = "pre-prepare"
 
-    @lazy
+    @cached_property
     def header(self) -> PrePrepare:
         """This signed message without its batch, as embedded in certificates and NEW-VIEWs."""
         return self if self.batch is None else msgspec.structs.replace(self, batch=None)
@@ -45,15 +45,15 @@ class PreparedCertificate(msgspec.Struct, frozen=True, dict=True):
     pre_prepare: PrePrepare
     prepares: tuple[Prepare, ...]
 
-    @lazy
+    @cached_property
     def view(self) -> View:
         return self.pre_prepare.view
 
-    @lazy
+    @cached_property
     def sequence(self) -> Sequence:
         return self.pre_prepare.sequence
 
-    @lazy
+    @cached_property
     def digest(self) -> Digest:
         return self.pre_prepare.digest
 
@@ -87,11 +87,11 @@ class ViewChange(Message, frozen=True, dict=True, tag="view-change"):
     def uncovered(self) -> str:
         return self._uncovered
 
-    @lazy
+    @cached_property
     def _uncovered(self) -> str:
         return uncovered_in(certificate.pre_prepare for certificate in self.prepared)
 
-    @lazy
+    @cached_property
     def claims(self) -> bytes:
         """The sequence, view and digest of each certificate, encoded so as to compare quickly."""
         return encode([(p.sequence, p.view, p.digest) for p in self.prepared])

@@ -5,13 +5,13 @@ a whole state in pieces. Each response can be verified without trusting its send
 those of ``consensus/pbft/README.md``.
 """
 
-from typing import Any, ClassVar, Generic
+from functools import cached_property
+from typing import Any, ClassVar
 
 import msgspec
 
 from consensus.encoding import digest_of
-from consensus.messages.common import Batch, C, CertifiedState, Message
-from consensus.support.lazy import lazy
+from consensus.messages.common import Batch, Certificate, CertifiedState, Message
 from consensus.types import Digest, NodeId, Sequence, View
 
 
@@ -60,7 +60,7 @@ class Status(Message, frozen=True, dict=True, tag="status"):
     def slot(self) -> tuple[View, Sequence]:
         return self.view, self.executed
 
-    @lazy
+    @cached_property
     def longest_mask(self) -> int:
         """The length in bytes of the longest bit mask."""
         masks = [self.checkpoints, self.view_changes]
@@ -101,7 +101,9 @@ class BatchReply(Message, frozen=True, dict=True, tag="batch"):
         return 0, self.sequence
 
 
-class CertifiedBatch(Message, Generic[C], frozen=True, dict=True, tag="certified-batch"):
+class CertifiedBatch[C: Certificate = Certificate](
+    Message, frozen=True, dict=True, tag="certified-batch"
+):
     """A decided batch with its certificate, for a replica that fell behind (rule 17).
 
     The certificate proves it; the signature only says who sent it.

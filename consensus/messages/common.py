@@ -6,14 +6,14 @@ injects, which select messages by type. Rule numbers are those of ``consensus/pb
 """
 
 from collections.abc import Callable, Container, Iterable
+from functools import cached_property
 from hashlib import sha256
-from typing import Any, ClassVar, Final, Self, TypeVar
+from typing import Any, ClassVar, Final, Self
 
 import msgspec
 
 from consensus.checkpoint_state import CheckpointState
 from consensus.encoding import canonical, digest_of, encode
-from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId, Sequence, View
 
 NULL_DIGEST: Final[Digest] = digest_of("null-batch")
@@ -69,17 +69,17 @@ class Message(msgspec.Struct, frozen=True, dict=True):
         """A description of any unsigned content, which a relay could have added; else empty."""
         return ""
 
-    @lazy
+    @cached_property
     def signing_bytes(self) -> bytes:
         """The canonical bytes that the signature covers."""
         return canonical(self.TYPE, self.chain, self.epoch, self.sender, *self.body())
 
-    @lazy
+    @cached_property
     def digest_bytes(self) -> Digest:
         """Tagged SHA-256 of ``signing_bytes``; identifies the message in NEW-VIEWs and fetches."""
         return digest_of("message", self.signing_bytes)
 
-    @lazy
+    @cached_property
     def wire_size(self) -> int:
         """Bytes on the wire."""
         return len(encode(self))
@@ -125,7 +125,7 @@ class Request(Message, frozen=True, dict=True, tag="request"):
     def slot(self) -> tuple[View, Sequence]:
         return 0, self.number
 
-    @lazy
+    @cached_property
     def digest(self) -> Digest:
         """Hash of the payload and all signatures, including co-signatures."""
         return digest_of(
@@ -145,7 +145,7 @@ class Batch(msgspec.Struct, frozen=True, dict=True, omit_defaults=True):
     """The original proposer, where it determines the next leader: in every batch of QBFT, and in a
     batch of PBFT that may end an epoch."""
 
-    @lazy
+    @cached_property
     def digest(self) -> Digest:
         """H(block time, ordered request digests, proposer if any), or the null digest (rule 3)."""
         return batch_digest(self.time_us, tuple(r.digest for r in self.requests), self.proposer)
@@ -245,17 +245,12 @@ class Certificate(msgspec.Struct, frozen=True, dict=True):
         raise NotImplementedError
 
 
-C = TypeVar("C", bound=Certificate, default=Certificate)
-M_co = TypeVar("M_co", bound=Message, default=Message, covariant=True)
-"""Type variables for a protocol's certificate and message types, used to build decoders."""
-
-
 class CertifiedState(msgspec.Struct, frozen=True, dict=True):
     """A state and the Q matching CHECKPOINTs that make it stable (rule 10)."""
 
     state: CheckpointState
     proof: tuple[Checkpoint, ...]
 
-    @lazy
+    @cached_property
     def sequence(self) -> Sequence:
         return self.state.sequence

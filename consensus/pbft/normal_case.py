@@ -6,7 +6,7 @@ every later view to keep the batch. Messages arrive in any order, so each step a
 the votes for the next one are there already. Rule numbers refer to ``README.md`` in this folder.
 """
 
-from typing import Final, TypeVar
+from typing import Final
 
 from consensus.common.ballot import Ballot
 from consensus.effects import TimerKey
@@ -24,8 +24,6 @@ from consensus.pbft.future import FutureMessages
 from consensus.pbft.slot import COMMITTED, PRE_PREPARED, PREPARED, Slot
 from consensus.records import AcceptedRecord, PreparedRecord
 from consensus.types import Sequence
-
-V = TypeVar("V", Prepare, Commit)
 
 HELD: Final[TimerKey] = ("held",)
 """The timer for proposals that are postponed because their block time is in the future."""
@@ -124,7 +122,9 @@ class NormalCase:
             self._vote(Prepare, proposal, slot.prepares)
         self._check_prepared(slot)
 
-    def _vote(self, kind: type[V], proposal: PrePrepare, ballot: Ballot[V]) -> None:
+    def _vote[V: (Prepare, Commit)](
+        self, kind: type[V], proposal: PrePrepare, ballot: Ballot[V]
+    ) -> None:
         """Send and count this replica's vote for ``proposal``, unless it must not sign it."""
         core = self.core
         chain, epoch, id_ = core.chain, core.committee.epoch, core.id

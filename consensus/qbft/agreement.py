@@ -8,7 +8,7 @@ round. A quorum of COMMITs, also called *seals*, decides the block. Rule numbers
 
 from collections.abc import Collection
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
 from consensus.common.ballot import Ballot, compare
 from consensus.effects import TimerKey
@@ -21,8 +21,6 @@ from consensus.qbft.justification import is_justified
 from consensus.qbft.messages import Commit, Prepare, Proposal, Seals
 from consensus.qbft.records import AcceptedRecord, PreparedRecord
 from consensus.types import Sequence, View
-
-V = TypeVar("V", Prepare, Commit)
 
 HELD: Final[TimerKey] = ("held",)
 """The timer that ends the wait of a postponed proposal."""
@@ -191,7 +189,9 @@ class Agreement:
         for view in current.commits:
             self._check_decided(view)
 
-    def _vote(self, kind: type[V], proposal: Proposal, ballot: Ballot[V]) -> None:
+    def _vote[V: (Prepare, Commit)](
+        self, kind: type[V], proposal: Proposal, ballot: Ballot[V]
+    ) -> None:
         """Send a vote for ``proposal``, unless this replica already has, or must not sign it."""
         core = self.core
         if core.position in ballot.votes:

@@ -5,13 +5,13 @@ returns the fields that are signed. ``uncovered`` is a phrase for any attached d
 signature doesn't cover, or empty. Rule numbers refer to ``consensus/qbft/README.md``.
 """
 
+from functools import cached_property
 from typing import Any, ClassVar, Final
 
 import msgspec
 
 from consensus import messages
 from consensus.messages import Batch, Certificate, Message, Vote
-from consensus.support.lazy import lazy
 from consensus.types import Digest, Sequence, View
 
 _UNSIGNED: Final = "what no signature covers"
@@ -57,7 +57,7 @@ class RoundChange(Message, frozen=True, dict=True, tag="round-change"):
     def slot(self) -> tuple[View, Sequence]:
         return self.view, self.sequence
 
-    @lazy
+    @cached_property
     def header(self) -> RoundChange:
         """This message without its unsigned block and PREPAREs."""
         return msgspec.structs.replace(self, batch=None, prepares=())
@@ -76,7 +76,7 @@ class Proposal(messages.Proposal, frozen=True, dict=True, tag="proposal"):
     def uncovered(self) -> str:
         return super().uncovered or (_UNSIGNED if self.changes or self.prepares else "")
 
-    @lazy
+    @cached_property
     def header(self) -> Proposal:
         """This message without its unsigned block and justification."""
         return msgspec.structs.replace(self, batch=None, changes=(), prepares=())

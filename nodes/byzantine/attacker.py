@@ -10,7 +10,7 @@ its own random stream, so adding or removing it changes no other random choice.
 
 from collections.abc import Callable
 from collections.abc import Sequence as Items
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import msgspec
 
@@ -20,9 +20,6 @@ from consensus.declaring.lookup import DEFAULT, declaration_of
 from consensus.messages import Batch, Message, Proposal, Statement, signed
 from consensus.protocol import Parameters
 from consensus.types import Committee, NodeId, View
-
-T = TypeVar("T")
-M = TypeVar("M", bound=Message)
 
 
 class Draws(Protocol):
@@ -36,7 +33,7 @@ class Draws(Protocol):
         """Return True with a probability of ``ppm`` parts per million."""
         ...
 
-    def pick(self, items: Items[T]) -> T: ...
+    def pick[T](self, items: Items[T]) -> T: ...
 
 
 class Options(msgspec.Struct, frozen=True, kw_only=True):
@@ -102,7 +99,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         """The other members of the committee."""
         return self.committee.others(self.id)
 
-    def sign(self, message: M, **changes: Any) -> M:
+    def sign[M: Message](self, message: M, **changes: Any) -> M:
         """Apply ``changes`` to ``message`` and sign it, even if that is an equivocation."""
         if changes:
             message = msgspec.structs.replace(message, **changes)
@@ -152,7 +149,7 @@ class Attacker(msgspec.Struct, frozen=True, kw_only=True):
         current = committee.settings.over(self.parameters)
         return msgspec.structs.replace(self, committee=committee, signer=signer, parameters=current)
 
-    def sign_for(self, message: M) -> M:
+    def sign_for[M: Message](self, message: M) -> M:
         """Sign ``message`` with its sender's key. Raises ``KeyError`` unless the sender is the
         attacker or a member of its coalition."""
         if message.sender == self.id:

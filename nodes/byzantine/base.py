@@ -8,7 +8,7 @@ over many random runs).
 """
 
 from collections.abc import Collection, Iterable
-from typing import Any, ClassVar, Final, TypeVar
+from typing import Any, ClassVar, Final
 
 from consensus.declaration import Declaration
 from consensus.effects import Broadcast, Effect, Send, SetTimer, TimerKey
@@ -24,8 +24,6 @@ SENDING: Final = (Send, Broadcast)
 MAX_STEPS: Final = 4_096
 """Maximum number of protocol steps (signer, message type, epoch and slot) for which a behaviour
 remembers the first signed content."""
-
-T = TypeVar("T")
 
 
 class Behaviour:
@@ -200,7 +198,7 @@ class Rewriter(Behaviour):
         return done
 
 
-def put_bounded(table: dict[Any, T], key: object, value: T, limit: int) -> None:
+def put_bounded[T](table: dict[Any, T], key: object, value: T, limit: int) -> None:
     """Add an entry to ``table``, evicting the oldest to keep at most ``limit``."""
     while len(table) >= limit:
         del table[next(iter(table))]

@@ -19,7 +19,7 @@ from consensus.errors import ReturnedValue
 from consensus.events import Boot, Event
 from consensus.messages import Message
 from consensus.types import NodeId, View
-from nodes.byzantine.attacker import Attacker, M
+from nodes.byzantine.attacker import Attacker
 from nodes.byzantine.base import SENDING, Behaviour, receivers
 from nodes.byzantine.sampling import ALWAYS
 
@@ -59,7 +59,7 @@ class Attack:
         """Send a message to one node. A crash or the fault's end loses those that still wait."""
         self._behaviour.queue(to, message, delay_us)
 
-    def sign(self, message: M, **changes: Any) -> M:
+    def sign[M: Message](self, message: M, **changes: Any) -> M:
         """Return a copy of ``message`` with other values, signed with this validator's key."""
         if isinstance(message, Packet):
             # Its data may name other signers without signatures, so a change could forge a vote.

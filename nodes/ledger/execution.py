@@ -28,7 +28,7 @@ from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.governance import validators
 from nodes.ledger.memo import Execution, Memo
-from nodes.ledger.plain_payments import Order, PlainPayments
+from nodes.ledger.plain_payments import PlainPayment, PlainPayments
 from nodes.ledger.request_checks.unknown_rules import UnknownRules, check_rules_known
 from nodes.ledger.request_execution import execute
 from nodes.ledger.settlement import dvp, queue_cycle
@@ -249,7 +249,7 @@ class Ledger:
         block = BlockScope(self.genesis, self._state, self.height, 0, None, self._protocol)
         return TxContext(block, None)
 
-    def plain_payments(self) -> PlainPayments[Order]:
+    def plain_payments[Order: PlainPayment](self) -> PlainPayments[Order]:
         """Return a fast path that settles simple payments directly on the state, between blocks.
         Only a new ledger without roots may use it."""
         assert not self._has_roots, "such payments are in no block"

@@ -11,7 +11,7 @@ found by replaying the series' postings (its changes of balances).
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from decimal import Decimal
-from typing import Final, Generic, Literal, NamedTuple, Protocol, TypeVar
+from typing import Final, Literal, NamedTuple, Protocol
 
 import msgspec
 from msgspec.structs import replace
@@ -34,8 +34,6 @@ from nodes.ledger.values.records import (
     Series,
 )
 
-A = TypeVar("A")
-"""The type in which an output gives amounts."""
 ExcessReason = Literal[
     "opening-balances", "lowered-limit", "seizure", "buy-back", "redemption", "incomplete-sale"
 ]
@@ -59,8 +57,8 @@ TRACED_TYPES: Final = ("SERIES_DEFINE", *_REASONS)
 """The transaction types that a ``History`` must identify; of others it needs only the postings."""
 
 
-class HolderLimit(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
-    """One limit of a series with its use."""
+class HolderLimit[A](msgspec.Struct, frozen=True, kw_only=True):
+    """One limit of a series with its use. ``A`` is the type in which an output gives amounts."""
 
     series: str
     """The series' id."""
@@ -135,7 +133,7 @@ class _Holdings:
         return +excesses  # unary plus drops the zero counts
 
 
-def limits_of(
+def limits_of[A](
     series: Series,
     genesis: Genesis,
     parties: Mapping[str, Party],
@@ -196,7 +194,7 @@ def stated_limit(field: str, value: int) -> Decimal:
     return Decimal(value) / 10_000 if LIMITS[field].unit == "percent" else Decimal(value)
 
 
-def _measure_limit(
+def _measure_limit[A](
     holdings: _Holdings, field: str, amount: Callable[[int], A], locked: int
 ) -> HolderLimit[A]:
     """Measure the use of the limit ``field``, without the reasons for any excess."""

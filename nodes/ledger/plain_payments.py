@@ -12,7 +12,7 @@ executes a block or is read, and ``load`` after the block.
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -42,9 +42,6 @@ class PlainPayment(msgspec.Struct, frozen=True, gc=False):
     is_urgent: bool
 
 
-Order = TypeVar("Order", bound=PlainPayment)
-
-
 class _Balances(dict[Holding, int]):
     """Free balances, each read from the state when it is first needed."""
 
@@ -56,7 +53,7 @@ class _Balances(dict[Holding, int]):
         return free
 
 
-class PlainPayments(Generic[Order]):
+class PlainPayments[Order: PlainPayment]:
     """The ledger's payment queue, cached outside its state. This requires that the state has no
     Merkle roots, that the ledger is never paused, and that all queued payments are entered here."""
 

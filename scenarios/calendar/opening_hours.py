@@ -6,11 +6,11 @@ a day takes 24 virtual minutes, ``09:00-15:00`` lasts from its 9th to its 15th m
 """
 
 from collections.abc import Iterable, Iterator
+from functools import cached_property
 from itertools import count
 
 import msgspec
 
-from consensus.support.lazy import lazy
 from scenarios.calendar.business_days import DayGrid
 from scenarios.calendar.real_weeks import StoredWeeks
 from scenarios.values.units import CLOCK_DAY_US, parse_hours
@@ -82,12 +82,12 @@ class OpeningHours(msgspec.Struct, frozen=True, dict=True):
         """The time for which the market is open between two times."""
         return total_us(self.periods(from_us, until_us))
 
-    @lazy
+    @cached_property
     def _times_us(self) -> tuple[int, int]:
         """The opening and the close on the market's clock, in microseconds since midnight."""
         return parse_hours(self.text)
 
-    @lazy
+    @cached_property
     def _day_grid(self) -> DayGrid:
         if self.real_weeks:
             return self.real_weeks.timetable(self.day_starts_us)

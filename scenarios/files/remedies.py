@@ -6,7 +6,7 @@ that skips them. ``Remedy.STATED`` marks an error whose message has a remedy alr
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -22,8 +22,6 @@ from scenarios.files.options import (
 )
 from scenarios.files.records import Record, Table
 from scenarios.support.short_lists import join_capped
-
-T = TypeVar("T")
 
 MAX_SKIPPED: Final = 10
 """The most rows for which the option ``skip``, a list of line numbers, is suggested. For more rows,
@@ -59,7 +57,7 @@ def skipping(error: FileError, lines: Sequence[int], *, by_line: bool = True) ->
     return OptionNeeded(text, error.line, error.column, unreadable="skip")
 
 
-def convert_records(
+def convert_records[T](
     table: Table,
     convert: Callable[[Record], T],
     options: Reading,

@@ -10,7 +10,7 @@ import tomllib
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import asdict, replace
@@ -44,8 +44,6 @@ KEYS: Final = {
 _LATEST_MERGE: Final[list[tuple[GenesisSpec, GenesisSpec]]] = []
 """A cache of one entry: the latest section and its merged form, which validation often needs."""
 
-S = TypeVar("S", bound=msgspec.Struct)
-
 
 def shipped_geneses() -> tuple[str, ...]:
     """The names of the shipped genesis files, valid in ``genesis.include``."""
@@ -74,7 +72,7 @@ def overlay(below: GenesisSpec, above: GenesisSpec) -> GenesisSpec:
     return replace(_over(below, above), include=NOTHING, balances=(), policies=policies, **tables)
 
 
-def by_key(below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
+def by_key[S: msgspec.Struct](below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
     """Merge two arrays of tables, whose entries the field ``key`` identifies."""
     items = {getattr(item, key): item for item in below}
     for item in above:
@@ -85,7 +83,7 @@ def by_key(below: Iterable[S], above: Iterable[S], key: str) -> tuple[S, ...]:
     return tuple(items.values())
 
 
-def _over(below: S, above: S) -> S:
+def _over[S: msgspec.Struct](below: S, above: S) -> S:
     return replace(below, **stated_fields(above))
 
 

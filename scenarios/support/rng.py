@@ -9,9 +9,6 @@ independent: drawing more from one shifts no other.
 import random
 from collections.abc import Callable, MutableSequence, Sequence
 from hashlib import sha256
-from typing import TypeVar
-
-T = TypeVar("T")
 
 PPM = 1_000_000
 
@@ -61,16 +58,16 @@ class Stream:
         """True with a probability of ``ppm`` parts per million."""
         return self.below(PPM) < ppm
 
-    def pick(self, items: Sequence[T]) -> T:
+    def pick[T](self, items: Sequence[T]) -> T:
         """A uniformly chosen item. Raises ``ValueError`` if ``items`` is empty."""
         return items[self.below(len(items))]
 
-    def shuffle(self, items: MutableSequence[T]) -> None:
+    def shuffle[T](self, items: MutableSequence[T]) -> None:
         for last in range(len(items) - 1, 0, -1):
             other = self.below(last + 1)
             items[last], items[other] = items[other], items[last]
 
-    def sample(self, items: Sequence[T], count: int) -> list[T]:
+    def sample[T](self, items: Sequence[T], count: int) -> list[T]:
         """Up to ``count`` items, drawn without replacement."""
         pool = list(items)
         self.shuffle(pool)

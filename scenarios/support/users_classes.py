@@ -6,14 +6,11 @@ Users subclass ``chainsim.Check`` or ``chainsim.Attack``, override its *hooks* (
 
 from collections.abc import Callable
 from inspect import signature
-from typing import TypeVar
 
 from consensus.declaring.lookup import import_named
 from consensus.errors import ConfigurationError
 from nodes.byzantine.users import Attack
 from scenarios.errors import did_you_mean
-
-T = TypeVar("T")
 
 
 def find_attack(name: str) -> type[Attack]:
@@ -21,7 +18,7 @@ def find_attack(name: str) -> type[Attack]:
     return find_subclass(name, "behaviour", Attack)
 
 
-def find_subclass(name: str, kind: str, base: type[T]) -> type[T]:
+def find_subclass[T](name: str, kind: str, base: type[T]) -> type[T]:
     """Import ``module:Class``, which must subclass ``base`` and override some of its hooks.
     ``kind`` is the word for the class in error messages. Raises ``ConfigurationError``."""
     cls = import_named(name, kind)

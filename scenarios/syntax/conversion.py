@@ -13,7 +13,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from decimal import Decimal
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 from msgspec import inspect
@@ -54,10 +54,7 @@ def is_fully_converted(value: Any) -> bool:
     return value is not FAILED
 
 
-T = TypeVar("T")
-
-
-def entries(path: str, items: Any, cls: type[T]) -> Iterator[tuple[str, T]]:
+def entries[T](path: str, items: Any, cls: type[T]) -> Iterator[tuple[str, T]]:
     """Yield (field path, item) for the array items that are instances of ``cls``."""
     for index, item in enumerate(items if isinstance(items, tuple) else ()):
         if isinstance(item, cls):

@@ -8,7 +8,7 @@ annotated with ``FIXED`` can't be set in a file, and one with ``OPTIONAL`` defau
 
 from collections.abc import Callable
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import FieldInfo
@@ -19,8 +19,6 @@ from scenarios.values.units import Duration, Probability
 
 SUFFIXES: Final[dict[str, Any]] = {"_us": Duration, "_ppm": Probability}
 """The scenario type implied by each field-name suffix."""
-
-T = TypeVar("T")
 
 
 def written(name: str, type_: Any) -> tuple[str, Any]:
@@ -37,7 +35,7 @@ def settable(settings: Any) -> dict[str, FieldInfo]:
     return {written(field.name, field.type)[0]: field for field in fields}
 
 
-def with_settings(settings: type, place: int = 0) -> Callable[[type[T]], type[T]]:
+def with_settings[T](settings: type, place: int = 0) -> Callable[[type[T]], type[T]]:
     """A class decorator that inserts the fields of ``settings`` after the first ``place`` fields
     of a table. A field that the table declares itself is not inserted."""
 
@@ -55,7 +53,7 @@ def with_settings(settings: type, place: int = 0) -> Callable[[type[T]], type[T]
     return derive
 
 
-def settings_of(settings: Callable[..., T], table: Table | None) -> T:
+def settings_of[T](settings: Callable[..., T], table: Table | None) -> T:
     """Build the struct ``settings`` from its scenario table, with defaults for omitted fields."""
     values = {
         field.name: settings_of(field.type, value) if isinstance(value, Table) else value

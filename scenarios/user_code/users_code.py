@@ -2,14 +2,13 @@
 Byzantine nodes, and checks."""
 
 from collections.abc import Collection, Iterable
-from typing import TypeAlias
 
 from consensus.declaring.lookup import PROTOCOLS
 from nodes.byzantine import is_user_attack
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario
 
-UsersCode: TypeAlias = dict[str, str]
+type UsersCode = dict[str, str]
 """Name of the code -> its kind: "protocol", "behaviour" or "check"."""
 
 

@@ -10,7 +10,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from collections.abc import Iterable
 from operator import attrgetter
-from typing import Final, TypeVar
+from typing import Final
 
 from nodes.ledger.conventions.currencies import CURRENCIES, commodity_unit
 from nodes.ledger.genesis import Genesis
@@ -28,7 +28,6 @@ from scenarios.values.units import UnitError
 from scenarios.verbs.custody import Custody, Move
 from scenarios.verbs.spec import NoUsualAccount, Verb, VerbError
 
-Payment = TypeVar("Payment", bound=OneLeg)
 _TIME: Final = attrgetter("at_us")
 
 
@@ -308,7 +307,7 @@ class Names:
         needed = f'a party with role = "{plain_role(role)}"'
         raise VerbError("", f"this verb needs {needed}; add one to genesis.parties")
 
-    def payment(self, verb: Verb, body: type[Payment]) -> tuple[str, Payment]:
+    def payment[Payment: OneLeg](self, verb: Verb, body: type[Payment]) -> tuple[str, Payment]:
         """The sender and the transaction of a verb that transfers its amount from ``from`` to
         ``to``. ``body`` is the class of that transaction."""
         money = self.money(verb.subject, verb.kind)

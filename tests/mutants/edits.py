@@ -3,6 +3,7 @@
 import inspect
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
+from functools import cached_property
 from textwrap import dedent
 from typing import Any
 
@@ -56,5 +57,5 @@ def _edited(owner: Any, name: str, right: str, wrong: str) -> tuple[Any, str, An
 
 
 def _plain(known: Any) -> Any:
-    """Unwrap a ``lazy`` attribute to its function; return any other function unchanged."""
-    return getattr(known, "_compute", known)
+    """Unwrap a cached property to its function; return any other function unchanged."""
+    return known.func if isinstance(known, cached_property) else known

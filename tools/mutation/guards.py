@@ -20,7 +20,7 @@ from functools import partial
 from hashlib import sha256
 from itertools import count
 from types import FrameType
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 from unittest.mock import patch
 
 from chainsim.explore.sweep.ledger_run import MARKET_RUNS, run_on_ledger
@@ -35,7 +35,7 @@ from tools.mutation import patching
 from tools.mutation.measure import Result, job_of
 from tools.mutation.places import Place, places
 
-Run: TypeAlias = Callable[[], Outcome]
+type Run = Callable[[], Outcome]
 
 NOTICED: Final = "noticed"
 UNNOTICED: Final = "unnoticed"

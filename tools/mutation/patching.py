@@ -11,11 +11,10 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from importlib import import_module
 from types import CodeType, FunctionType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from tools.mutation.sites import BOUNDARY, FLIPS, GUARD, Site, parse
 
-T = TypeVar("T")
 Edit = Callable[[Any, Site], ast.AST]
 """Returns the replacement for the node of a site."""
 
@@ -29,7 +28,7 @@ class Probes:
         self.reached: Final[set[int]] = set()
         self._left: Final[dict[int, object]] = {}
 
-    def ran(self, index: int, value: T) -> T:
+    def ran[T](self, index: int, value: T) -> T:
         self.reached.add(index)
         return value
 
@@ -44,11 +43,11 @@ class Probes:
             self.reached.add(index)
             raise
 
-    def left(self, index: int, value: T) -> T:
+    def left[T](self, index: int, value: T) -> T:
         self._left[index] = value
         return value
 
-    def right(self, index: int, value: T) -> T:
+    def right[T](self, index: int, value: T) -> T:
         return self.ran(index, value) if value == self._left[index] else value
 
 

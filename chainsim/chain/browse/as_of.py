@@ -9,7 +9,7 @@ import datetime
 import re
 from bisect import bisect_right
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Final
 
 from chainsim.chain.browse.source import Source
 from chainsim.chain.state import NoState, state_after
@@ -19,7 +19,6 @@ from scenarios.values.units import UnitError, is_bare_clock, parse_duration, par
 
 When = int | str | datetime.date | datetime.timedelta
 """A block's height, a date, a local date and time, a time since the start, or the text of one."""
-_Moment = TypeVar("_Moment", int, datetime.date)
 _FORMS: Final = "a block like 12, a time like 90s or 2027-11-15T10:30, or a date like 2027-11-15"
 _NO_DATES: Final = "it has no dates; expected a block like 12, or a time like 90s"
 
@@ -71,7 +70,9 @@ def _height_at(source: Source, text: str) -> int:
     return _last_height(source, at_us // 1000, lambda at_us: at_us // 1000)
 
 
-def _last_height(source: Source, moment: _Moment, moment_of: Callable[[int], _Moment]) -> int:
+def _last_height[Moment: (int, datetime.date)](
+    source: Source, moment: Moment, moment_of: Callable[[int], Moment]
+) -> int:
     """The last block up to a moment. ``moment_of`` converts a block time to the moment's unit."""
     if not moment_of(0) <= moment <= moment_of(source.end_us):
         raise _outside_error(source)

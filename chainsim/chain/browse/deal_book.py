@@ -9,7 +9,7 @@ it, with the balance after it. Each deal has a *reference*: the text by which it
 import datetime
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from chainsim.chain.browse.entries import id_of
 from chainsim.chain.browse.outcomes import deal_of
@@ -74,7 +74,7 @@ class DealBook:
         for row, receipt in zip(rows["receipts"], all_receipts(block), strict=True):
             height, position, *result, _, data = row
             request = sent.get(position, (None, None, None))
-            fields = [height, position, block.header.time_us, *result, data, *request]
+            fields: list[Any] = [height, position, block.header.time_us, *result, data, *request]
             booked += self.add(ReceiptRow(*fields), receipt.postings)
         return booked
 

@@ -9,7 +9,7 @@ mistyped attribute.
 from collections.abc import Iterable
 from functools import cached_property
 from itertools import filterfalse
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -26,8 +26,6 @@ from chainsim.chain.browse.search import Found, NotFound, Search
 from chainsim.chain.browse.source import Source
 from chainsim.support.text.hints import GivesHints
 
-S = TypeVar("S", bound=values.Shown)
-F = TypeVar("F", bound=Found)
 _OF_ANY_BLOCK: Final = (values.Account, values.Asset, Programme, values.Balances, values.Matches)
 """The values that follow from the blocks and the state. The others also draw on the trace, the
 summary or the requests that are in no block, which describe the whole run."""
@@ -120,7 +118,7 @@ class Chain(GivesHints):
             )
         return self._printable(found)
 
-    def _one(self, name: str, kind: str, expected: type[F]) -> F:
+    def _one[F: Found](self, name: str, kind: str, expected: type[F]) -> F:
         """Resolves a name to exactly one value of the ``expected`` type, or raises ``NotFound``."""
         with self._source.reading():
             found, _ = self._search.find(name, kind)
@@ -138,7 +136,7 @@ class Chain(GivesHints):
                 transactions.append(self._printable(replace(transaction, life=life)))
         return transactions
 
-    def _printable(self, value: S) -> S:
+    def _printable[S: values.Shown](self, value: S) -> S:
         """Attaches the function with which a value prints itself, and returns the value."""
         if self._source.as_of and not isinstance(value, _OF_ANY_BLOCK):
             raise NotFound(

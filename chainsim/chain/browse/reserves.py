@@ -16,7 +16,7 @@ from chainsim.chain.browse.values import Amount, Holding, Uncovered
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.results.figures.money.shortfalls import STATEMENT_TYPES, StockStatement, statement_of
-from chainsim.results.values.reserves import A, Backing, backing_of
+from chainsim.results.values.reserves import Backing, backing_of
 from chainsim.support.text.quantities import format_ppm_percent
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.issuance.commodity import CommodityRedeem
@@ -70,7 +70,7 @@ def _new_stock(row: lookup.ReceiptRow, stock: dict[str, int]) -> tuple[str, int]
     return None
 
 
-def stated_backing(
+def stated_backing[A](
     database: Database, state: LedgerState, series: str, amount: Callable[[int], A]
 ) -> Backing[A]:
     """The present backing of a series whose vault has stated a stock in the stored blocks."""
@@ -79,7 +79,7 @@ def stated_backing(
     return backing_of(stock, supply.issued - supply.redeemed, amount)
 
 
-def recorded_backing(
+def recorded_backing[A](
     state: LedgerState, series: str, amount: Callable[[int], A]
 ) -> Backing[A] | None:
     """The backing as the ledger records it; None unless a vault has stated the series' stock."""
@@ -90,7 +90,7 @@ def recorded_backing(
     return backing_of(attestation.fine_units, supply.issued - supply.redeemed, amount)
 
 
-def refused_backing(
+def refused_backing[A](
     statements: LastStatements, series: str, amount: Callable[[int], A]
 ) -> Backing[A] | None:
     """The backing according to the vault's last statement, if the ledger refused that statement

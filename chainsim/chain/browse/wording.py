@@ -6,14 +6,11 @@ whose name begins with ">" is right-aligned.
 """
 
 from collections.abc import Iterable, Sequence
-from typing import TypeVar
 
 from chainsim.chain.browse.layout import Cell, Link, Section, TableRow
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.values import Amount, ShownEntry
 from nodes.ledger.outcomes.deals import step_of
-
-T = TypeVar("T")
 
 
 def link(name: object, kind: str = "") -> Link:
@@ -81,7 +78,7 @@ def facts(rows: Iterable[tuple[str, Cell]]) -> Section:
     return Section("", [row for row in rows if row[1]])
 
 
-def cut(items: Sequence[T], limit: int | None) -> tuple[Sequence[T], int]:
+def cut[T](items: Sequence[T], limit: int | None) -> tuple[Sequence[T], int]:
     """The first ``limit`` items, and the number of the others."""
     shown = items[:limit]
     return shown, len(items) - len(shown)

@@ -10,7 +10,7 @@ or pledged part of a balance.
 from collections.abc import Callable, Iterable, Iterator
 from datetime import date
 from fractions import Fraction
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from chainsim.checks.base import Check, Text, Words
 from chainsim.checks.money.books import PARTITIONS, Books
@@ -46,8 +46,8 @@ class Objection(Text):
 UNDECIDED: Final = Objection("", "")
 """Yielded where the audit can't tell whether a transaction should succeed; either result passes."""
 
-Objections: TypeAlias = Iterator[Objection]
-Rule: TypeAlias = Callable[["AuditStep", Any], Iterable[Objection]]
+type Objections = Iterator[Objection]
+type Rule = Callable[["AuditStep", Any], Iterable[Objection]]
 
 
 class Delivery(NamedTuple):

@@ -11,7 +11,7 @@ Amounts are in minor units, and names ending in ``_e4`` are scaled by 10,000.
 
 from datetime import date
 from fractions import Fraction
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple
 
 import msgspec
 from msgspec import field
@@ -25,7 +25,7 @@ from nodes.ledger.transactions import Bid, BidReveal, Leg, OfferOpen, PaymentQue
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Series
 
-Orders: TypeAlias = dict[tuple[str, str], int]
+type Orders = dict[tuple[str, str], int]
 """The freeze orders on one holding, oldest first: (authority, reference) -> frozen amount."""
 
 

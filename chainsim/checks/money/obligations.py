@@ -11,7 +11,7 @@ The code that lists a run's obligations calls ``SettledObligations.compare`` for
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import Final, TypeAlias
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -27,7 +27,7 @@ from nodes.ledger.values.receipts import NETTING, PAYMENT_SETTLE, Receipt
 WITHOUT_OBLIGATION: Final = frozenset((*types_with_trait("payment"), "FORCED_TRANSFER"))
 """The transaction types that may move cash without an obligation."""
 
-Tally: TypeAlias = defaultdict[tuple[str, str], int]
+type Tally = defaultdict[tuple[str, str], int]
 """Minor units by (account, currency)."""
 
 

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from itertools import chain
 from operator import attrgetter
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from msgspec import UNSET
 from msgspec.structs import astuple
@@ -24,7 +24,7 @@ from chainsim.checks.money.entries import Auction
 from chainsim.checks.money.programme_cap import miscount_problems
 from nodes.ledger.values.records import Stopped
 
-Key: TypeAlias = tuple[str, ...]
+type Key = tuple[str, ...]
 
 _PRESENCE: Final = (
     "barred",

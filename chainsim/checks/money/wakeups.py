@@ -15,13 +15,13 @@ from collections.abc import Hashable, Iterable, Mapping
 from heapq import heappop, heappush
 from itertools import chain, islice
 from operator import itemgetter
-from typing import Final, TypeAlias
+from typing import Final
 
 from nodes.ledger.values.records import BalanceKey
 
-Holding: TypeAlias = tuple[str, str]
+type Holding = tuple[str, str]
 """(account, asset)."""
-Position: TypeAlias = tuple[int, int]
+type Position = tuple[int, int]
 """A payment's position in its queue: (0 if it is urgent or else 1, its place by arrival)."""
 
 

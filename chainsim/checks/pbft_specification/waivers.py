@@ -10,11 +10,9 @@ all, as in "rules 18 to 20: ".
 
 from collections.abc import Callable, Iterator
 from functools import wraps
-from typing import Concatenate, ParamSpec
+from typing import Concatenate
 
 from chainsim.checks.pbft_specification.facts import Facts
-
-P = ParamSpec("P")
 
 
 def rule_name(fault: str) -> str:
@@ -34,7 +32,7 @@ def unless_waived(facts: Facts, fault: str) -> str:
     return fault if facts.waived.isdisjoint(rule_numbers(fault)) else ""
 
 
-def first_unwaived(
+def first_unwaived[**P](
     faults: Callable[Concatenate[Facts, P], Iterator[str]],
 ) -> Callable[Concatenate[Facts, P], str]:
     """Turn a generator of all faults of a step into a function that returns the first fault that is

@@ -1,6 +1,6 @@
 """The ``Scene``: all data from which the dashboard's panels draw one frame.
 
-Its fields are collected for each frame, and its ``lazy`` properties are computed at most once, if a
+Its fields are collected for each frame, and its cached properties are computed at most once, if a
 panel asks for them. Some terms:
 
 - A *member* is a validator of the current committee (validator set).
@@ -14,6 +14,7 @@ panel asks for them. Some terms:
 import datetime
 from collections import Counter
 from collections.abc import Callable, Iterable
+from functools import cached_property
 from typing import Final, NamedTuple
 
 import msgspec
@@ -47,7 +48,6 @@ from chainsim.results.values.service.periods import Outage, Service
 from chainsim.results.values.service.voters import Voters
 from chainsim.results.wording.branches import Name
 from chainsim.trace.inability import Inability
-from consensus.support.lazy import lazy
 from consensus.types import Committee, NodeId, Sequence, View
 from scenarios.derived_facts import LONG_RUN_US
 from scenarios.schema import Scenario
@@ -163,12 +163,12 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     is_lengthened: bool = False
     """Whether ``--live`` has extended the run beyond its scenario's duration."""
 
-    @lazy
+    @cached_property
     def market(self) -> Market:
         """The state of the market, which is read only if a panel shows it."""
         return self.read_market()
 
-    @lazy
+    @cached_property
     def register(self) -> Register:
         """The parties' holdings, which are read only if a panel shows them."""
         return self.read_register()
@@ -188,23 +188,23 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         assert self.service.voters, "only the summaries of old releases lack the record"
         return self.service.voters
 
-    @lazy
+    @cached_property
     def absent(self) -> dict[NodeId, Inability]:
         """The members that take no part now, each with the reason."""
         return {node: absence.why for node, absence in self.voters.absent_at(self.now_us).items()}
 
-    @lazy
+    @cached_property
     def alone(self) -> list[NodeId]:
         """The members that have asked for a view change that no other member has joined. They are
         healthy and so count for ``margin``, but they won't vote until the view changes."""
         members = self.margin.taking_part
         return [node for node in members if self.absent.get(node) is Inability.ALONE]
 
-    @lazy
+    @cached_property
     def outages(self) -> list[Outage]:
         return self.service.outages()
 
-    @lazy
+    @cached_property
     def stretches(self) -> dict[NodeId, list[Stretch]]:
         return state_periods(self.lanes, self.voters, self.probe, self.scenario.faults, self.fork)
 
@@ -218,7 +218,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         ]
         return sorted(lasting, key=lambda stretch: -stretch.mark.state)
 
-    @lazy
+    @cached_property
     def troubles(self) -> dict[NodeId, Stretch]:
         """Each member that is in a bad state now, with the stretch of its worst such state."""
         worst = {}
@@ -227,7 +227,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
                 worst[node] = troubles[0]
         return worst
 
-    @lazy
+    @cached_property
     def shown_us(self) -> int:
         """The width of the lanes' time window, which ends at the present. Unless the user has
         zoomed, it is wide enough to include the first fault or outage."""
@@ -248,7 +248,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         )
         return max(troubled_us, min(window_us, self.info.duration_us))
 
-    @lazy
+    @cached_property
     def axis_us(self) -> int:
         """The end of the time axis, which covers the run so far and all planned faults. The axis
         grows by doubling, so that its marks don't move with every frame."""
@@ -264,7 +264,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         info = self.info
         return describe_fork(self.fork, info.clock, (), has_assets=info.has_assets, name=name)
 
-    @lazy
+    @cached_property
     def current_ballot(self) -> Ballot | None:
         """The ballot of the oldest block that is not final, or else of the newest block."""
         return self.model.ballots.shown(self.model.height)
@@ -284,7 +284,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
                 bars[node.id] = ballots.bar(ballot, node.id, now_us if node.up else None)
         return bars
 
-    @lazy
+    @cached_property
     def committee(self) -> Committee:
         return self.model.committee
 
@@ -302,7 +302,7 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         form = "{} {}" if clock.is_real else "{1} ({0})"
         return list(map(form.format, days, texts))
 
-    @lazy
+    @cached_property
     def view(self) -> View:
         """The one view number to show for the whole network, whose validators may disagree.
 
@@ -327,21 +327,21 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             views += [change.view for change in changes if len(change.entered) >= committee.quorum]
         return max(views, default=0)
 
-    @lazy
+    @cached_property
     def primary(self) -> NodeId:
         """The leader of ``view``; empty while its election has no winner."""
         history = self.model.history
         is_electing = history.leads[-1].view < self.view and self.view in history.terms
         return "" if is_electing else history.leader(self.committee, self.view)
 
-    @lazy
+    @cached_property
     def leader(self) -> NodeId:
         """The validator to label as the leader: ``primary``, but empty until a protocol with
         elections (such as Raft) has elected its first leader."""
         is_unknown = self.info.protocol.elects and not self.model.history.elected
         return "" if is_unknown else self.primary
 
-    @lazy
+    @cached_property
     def voting(self) -> tuple[NodeProbe, ...]:
         """The running committee members that have entered the current epoch."""
         committee = self.committee
@@ -363,13 +363,13 @@ class Scene(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         _, view, is_entered = (self.model.history.views.get(node.id) or [(0, 0, True)])[-1]
         return None if is_entered else view
 
-    @lazy
+    @cached_property
     def callers(self) -> tuple[NodeProbe, ...]:
         """The running committee members that want a higher view than ``view``, and can enter it."""
         changing = (node for node in self.voting if not node.active and not self.has_halted(node))
         return tuple(node for node in changing if self.view < node.view == self._asked_for(node))
 
-    @lazy
+    @cached_property
     def view_change(self) -> bool:
         """Whether a view change is under way: f+1 validators request a higher view, or too few
         remain in the current view to form a quorum."""

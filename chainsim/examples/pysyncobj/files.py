@@ -59,7 +59,8 @@ class Disk:
             self._waiting.append([])
 
     def _apply(self, operation: str, name: str, *arguments: Any) -> None:
-        match operation, *arguments:
+        change: tuple[Any, ...] = operation, *arguments
+        match change:
             case "save", content:
                 self.files[name] = bytearray.fromhex(content)
             case "store", offset, content:

@@ -5,7 +5,7 @@ The search tries every order of events in the agreement on one block. That is fi
 *equivocator*, a fixed set of conflicting messages of which any may arrive at any time.
 """
 
-from functools import partial
+from functools import cached_property, partial
 from itertools import permutations
 from typing import Any
 
@@ -18,7 +18,6 @@ from consensus.crypto import Verifier
 from consensus.declaring.lookup import declaration_of, find_protocol
 from consensus.messages import Batch, Message, Request, ViewChange, signed
 from consensus.protocol import Parameters
-from consensus.support.lazy import lazy
 from consensus.types import Committee
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.market.genesis import make_genesis
@@ -51,7 +50,7 @@ class Bound(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     symmetry: bool = True
     """Whether to merge states that differ only by a permutation of replica names."""
 
-    @lazy
+    @cached_property
     def honest(self) -> tuple[str, ...]:
         return tuple(name for name in self.names if name not in self.hostile)
 

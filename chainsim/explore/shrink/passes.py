@@ -8,7 +8,7 @@ the keys ``for`` and ``from`` of a scenario file.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
@@ -38,8 +38,6 @@ from scenarios.workload.script import Script, step_of
 from scenarios.workload.transfers import Transfers
 from scenarios.workload.verbs import Verbs
 
-T = TypeVar("T")
-
 Pass = Callable[[Scenario], Iterator[Scenario]]
 
 TIMES: Final = ("at", "for_", "until", "every", "when", "downtime")
@@ -67,7 +65,7 @@ def spelt_out(scenario: Scenario) -> Scenario:
     return with_workloads(scenario, workloads)
 
 
-def without_parts(items: Sequence[T]) -> Iterator[tuple[T, ...]]:
+def without_parts[T](items: Sequence[T]) -> Iterator[tuple[T, ...]]:
     """Yield copies of ``items`` with a slice removed: everything, each half, each quarter, etc."""
     size = len(items)
     while size:

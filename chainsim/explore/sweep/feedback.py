@@ -3,16 +3,14 @@
 For example, the search for the worst attack varies the attacks that have done the most harm so far.
 """
 
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from scenarios.schema import Scenario
 
-Seen_contra = TypeVar("Seen_contra", contravariant=True)
-"""What a search learns from one run, such as the protocol states that it reached."""
 
-
-class Feedback(Protocol[Seen_contra]):
+class Feedback[Seen](Protocol):
     """Proposes a scenario for each seed, and learns from what the run of that seed has shown.
+    ``Seen`` is what it learns, such as the protocol states that the run reached.
 
     Seeds are proposed in order and learnt in order, but several may be in progress at once. A
     proposal depends only on the results that ``may_begin`` has waited for, so a search is the same
@@ -25,5 +23,5 @@ class Feedback(Protocol[Seen_contra]):
     def propose(self, seed: int, /) -> Scenario:
         """The scenario of the next seed."""
 
-    def learn(self, seed: int, seen: Seen_contra, /) -> None:
+    def learn(self, seed: int, seen: Seen, /) -> None:
         """Add the result of the oldest seed in progress."""

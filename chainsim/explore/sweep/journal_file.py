@@ -8,13 +8,11 @@ its work is done again.
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import BinaryIO, Final, TypeVar
+from typing import BinaryIO, Final
 
 import msgspec
 
 from chainsim.support.text.json_input import decode_json
-
-T = TypeVar("T")
 
 NAME: Final = "journal.jsonl"
 
@@ -27,13 +25,13 @@ class JournalFile:
         self.path: Final = folder / name
         self._file: BinaryIO | None = None
 
-    def header(self, kind: type[T]) -> T | None:
+    def header[T](self, kind: type[T]) -> T | None:
         """The first line; None if there is none of this type."""
         with suppress(FileNotFoundError, msgspec.DecodeError), self.path.open("rb") as file:
             return decode_json(file.readline(), kind)
         return None
 
-    def entries(self, kind: type[T]) -> Iterator[T]:
+    def entries[T](self, kind: type[T]) -> Iterator[T]:
         """Yield the complete lines after the header."""
         for line in self.path.read_bytes().split(b"\n")[1:]:
             with suppress(msgspec.DecodeError):

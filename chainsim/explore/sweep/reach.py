@@ -9,15 +9,12 @@ what prevented either. A *journal* is the file from which an interrupted search 
 """
 
 from collections import Counter
-from typing import TypeVar
 
 import msgspec
 
 from chainsim.explore.protocol.schedules import Undirected
 from chainsim.explore.sweep.node_lines import NodeLines
 from chainsim.users_protocols.protocol_run.kernel import Kernel
-
-_Key = TypeVar("_Key", int, Undirected)
 
 
 class Reach(msgspec.Struct, frozen=True, kw_only=True):
@@ -84,7 +81,9 @@ class Reach(msgspec.Struct, frozen=True, kw_only=True):
         )
 
 
-def _add_counts(left: dict[_Key, int], right: dict[_Key, int]) -> dict[_Key, int]:
+def _add_counts[Key: (int, Undirected)](
+    left: dict[Key, int], right: dict[Key, int]
+) -> dict[Key, int]:
     return dict(sorted((Counter(left) + Counter(right)).items()))
 
 

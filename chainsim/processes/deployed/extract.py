@@ -64,10 +64,11 @@ def files_without_balances(scenario: Scenario, genesis: Genesis) -> dict[str, by
 
 
 def _extract(genesis: Genesis) -> Extract:
-    fields = asdict(genesis) | {"balances": _usual_account_marks(genesis)}
+    fields = asdict(genesis)
+    fields.update(balances=_usual_account_marks(genesis), extract_of=genesis.hash)
     if genesis.predecessor:
         fields["predecessor"] = replace(genesis.predecessor, entries=())
-    return Extract(**fields | {"extract_of": genesis.hash})
+    return Extract(**fields)
 
 
 def _usual_account_marks(genesis: Genesis) -> tuple[OpeningBalance, ...]:

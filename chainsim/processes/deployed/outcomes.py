@@ -50,7 +50,8 @@ def first_use_result(first: Referenced) -> Result:
     """Converts the ledger's record of a reference's first use into a ``Result``."""
     fields = msgspec.structs.asdict(first)
     del fields["content"]
-    return Result(**fields | {"chain": first.chain.hex()})
+    fields["chain"] = first.chain.hex()
+    return Result(**fields)
 
 
 def needs_lookup(intent: Intent, result: Result) -> bool:

@@ -12,7 +12,7 @@ validators don't answer, the result stored in the folder is returned instead, an
 import datetime
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import Literal, TypeVar
+from typing import Literal
 
 import msgspec
 
@@ -31,7 +31,6 @@ from scenarios.errors import did_you_mean
 from scenarios.verbs.names import Names
 from scenarios.verbs.spec import VerbError
 
-T = TypeVar("T")
 FoundBy = Literal["", "reference", "number"]
 
 
@@ -69,7 +68,7 @@ class Lookup(msgspec.Struct, GivesHints, frozen=True):
     """Whether the key was the receipt's reference or its request number; empty if none."""
 
 
-def once(
+def once[T](
     folder: Folder, read: Callable[[OperatorClient], Awaitable[T]], *, signals: bool = True
 ) -> T:
     """Opens a client, blocks until ``read(client)`` has finished, and returns its result."""

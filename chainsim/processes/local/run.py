@@ -21,7 +21,7 @@ from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -47,8 +47,7 @@ CHECKPOINT_WAIT_US: Final = 2_000_000
 POLL_S: Final = 0.01
 """Interval for polling the children; a fault may start this much later than planned."""
 
-T = TypeVar("T")
-Steps = Generator[None, None, T]
+type Steps[T] = Generator[None, None, T]
 """A generator that performs a task, and yields whenever it has to wait."""
 
 

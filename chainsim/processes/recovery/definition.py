@@ -10,7 +10,7 @@ import datetime
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Annotated, Final, Literal, TypeVar
+from typing import Annotated, Final, Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -36,7 +36,6 @@ SUCCESSOR: Final = "successor.json"
 MEMBER: Final = "member.json"
 GUIDE: Final = "docs/guides/recovery.md"
 
-T = TypeVar("T")
 PublicKey = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
 
 
@@ -78,7 +77,7 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
     """The predecessor's reply table, which has the results of recent requests."""
 
 
-def read(path: Path, kind: type[T]) -> T:
+def read[T](path: Path, kind: type[T]) -> T:
     """Reads a ``Member`` or a ``Definition``. Raises ``Unusable`` and ``OSError``."""
     try:
         return decode_json(path.read_bytes(), kind)

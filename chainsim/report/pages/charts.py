@@ -67,13 +67,14 @@ def waits(observed: Observed) -> Any:
     impaired = [span for span in impaired if not any(span in outage.periods for outage in start_up)]
     for label, states in IMPAIRMENTS.items():
         if spans := [(span.from_us, span.until_us) for span in impaired if span.state in states]:
-            left, right, colour = *(np.array(spans).T / 1e6), style.STATES[states[-1]]
-            drawn.quad(left, right, top, 0, color=colour, alpha=0.2, legend_label=label)
+            starts, ends = np.array(spans).T / 1e6
+            colour = style.STATES[states[-1]]
+            drawn.quad(starts, ends, top, 0, color=colour, alpha=0.2, legend_label=label)
     if hours := summary.service.hours:
         # Taken in pairs, these edges are the gaps between the market's opening hours.
         edges = [0, *chain(*hours.periods(0, summary.virtual_time_us)), summary.virtual_time_us]
-        left, right = np.array(edges).reshape(-1, 2).T / 1e6
-        drawn.quad(left, right, top, 0, color=style.GREY, alpha=0.15, legend_label="market closed")
+        starts, ends = np.array(edges).reshape(-1, 2).T / 1e6
+        drawn.quad(starts, ends, top, 0, color=style.GREY, alpha=0.15, legend_label="market closed")
         # Start the axis shortly before the first opening, impairment or fault.
         starts_us = [span.from_us for span in impaired] + [
             fault.from_us for fault in summary.faults

@@ -15,7 +15,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from itertools import islice, zip_longest
 from pathlib import Path
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -54,8 +54,6 @@ MAX_HISTORIES: Final = 2_000
 LISTS: Final = ("transactions", "refused", "slowest", "accounts", "parties", "assets", "programme")
 HOME: Final = "block blocks"
 """The name of the first screen, chosen so that no party or asset can have the same name."""
-
-S = TypeVar("S", bound=values.Shown)
 
 
 class ExplorerPage(NamedTuple):
@@ -114,7 +112,9 @@ class Explorer:
             "unsettled and the slowest transactions were chosen first."
         )
 
-    def _add_pages(self, kind: str, names: list[Link], contents: Iterable[S]) -> list[S]:
+    def _add_pages[S: values.Shown](
+        self, kind: str, names: list[Link], contents: Iterable[S]
+    ) -> list[S]:
         """Adds a page for each of ``names`` until the budget of ``kind`` is used up. ``contents``
         has the value to show for each name. Returns the values that were added."""
         compressor, size = zlib.compressobj(), 0

@@ -11,7 +11,7 @@ it is read from the recording too, and only the start of the run is replayed.
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Final
 
@@ -49,7 +49,6 @@ from chainsim.trace.records import (
 from chainsim.users_protocols.external.commands import exec_flag, may_run
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import is_withheld, known
-from consensus.support.lazy import lazy
 from consensus.types import Committee, Member
 from nodes.byzantine import behaviour_traits
 from scenarios.market.committee import keyless_committee
@@ -92,18 +91,18 @@ class Observed(msgspec.Struct, frozen=True, dict=True):
     plan: Sequence[tuple[Submission, str]] = ()
     """The transactions that the scenario planned, each with its client; only a replay has them."""
 
-    @lazy
+    @cached_property
     def protocol(self) -> Declaration:
         return known(self.summary.protocol)
 
-    @lazy
+    @cached_property
     def requests(self) -> Requests:
         end_us, service = self.summary.virtual_time_us, self.summary.service
         normal = NormalWait(parameters(self.scenario).answer_us)
         requests = read_requests(self.log, end_us, service, self.plan, normal_wait=normal)
         return _with_stored_starts(requests, self.folder)
 
-    @lazy
+    @cached_property
     def names(self) -> Names:
         return names_of(self.summary, self.scenario)
 

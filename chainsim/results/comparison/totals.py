@@ -6,7 +6,6 @@ The run with faults is called *disturbed*, and the other *undisturbed*. ``compar
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeVar
 
 from msgspec import UNSET
 
@@ -24,8 +23,6 @@ from chainsim.results.values.changes import (
     Cost,
     Race,
 )
-
-Row = TypeVar("Row", ChangedBalance, Cost)
 
 
 def compare(
@@ -114,7 +111,9 @@ def _costs(balances: Iterable[ChangedBalance], join: Join) -> list[Cost]:
     ]
 
 
-def _largest_rows(rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]) -> tuple[Row, ...]:
+def _largest_rows[Row: (ChangedBalance, Cost)](
+    rows: Sequence[Row], size: Callable[[Row], tuple[int, int]]
+) -> tuple[Row, ...]:
     """Select up to ``MAX_ROWS`` rows: the largest of each asset, then the second largest of each,
     and so on. Amounts of different assets can't be compared directly."""
     counts = Counter[str]()

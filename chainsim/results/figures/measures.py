@@ -5,6 +5,7 @@ for each request, settlement and period of service. ``RunResult.measures`` holds
 """
 
 from collections import Counter
+from functools import cached_property
 from itertools import pairwise
 from typing import Any, Final
 
@@ -25,7 +26,6 @@ from chainsim.results.values.summary import (
     Transactions,
     Wait,
 )
-from consensus.support.lazy import lazy
 
 STAGES: Final = ("wait and propose", "prepare", "commit and execute", "reply")
 """The steps of an ordered transaction, from a client's first send to f+1 equal replies."""
@@ -62,7 +62,7 @@ class Measures:
         )
         return {name: value for (parent, _, name), value in by_path if parent == table}
 
-    @lazy
+    @cached_property
     def faults(self) -> tuple[FaultLine, ...]:
         requests = self.tables.requests
         return tuple(map(Observations(requests).with_unobserved, fault_periods(requests)))
@@ -102,7 +102,7 @@ class Measures:
         longest = self.figures.get("longest_recovery")
         return {"unrecovered": 1} if longest and longest.at_least else {}
 
-    @lazy
+    @cached_property
     def load(self) -> Load:
         """Offered, sent and final request rates, and what delayed requests."""
         requests = self.tables.requests

@@ -6,6 +6,7 @@ that is owed, such as a coupon.
 """
 
 from collections.abc import Sequence
+from functools import cached_property
 
 import msgspec
 
@@ -41,7 +42,6 @@ from chainsim.simulation.status import MessageCounts, WorldKind
 from chainsim.support.exit_codes import ExitCode
 from chainsim.support.text.moments import Clock, clock_of
 from consensus.accountability.rejections import Rejection
-from consensus.support.lazy import lazy
 from consensus.types import Committee
 from consensus.types import Sequence as Height
 from nodes.block import Block
@@ -103,7 +103,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def shortfalls(self) -> tuple[Shortfall, ...]:
         return self.measures.tables.shortfalls or ()
 
-    @lazy
+    @cached_property
     def held_back(self) -> HeldBack | None:
         """The first step that waited for a delayed step of another party, or overtook an order."""
         if self.scenario is None:
@@ -125,7 +125,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def __bool__(self) -> bool:
         return self.ok
 
-    @lazy
+    @cached_property
     def clock(self) -> Clock:
         return Clock() if self.scenario is None else clock_of(self.scenario)
 
@@ -150,7 +150,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def service(self) -> Service:
         return self.measures.tables.service
 
-    @lazy
+    @cached_property
     def unserved(self) -> tuple[Unserved, ...]:
         return unserved_parties(self.measures.tables.requests)
 
@@ -170,7 +170,7 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Every obligation; ``obligations`` is their summary."""
         return self.measures.tables.obligations
 
-    @lazy
+    @cached_property
     def money(self) -> Settlements:
         """The totals of the table of settlements."""
         return summarise_settlements(self.measures.tables.settlements)

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
-from typing import Final, Generic, Literal, Self
+from typing import Final, Literal, Self
 
 import msgspec
 
@@ -26,7 +26,7 @@ from consensus.crypto import Scheme
 from consensus.declaration import Declaration
 from consensus.declaring.lookup import DEFAULT, PROTOCOLS, declaration_of
 from consensus.messages import CertifiedState
-from consensus.messages.common import M_co
+from consensus.messages.common import Message
 from consensus.misbehaviour import Misbehaviour
 from consensus.settings import UNCHANGED
 from consensus.types import Committee, FaultBound, Member, Quorum
@@ -69,7 +69,7 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
         return protocol.evidence_rules(self.chain, committee, before, self.window, verifier)
 
 
-class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
+class EvidenceFile[M: Message = Message](msgspec.Struct, frozen=True, kw_only=True):
     """The JSON content of a file in ``evidence/``; bytes are base64."""
 
     format: Literal[1] = 1
@@ -94,7 +94,7 @@ class EvidenceFile(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     """Previous epoch's validators, whose CHECKPOINTs a VIEW-CHANGE may cite; empty in epoch 0."""
     window: int
     """The scenario's ``consensus.window`` (L in the PBFT paper)."""
-    misbehaviour: Misbehaviour[M_co]
+    misbehaviour: Misbehaviour[M]
     """The signed messages."""
     protocol: str | msgspec.UnsetType = msgspec.UNSET
     """The protocol's name; unset for PBFT."""

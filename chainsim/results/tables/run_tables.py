@@ -7,6 +7,7 @@ planned transactions in the scenario; a *load* is a workload with a steady rate.
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 
 import msgspec
 from msgspec.structs import replace
@@ -23,7 +24,6 @@ from chainsim.results.values.service.periods import Service
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import WatcherLine
 from chainsim.simulation.status import MessageCounts
-from consensus.support.lazy import lazy
 from consensus.types import NodeId
 
 
@@ -60,7 +60,7 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def obligations(self) -> Sequence[Movement]:
         return self.settlements.obligations
 
-    @lazy
+    @cached_property
     def codes(self) -> Counter[str]:
         """The number of final requests with each result code, such as OK."""
         return Counter(row.code for row in self.requests.rows if row.final_us is not None)
@@ -70,14 +70,14 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """A copy of the tables with the workloads' requests, but not those that faults sent."""
         return self._only_workloads(self.by_workload.keys() - {None})
 
-    @lazy
+    @cached_property
     def of_main_workload(self) -> Tables:
         """A copy of the tables with only the requests of the largest workload."""
         return self._only_workloads(
             {workload for workload, _ in self.of_workload.by_workload.most_common(1)}
         )
 
-    @lazy
+    @cached_property
     def of_loads(self) -> list[Tables]:
         """For each steady load, a copy of the tables with only its requests. A trade takes several
         requests, but counts as one."""
@@ -85,7 +85,7 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         arrivals = (arrivals_of(requests.rows, load.workload) for load in self.loads)
         return [replace(self, requests=replace(requests, rows=rows)) for rows in arrivals]
 
-    @lazy
+    @cached_property
     def by_workload(self) -> Counter[int | None]:
         """The number of requests by the index of the workload that plans them."""
         return Counter(row.workload for row in self.requests.rows)

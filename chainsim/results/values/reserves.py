@@ -5,19 +5,16 @@ it. A *shortfall* is a period in which that stock is less than the tokens.
 """
 
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 import msgspec
 
 from chainsim.results.values.acts import AssetTotal
 from scenarios.values.units import PPM
 
-A = TypeVar("A")
-"""The type in which quantities are given, such as ``AssetTotal``."""
 
-
-class Backing(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
-    """A commodity's stock, by its vault's word, against its tokens at one moment."""
+class Backing[A](msgspec.Struct, frozen=True, kw_only=True):
+    """A commodity's stock, by its vault's word, against its tokens at one moment. ``A`` is the
+    type in which quantities are given, such as ``AssetTotal``."""
 
     stock: A
     """The unencumbered quantity in the vault."""
@@ -34,7 +31,7 @@ class Backing(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
         return self.backed_ppm < PPM
 
 
-def backing_of(stock: int, outstanding: int, amount: Callable[[int], A]) -> Backing[A]:
+def backing_of[A](stock: int, outstanding: int, amount: Callable[[int], A]) -> Backing[A]:
     """The backing for two quantities in minor units. ``amount`` converts each to the type ``A``."""
     missing = max(0, outstanding - stock)
     return Backing(

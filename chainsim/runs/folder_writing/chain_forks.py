@@ -6,7 +6,7 @@ seed differently and so could not reproduce them.
 """
 
 from pathlib import Path
-from typing import Generic, Literal
+from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -20,7 +20,6 @@ from chainsim.results.values.fork import Fork
 from chainsim.support.output_files import write_file
 from consensus.accountability import forensics
 from consensus.messages import CertifiedState, Message
-from consensus.messages.common import M_co
 from consensus.misbehaviour import Misbehaviour
 from consensus.settings import UNCHANGED
 from consensus.types import Member, NodeId
@@ -30,7 +29,7 @@ from scenarios.schema import Scenario
 from scenarios.support.keys import Keys
 
 
-class StoredForks(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
+class StoredForks[M: Message = Message](msgspec.Struct, frozen=True, kw_only=True):
     """The JSON content of the file; bytes are base64."""
 
     format: Literal[1] = 1
@@ -40,7 +39,7 @@ class StoredForks(msgspec.Struct, Generic[M_co], frozen=True, kw_only=True):
     honest: tuple[NodeId, ...]
     forks: tuple[forensics.Fork, ...]
     """The conflicting decisions, without their votes."""
-    proofs: tuple[Misbehaviour[M_co], ...]
+    proofs: tuple[Misbehaviour[M], ...]
     beginnings: dict[int, CertifiedState] = {}
     """The signed checkpoint that began each later epoch, which has that epoch's settings."""
 

@@ -18,16 +18,13 @@ from contextlib import suppress
 from contextvars import ContextVar
 from multiprocessing.connection import Connection, Pipe, wait
 from socket import socket
-from typing import IO, Any, Final, Generic, NoReturn, Self, TypeVar
+from typing import IO, Any, Final, NoReturn, Self
 
 from msgspec import UnsetType
 
 from chainsim.support import system
 from chainsim.support.guard import picklable_error
 from chainsim.support.stopping import POLL_S, signals_postponed
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 _parent: Final = ContextVar[int]("parent")
 """In a child, the id of the process that forked it."""
@@ -102,7 +99,7 @@ class Children:
             os._exit(0)
 
 
-class Forks(Generic[T]):
+class Forks[T]:
     """Runs tasks in child processes, at most ``jobs`` at a time. Leaving the context kills them."""
 
     def __init__(self, jobs: int, on_wait: Callable[[], None]) -> None:
@@ -121,7 +118,7 @@ class Forks(Generic[T]):
         for reader in self._receivers:
             reader.close()
 
-    def start(self, task: Callable[[], R], on_result: Callable[[R], None]) -> None:
+    def start[R](self, task: Callable[[], R], on_result: Callable[[R], None]) -> None:
         """Run ``task`` in a child, and wait until a job slot is free again. ``on_result`` runs in
         this process.
 

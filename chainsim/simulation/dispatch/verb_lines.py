@@ -10,13 +10,12 @@ can end out of order: one that is past its deadline may end before earlier ones.
 from bisect import bisect_left
 from collections.abc import Iterator
 from operator import itemgetter
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
-T = TypeVar("T")
 _NUMBER: Final = itemgetter(0)
 
 
-class Line(Generic[T]):
+class Line[T]:
     """The unfinished verbs, or steps of verbs, of one sort."""
 
     def __init__(self) -> None:
@@ -36,7 +35,7 @@ class Line(Generic[T]):
         return position
 
 
-class Position(NamedTuple, Generic[T]):
+class Position[T](NamedTuple):
     """A place in a line, which stays valid while members join and leave."""
 
     line: Line[T]

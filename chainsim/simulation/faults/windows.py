@@ -12,7 +12,7 @@ why it did nothing (the texts in ``idle``).
 
 from collections.abc import Iterable, Iterator
 from hashlib import sha256
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec.structs import replace
 
@@ -44,8 +44,6 @@ from scenarios.faults.primitives import (
     Priorities,
 )
 from scenarios.support.rng import Stream
-
-P = TypeVar("P", bound=Primitive)
 
 
 class Planned:
@@ -150,7 +148,7 @@ class Window:
         self._world = world
         self._streams: Final[list[tuple[str, Stream]]] = []
 
-    def of(self, kind: type[P]) -> Iterator[P]:
+    def of[P: Primitive](self, kind: type[P]) -> Iterator[P]:
         """The fault's basic actions (such as cutting a link) of type ``kind``."""
         return (action for action in self.planned.primitives if isinstance(action, kind))
 

@@ -29,7 +29,7 @@ from collections.abc import Callable, Generator
 from decimal import Decimal
 from functools import lru_cache, partial
 from itertools import chain, takewhile
-from typing import Any, Final, TypeAlias, TypeVar
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
@@ -93,8 +93,7 @@ LOWER_PERCENTILE_OF: Final = {"load_p99": "load_p95", "finality_p99": "finality_
 """A 99th percentile -> a lower percentile. In a short load, a few slow requests decide the 99th
 percentile. So a short load rules out a rate only if the lower percentile misses the limit too."""
 
-T = TypeVar("T")
-Steps: TypeAlias = Generator[Callable[[], Any], Any, T]
+type Steps[T] = Generator[Callable[[], Any], Any, T]
 """A search as a generator: it yields a function to call in any process, and receives its result."""
 
 

@@ -18,7 +18,7 @@ from concurrent.futures import Executor, Future
 from contextlib import suppress
 from functools import cached_property, partial
 from queue import Empty, SimpleQueue
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -41,7 +41,6 @@ from scenarios.derived_facts import protocol_declaration, seats
 from scenarios.loading.user_notation.scenario_toml import scenario_to_document
 from scenarios.schema import Scenario
 
-T = TypeVar("T")
 Progress = Callable[[int, int], None]
 """Receives the numbers of finished runs and of all runs."""
 Market = tuple[Point, int]
@@ -239,7 +238,7 @@ class Runs:
             }
         )
 
-    def _collect(self, receivers: Mapping[Future[T], Callable[[T], None]]) -> None:
+    def _collect[T](self, receivers: Mapping[Future[T], Callable[[T], None]]) -> None:
         """Pass on each result as soon as it exists, so that a stop loses no finished run."""
         finished = SimpleQueue[Future[T]]()
         for future in receivers:

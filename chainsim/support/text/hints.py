@@ -10,11 +10,9 @@ Nor do the classes that users subclass, since users choose their attributes.
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache, wraps
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from scenarios.errors import lines_by_group, typo_hint
-
-_C = TypeVar("_C", bound=Callable[..., Any])
 
 
 class GivesHints:
@@ -67,7 +65,9 @@ def _unknown_attribute(owner: object, name: str, groups: Mapping[str, Sequence[s
     return "\n  ".join([problem + typo_hint(name, public), *lines_by_group(sections)])
 
 
-def with_keyword_hints(function: _C, error: type[TypeError] = TypeError, advice: str = "") -> _C:
+def with_keyword_hints[C: Callable[..., Any]](
+    function: C, error: type[TypeError] = TypeError, advice: str = ""
+) -> C:
     """Wrap a function so that an unknown keyword raises ``error``, which lists the function's
     keywords and ends with ``advice``."""
 
@@ -91,7 +91,7 @@ def with_keyword_hints(function: _C, error: type[TypeError] = TypeError, advice:
         refuse_unknown_keywords(options)
         return await function(*arguments, **options)
 
-    return cast(_C, wraps(function)(call_async if inspect.iscoroutinefunction(function) else call))
+    return cast(C, wraps(function)(call_async if inspect.iscoroutinefunction(function) else call))
 
 
 @cache

@@ -2,11 +2,10 @@
 
 import re
 from decimal import Decimal
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
-T = TypeVar("T")
 _STRING_OR_NUMBER: Final = re.compile(r'"(?:[^"\\]++|\\.)*+"?|([0-9][0-9.eE+-]*+)')
 """Matches a number as group 1, or a whole string, so that digits in strings are skipped."""
 _FLOAT: Final = re.compile(r"(0|[1-9][0-9]{0,30})(\.[0-9]{1,30})?([eE][+-]?[0-9]{1,2})?")
@@ -27,7 +26,7 @@ def with_plain_integers(text: str) -> str:
     return _STRING_OR_NUMBER.sub(plain, text)
 
 
-def decode_json(data: bytes | str, kind: type[T]) -> T:
+def decode_json[T](data: bytes | str, kind: type[T]) -> T:
     """Decode ``data`` as ``kind``. Raises ``msgspec.DecodeError``, also for invalid UTF-8 and
     excessive nesting, for which msgspec raises built-in exceptions."""
     try:

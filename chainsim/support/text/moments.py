@@ -6,12 +6,12 @@ seconds with a date. A run without dates shows seconds alone.
 """
 
 import datetime
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from chainsim.support.text.quantities import rounded_us, seconds
-from consensus.support.lazy import lazy
 from nodes.ledger.conventions.closed_days import USUAL_WEEKEND, ClosedDays, Weekend
 from scenarios.calendar.real_weeks import RealWeeks
 from scenarios.plan.timetable import Timetable, timetable_of
@@ -51,7 +51,7 @@ class Clock(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """Whether a business day takes 24 hours, so that times are shown as clock times."""
         return self.day_us == CLOCK_DAY_US
 
-    @lazy
+    @cached_property
     def timetable(self) -> Timetable:
         assert self.first is not None
         closed = ClosedDays(frozenset(self.closed), self.weekend)

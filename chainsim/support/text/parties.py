@@ -5,11 +5,9 @@ the full names, which are then shown as in ``Société Générale (societe-gener
 """
 
 from collections.abc import Mapping
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 import msgspec
-
-T = TypeVar("T")
 
 _ID_FIELDS: Final = ("party", "bidder", "debtor", "creditor", "account", "source", "target")
 """The fields of results that contain the id of a party or an account."""
@@ -22,7 +20,7 @@ def party_label(id_: str, names: Mapping[str, str]) -> str:
     return f"{name} ({id_})" if name else id_
 
 
-def with_party_labels(result: T, names: Mapping[str, str]) -> T:
+def with_party_labels[T](result: T, names: Mapping[str, str]) -> T:
     """A copy of a result for display, in which all parties and accounts have their
     ``party_label``."""
 

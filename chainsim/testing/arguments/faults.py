@@ -7,7 +7,7 @@ fault in a scenario file. The scenario loader then reads it, so tests and files 
 
 from collections.abc import Iterable, Mapping
 from decimal import Decimal
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 
@@ -24,8 +24,6 @@ from scenarios.loading.user_notation.scenario_toml import scenario_to_document
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.values.units import UnitError
-
-T = TypeVar("T", bound=msgspec.Struct)
 
 _FAR_US: Final = 1 << 60
 """A duration so long that no fault is refused for beginning after the scenario's end."""
@@ -109,7 +107,7 @@ def flatten_arguments(arguments: Iterable[Any]) -> tuple[Any, ...]:
     return tuple(items)
 
 
-def read_table(cls: type[T], fields: Mapping[str, Any], path: str) -> T:
+def read_table[T: msgspec.Struct](cls: type[T], fields: Mapping[str, Any], path: str) -> T:
     """Convert keyword arguments to the struct ``cls``, as the loader converts a table of a file.
     Raises ``WrongUse``, whose message calls the table ``path``."""
     converter = Converter(FAMILIES)

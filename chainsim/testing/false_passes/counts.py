@@ -7,13 +7,11 @@ such as ``counts["comit"] == 0`` would always hold; here it raises ``WrongUse``.
 import operator
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from chainsim.testing.errors import WrongUse
 from consensus.declaring.lookup import PROTOCOLS, declaration_of
 from scenarios.errors import did_you_mean
-
-K = TypeVar("K", bound=str)
 
 
 def _plain(operation: Callable[[Any, Any], Any]) -> Any:
@@ -26,7 +24,7 @@ def _reflected(operation: Callable[[Any, Any], Any]) -> Any:
     return lambda self, other: operation(other, Counter(self))
 
 
-class _Counts(Counter[K]):
+class _Counts[K: str](Counter[K]):
     known: Collection[str] = ()
     """The valid keys, including those that have not been counted."""
 
@@ -70,7 +68,7 @@ def _is_shipped_type(key: object) -> bool:
     return any(key in declaration_of(name).types for name in PROTOCOLS)
 
 
-def counts(values: Mapping[K, int], known: Collection[str]) -> Counter[K]:
+def counts[K: str](values: Mapping[K, int], known: Collection[str]) -> Counter[K]:
     """Return a counter of ``values`` that refuses a missing key which is not among the valid keys
     ``known``. If ``known`` is empty, it accepts every key."""
     counter = _Counts(values)

@@ -4,7 +4,7 @@
 """
 
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -16,8 +16,6 @@ from scenarios.derived_facts import protocol_declaration
 from scenarios.schema import ClientSettings, OwnCpu, OwnDisk, Scenario, Validator
 from scenarios.support.rng import Stream
 from scenarios.values.units import SECOND_US
-
-T = TypeVar("T")
 
 MESSAGE_BITS: Final = 800
 """A lower bound on the size of a signed transfer, and about the size of a vote."""
@@ -65,7 +63,7 @@ def with_random_machines(stream: Stream, scenario: Scenario) -> Scenario:
     return replace(scenario, consensus=consensus, clients=clients)
 
 
-def _maybe(stream: Stream, draw: Callable[[], T]) -> T | None:
+def _maybe[T](stream: Stream, draw: Callable[[], T]) -> T | None:
     """A drawn value in 40 % of the cases; otherwise None, which keeps the default."""
     return draw() if stream.chance(400_000) else None
 

@@ -6,7 +6,7 @@ A *party* is an institution that sends transactions, and a *verb* is one of its 
 
 import math
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import trio
 
@@ -23,8 +23,6 @@ from chainsim.testing.parties.session import PartySession, Transactions
 from chainsim.testing.parties.statements import StatementPage
 from chainsim.testing.trio_tests.task_driver import TaskDriver
 from scenarios.schema import Scenario
-
-T = TypeVar("T")
 
 SETTLING_US: Final = 60_000_000
 """The virtual time that open requests get to finish at the end of a test."""
@@ -144,5 +142,5 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
                 break
         return [pending.result for pending in sent]
 
-    def _read(self, query: Callable[[], T]) -> Awaitable[T]:
+    def _read[T](self, query: Callable[[], T]) -> Awaitable[T]:
         return self._driver.tracked(lambda: self._driver.read(query))

@@ -15,7 +15,7 @@ import math
 import threading
 from collections import defaultdict, deque
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import trio
 
@@ -27,8 +27,6 @@ from chainsim.testing.parties.session import READ_US, Controls
 from chainsim.testing.trio_tests.stalls import STALL_RETRIES, STALL_WAKE_UPS, Stall
 from chainsim.testing.trio_tests.trio_seed import timers
 from scenarios.values.client_ids import party_of
-
-T = TypeVar("T")
 
 STALL_US: Final = 300_000_000
 """A call has stalled after this time without a result for its party or a change of the faults."""
@@ -80,7 +78,7 @@ class TaskDriver:
     def now_us(self) -> int:
         return self._cluster.stepper.now_us
 
-    def tracked(self, call: Callable[[], Awaitable[T]]) -> Awaitable[T]:
+    def tracked[T](self, call: Callable[[], Awaitable[T]]) -> Awaitable[T]:
         """Remembers a call until it is awaited, so that a forgotten ``await`` fails the test."""
 
         async def party_call() -> T:
@@ -108,7 +106,7 @@ class TaskDriver:
             self.stalls.pop(party, None)  # a test that catches the error starts new counts
             raise self.diagnosis(party, f'"{pending}"')
 
-    async def read(self, query: Callable[[], T]) -> T:
+    async def read[T](self, query: Callable[[], T]) -> T:
         """Answers a query, after the time that it takes."""
         for stall in self.stalls.values():
             stall.reads += 1

@@ -9,7 +9,7 @@ import subprocess
 import weakref
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Final, NoReturn, TypeVar
+from typing import Final, NoReturn
 
 import msgspec
 
@@ -22,8 +22,6 @@ from chainsim.support.system.descriptors import READABLE, Poll, is_broken_pipe
 from chainsim.support.text.foreign import sanitise_text
 from chainsim.users_protocols.external import wire
 from scenarios.support import shell
-
-T = TypeVar("T")
 
 POLL_MS: Final = 100
 CHECKPOINT_EVERY: Final = 8
@@ -184,7 +182,7 @@ class Child:
                 start_ns = wall_clock.now_ns()
         return not expected
 
-    def decode(self, decoder: msgspec.json.Decoder[T], answer: bytes) -> T:
+    def decode[T](self, decoder: msgspec.json.Decoder[T], answer: bytes) -> T:
         """Decode and validate an answer."""
         try:
             return decoder.decode(answer)

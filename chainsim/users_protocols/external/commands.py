@@ -14,7 +14,7 @@ import tomllib
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from threading import Lock
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Refused
@@ -24,8 +24,6 @@ from consensus.declaring.external import command_of, name_of
 from consensus.declaring.lookup import is_external
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
-
-T = TypeVar("T")
 
 PATH: Final = "consensus.protocol"
 """The field of a scenario that names its protocol."""
@@ -67,7 +65,9 @@ def allowed_commands() -> tuple[str, ...]:
     return tuple(sorted(_allowed))
 
 
-def call_allowing(commands: Iterable[str], call: Callable[..., T], /, *args: Any, **kw: Any) -> T:
+def call_allowing[T](
+    commands: Iterable[str], call: Callable[..., T], /, *args: Any, **kw: Any
+) -> T:
     """Allow ``commands`` and then run ``call``. Worker processes get their permissions this way."""
     allow(*commands)
     return call(*args, **kw)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from textwrap import indent
-from typing import Any, Final, NoReturn, TypeVar, cast
+from typing import Any, Final, NoReturn, cast
 
 import msgspec
 
@@ -30,9 +30,7 @@ from chainsim.users_protocols.external.port import Port
 from chainsim.users_protocols.external.values import Codec
 from consensus.declaring.lookup import find_protocol
 
-T = TypeVar("T")
-
-EVENT: Final = msgspec.json.Decoder(wire.AnyEvent)
+EVENT: Final = msgspec.json.Decoder(wire.NodeEvent)
 FRAMES_SHOWN: Final = 20
 
 
@@ -185,7 +183,7 @@ class ObjectHost:
     def _decode_value(self, data: msgspec.Raw) -> Any:
         return self.codec.decode(msgspec.json.decode(data))
 
-    def decode(self, decoder: msgspec.json.Decoder[T], answer: bytes) -> T:
+    def decode[T](self, decoder: msgspec.json.Decoder[T], answer: bytes) -> T:
         """Decode an answer, which its port has already validated."""
         return decoder.decode(answer)
 

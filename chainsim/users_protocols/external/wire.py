@@ -244,7 +244,8 @@ class Panic(Line, frozen=True, tag="panic"):
     text: str
 
 
-AnyEvent = Hello | Reset | Boot | Receive | Timer | Submit | Synced | Link | Stop
+NodeEvent = Boot | Receive | Timer | Submit | Synced | Link | Stop
+AnyEvent = Hello | Reset | NodeEvent
 Effect = (
     Send
     | SetTimer

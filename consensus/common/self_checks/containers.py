@@ -8,7 +8,7 @@ done. A leak thus shows at its first stale entry, long before a container is ful
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -17,8 +17,6 @@ from consensus.common.core import REPORTS_KEPT, Core
 from consensus.common.state_transfer import ANSWERS_PER_INTERVAL
 from consensus.parameters import Limits
 from consensus.types import NodeId, Sequence
-
-T = TypeVar("T")
 
 
 class Bound(msgspec.Struct, frozen=True):
@@ -89,7 +87,7 @@ def in_window(core: Core, tables: Mapping[str, Iterable[Sequence]]) -> Bound:
     return Bound(tables, text, lambda t: not t or (core.stable < min(t) and max(t) <= last))
 
 
-def inner(tables: Mapping[Any, Mapping[Any, T]]) -> Iterator[T]:
+def inner[T](tables: Mapping[Any, Mapping[Any, T]]) -> Iterator[T]:
     """Iterate over the values of all inner mappings of ``tables``."""
     return (entry for table in tables.values() for entry in table.values())
 

@@ -26,7 +26,7 @@ from consensus.effects import Effect, Milestone, Send
 from consensus.messages import Message
 from consensus.types import NodeId, View
 from nodes.byzantine.attacker import Attacker
-from nodes.byzantine.base import Behaviour, T
+from nodes.byzantine.base import Behaviour
 from nodes.byzantine.forging.alteration_plan import (
     ECHO,
     ENDS,
@@ -296,7 +296,7 @@ class AlterMessages(Behaviour):
             substitutes.setdefault((name, msgspec.json.encode(other)), other)
         return substitutes.get(key, value)
 
-    def _pick_recent(self, items: Sequence[T]) -> T:
+    def _pick_recent[T](self, items: Sequence[T]) -> T:
         """Pick a random item, preferring later ones."""
         draws = self.attacker.draws
         return items[-1 - draws.below(1 + draws.below(len(items)))]

@@ -13,7 +13,7 @@ never enter a receipt, because receipts are hashed and their wording can't chang
 import re
 from collections.abc import Mapping
 from types import MappingProxyType
-from typing import Final, Literal, TypeAlias, get_args
+from typing import Final, Literal, get_args
 
 import msgspec
 
@@ -49,7 +49,7 @@ OUNCES: Final = "fine ounces"
 PLAIN_UNITS: Final = "units"
 """The unit of any other commodity that states none."""
 
-UnitName: TypeAlias = Literal[
+UnitName = Literal[
     "ounce", "carat", "gram", "kilogram", "tonne", "pound", "barrel", "bushel", "gallon", "litre",
     "cubic metre", "bag", "bale", "MWh", "MMBtu",
 ]  # fmt: skip

@@ -5,29 +5,25 @@ in ``_e4`` are scaled by 10,000.
 """
 
 from datetime import date
-from typing import Annotated, Final, Literal, TypeAlias
+from typing import Annotated, Final, Literal
 
 import msgspec
 
-CouponType: TypeAlias = Literal["fixed", "zero", "floating"]
-Frequency: TypeAlias = Literal[1, 2, 3, 4, 6, 12]
-DayCount: TypeAlias = Literal[
-    "ACT/ACT-ICMA", "ACT/ACT-ISDA", "ACT/365", "ACT/360", "30/360", "30E/360"
-]
-Stub: TypeAlias = Literal["short-first", "long-first", "short-last", "long-last"]
-BusinessDay: TypeAlias = Literal[
-    "following", "modified-following", "preceding", "modified-preceding"
-]
-Rounding: TypeAlias = Literal["half-up", "half-even", "down"]
-YieldBasis: TypeAlias = Literal["compound", "simple", "discount"]
-LastPeriodYield: TypeAlias = Literal["compound", "simple"]
-Bids: TypeAlias = Literal["price", "yield", "coupon"]
-Pricing: TypeAlias = Literal["multiple", "uniform"]
+CouponType = Literal["fixed", "zero", "floating"]
+Frequency = Literal[1, 2, 3, 4, 6, 12]
+DayCount = Literal["ACT/ACT-ICMA", "ACT/ACT-ISDA", "ACT/365", "ACT/360", "30/360", "30E/360"]
+Stub = Literal["short-first", "long-first", "short-last", "long-last"]
+BusinessDay = Literal["following", "modified-following", "preceding", "modified-preceding"]
+Rounding = Literal["half-up", "half-even", "down"]
+YieldBasis = Literal["compound", "simple", "discount"]
+LastPeriodYield = Literal["compound", "simple"]
+Bids = Literal["price", "yield", "coupon"]
+Pricing = Literal["multiple", "uniform"]
 
-RecordDays: TypeAlias = Annotated[int, msgspec.Meta(ge=1, le=15)]
-PriceDecimals: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=6)]
-CouponNumber: TypeAlias = Annotated[int, msgspec.Meta(gt=0, lt=1000)]
-SignedRate: TypeAlias = Annotated[int, msgspec.Meta(ge=-1_000_000, le=1_000_000)]
+RecordDays = Annotated[int, msgspec.Meta(ge=1, le=15)]
+PriceDecimals = Annotated[int, msgspec.Meta(ge=0, le=6)]
+CouponNumber = Annotated[int, msgspec.Meta(gt=0, lt=1000)]
+SignedRate = Annotated[int, msgspec.Meta(ge=-1_000_000, le=1_000_000)]
 """A rate from -100 % to 100 %, in 10^-4 percent."""
 
 
@@ -38,7 +34,7 @@ class Fixing(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     rate_e4: SignedRate
 
 
-TaxRate: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=1_000_000)]
+TaxRate = Annotated[int, msgspec.Meta(ge=0, le=1_000_000)]
 """A rate from 0 to 100 %, in 10^-4 percent."""
 
 
@@ -57,9 +53,7 @@ class HolderRate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 MAX_HOLDER_RATES: Final = 256
-HolderRates: TypeAlias = Annotated[
-    tuple[HolderRate, ...], msgspec.Meta(max_length=MAX_HOLDER_RATES)
-]
+HolderRates = Annotated[tuple[HolderRate, ...], msgspec.Meta(max_length=MAX_HOLDER_RATES)]
 
 
 class Tax(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -8,21 +8,19 @@ don't count. Holdings are *stranded* if they are at an exchange whose licence is
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from hashlib import sha256
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 import msgspec
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.values.records import Account, Party
 
-A = TypeVar("A")
-"""The type in which an output gives amounts."""
 MOVE_ORDER: Final = "move"
 """The order reference that marks a forced transfer as a part of a move."""
 
 
-class Custody(msgspec.Struct, Generic[A], frozen=True, kw_only=True):
-    """The investors' holdings at one firm."""
+class Custody[A](msgspec.Struct, frozen=True, kw_only=True):
+    """The investors' holdings at one firm. ``A`` is the type in which an output gives amounts."""
 
     custodian: str
     """The firm's id."""
@@ -50,7 +48,7 @@ def is_stranded(account: Account, parties: Mapping[str, Party]) -> bool:
     return firm is not None and firm.role == "vasp" and firm.licence not in (None, "LICENSED")
 
 
-def custody_by_firm(
+def custody_by_firm[A](
     parties: Mapping[str, Party],
     accounts: Mapping[str, Account],
     balances: Iterable[tuple[str, str, int]],

@@ -5,7 +5,7 @@ A receipt stores its detail only as English text, which is hashed and can never 
 """
 
 from functools import cache
-from typing import TypeAlias, get_args
+from typing import get_args
 
 from nodes.ledger.instruments.validation import Problem, explained_problems
 from nodes.ledger.issuance.series import series_from_body
@@ -23,7 +23,7 @@ from nodes.ledger.values.role_refusals import (
 )
 from nodes.ledger.versions import RULES_V8
 
-Refusal: TypeAlias = details.Detail | Problem | Referenced | RoleRefusal
+Refusal = details.Detail | Problem | Referenced | RoleRefusal
 """A decoded detail. It is a message template with its values (``Detail``), an error in a security's
 terms (``Problem``), the original result of a resubmitted transaction (``Referenced``), or a sender
 or co-signer with the wrong role (``RoleRefusal``)."""

@@ -11,7 +11,7 @@ total balance, so they are no deals.
 
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import msgspec
 
@@ -19,7 +19,7 @@ from nodes.ledger.outcomes.deals import step_of
 from nodes.ledger.values.receipts import Posting
 from nodes.ledger.values.records import Series
 
-SettledKind: TypeAlias = Literal[
+SettledKind = Literal[
     "transfer", "seizure", "mint", "burn", "credit", "repayment", "payment", "trade", "allotment",
     "buy-back", "coupon", "redemption", "claim", "tax", "move", "other",
 ]  # fmt: skip

@@ -18,11 +18,11 @@ from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from itertools import islice
 from operator import itemgetter
-from typing import Final, TypeAlias
+from typing import Final
 
 from nodes.ledger.values.market_records import Payment, Turn
 
-Holding: TypeAlias = tuple[str, str]
+type Holding = tuple[str, str]
 """(account, asset)."""
 
 _FIRST_TURN: Final[Turn] = (False, 0)

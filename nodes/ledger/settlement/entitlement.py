@@ -26,7 +26,7 @@ from datetime import date
 from fractions import Fraction
 from heapq import merge
 from itertools import groupby
-from typing import Final, TypeAlias
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -53,7 +53,7 @@ from nodes.ledger.values.records import Order, Series
 
 NO_NOTE: Final = IncomeNote()
 
-Deal: TypeAlias = Instruction | Offer | Auction
+Deal = Instruction | Offer | Auction
 
 
 class Income:

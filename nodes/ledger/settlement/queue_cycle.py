@@ -10,7 +10,7 @@ payment or trade *sleeps* until one of the state entries that block it changes.
 
 from collections.abc import Iterator
 from functools import partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from nodes.ledger.context import BlockScope, Probe, TxContext
 from nodes.ledger.queues import netting
@@ -25,7 +25,7 @@ from nodes.ledger.values.receipts import DVP_SETTLE, NETTING, PAYMENT_EXPIRE, PA
 MAX_PASSES: Final = 8
 """The maximum number of settlement passes per block; the rest waits for the next block."""
 
-Actions: TypeAlias = Iterator[tuple[str, TxContext]]
+type Actions = Iterator[tuple[str, TxContext]]
 """The steps that the ledger takes by itself, each as (receipt type, changes). The caller must
 commit each step before it asks for the next."""
 

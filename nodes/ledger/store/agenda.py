@@ -10,7 +10,7 @@ only costs time. It learns only of committed writes, so a refused transaction le
 
 from bisect import bisect_left, insort
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from sortedcontainers import SortedList
 
@@ -20,7 +20,7 @@ from nodes.ledger.store.kinds import BALANCE, DVP, PAYMENT, Key
 from nodes.ledger.values.market_records import Instruction, Payment
 from nodes.ledger.values.records import Balance, Day
 
-Blockers: TypeAlias = Mapping[Key, int]
+type Blockers = Mapping[Key, int]
 """The state keys that block a payment or trade, each with the ``level`` that its entry must reach.
 0 means that any change of the entry may help."""
 WAITING: Final = ("QUEUED", "MATCHED")

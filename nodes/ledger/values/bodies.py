@@ -6,7 +6,7 @@ words results. A *deal* is one piece of business, such as a trade, that may take
 transactions. A *leg* is one movement between two accounts.
 """
 
-from typing import Annotated, ClassVar, Final, Literal, NamedTuple, TypeAlias
+from typing import Annotated, ClassVar, Final, Literal, NamedTuple
 
 import msgspec
 
@@ -14,31 +14,29 @@ from consensus.limits import MAX_COSIGNATURES
 from nodes.ledger.values.records import MAX_AMOUNT
 from nodes.ledger.versions import RULES_V1
 
-Name: TypeAlias = Annotated[str, msgspec.Meta(max_length=64)]
+Name = Annotated[str, msgspec.Meta(max_length=64)]
 """The id of an existing party, account, series or other object."""
 
-NewName: TypeAlias = Annotated[
-    str, msgspec.Meta(max_length=64, pattern=r"^[A-Za-z0-9][A-Za-z0-9._/+-]*$")
-]
+NewName = Annotated[str, msgspec.Meta(max_length=64, pattern=r"^[A-Za-z0-9][A-Za-z0-9._/+-]*$")]
 """The id of an object that the transaction creates."""
 
-Text: TypeAlias = Annotated[str, msgspec.Meta(max_length=256)]
-PublicKey: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
-Digest: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
-Amount: TypeAlias = Annotated[int, msgspec.Meta(gt=0, le=MAX_AMOUNT)]
+Text = Annotated[str, msgspec.Meta(max_length=256)]
+PublicKey = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
+Digest = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
+Amount = Annotated[int, msgspec.Meta(gt=0, le=MAX_AMOUNT)]
 """Minor units, above zero."""
 
-Price: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
+Price = Annotated[int, msgspec.Meta(ge=0, le=10**9)]
 """A price per 100 of face, a percentage or an exchange rate, in units of 10^-4."""
 
 MIN_YIELD_E4: Final = -990_000
-Quote: TypeAlias = Annotated[int, msgspec.Meta(ge=MIN_YIELD_E4, le=10**9)]
+Quote = Annotated[int, msgspec.Meta(ge=MIN_YIELD_E4, le=10**9)]
 """A price or a rate in an auction, in units of 10^-4. Only a yield may be negative."""
 
-Index: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
-TimeUs: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
+Index = Annotated[int, msgspec.Meta(ge=0, lt=2**31)]
+TimeUs = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
 
-Trait: TypeAlias = Literal[
+Trait = Literal[
     "payment", "meets obligations", "queues", "cancels trades", "dated",
     "operator", "ruling", "routine", "sets key", "empowers", "neutral",
 ]  # fmt: skip
@@ -59,12 +57,12 @@ Trait: TypeAlias = Literal[
 - neutral: it affects a queued payment only through balances and the length of the queue.
 """
 
-DealKind: TypeAlias = Literal[
+DealKind = Literal[
     "transfer", "seizure", "mint", "burn", "credit", "repayment", "coupon", "redemption", "netting",
     "payment", "trade", "auction", "bid", "offer", "order", "none",
 ]  # fmt: skip
 """The kinds in the first row are complete with one receipt. A "payment" waits in the queue."""
-DealEffect: TypeAlias = Literal["opens", "advances", "allots", "settles", "cancels", "expires"]
+DealEffect = Literal["opens", "advances", "allots", "settles", "cancels", "expires"]
 
 
 class DealStep(NamedTuple):

@@ -9,7 +9,7 @@ doesn't separate the two.
 """
 
 from datetime import date, datetime, timedelta
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -26,8 +26,6 @@ from scenarios.workload.auction import Auction, Repeat
 TIMES: Final = ("opens", "first_bid", "closes", "allots", "settles")
 """The fields of an auction that move with its date."""
 
-S = TypeVar("S", bound=msgspec.Struct)
-
 
 def numbered_id(name: str, number: int) -> str:
     """The id of a programme's auction or series with this number, from 1."""
@@ -37,7 +35,7 @@ def numbered_id(name: str, number: int) -> str:
 def copy_of(first: SeriesSpec, id_: str) -> SeriesSpec:
     """A series with the terms and dates of ``first``, but without its name and ISIN."""
 
-    def in_own_units(table: S, *fields: str) -> S:
+    def in_own_units[S: msgspec.Struct](table: S, *fields: str) -> S:
         """Rewrite amounts such as "100 FIRST-ID" in the given fields to name the copy."""
         for field in fields:
             if (text := getattr(table, field)) and (old := parse_amount(text)).asset == first.id:

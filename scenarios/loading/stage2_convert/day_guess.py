@@ -14,7 +14,7 @@ outcome into ``calendar.day``.
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
-from typing import Final, TypeVar
+from typing import Final
 
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import is_fully_converted
@@ -23,8 +23,6 @@ from scenarios.syntax.raw import Raw, tables
 SHORT_DAY: Final = "20s"
 _UNDATED: Final = ("verbs", "days", "script", "transfers")
 """The workloads that don't wait for later business days."""
-
-Loaded = TypeVar("Loaded")
 
 
 class _NeedsShortDays(Exception):
@@ -66,7 +64,7 @@ class DayGuess:
             raise _NeedsShortDays
 
 
-def load_guessing_days(attempt: Callable[[DayGuess], Loaded]) -> Loaded:
+def load_guessing_days[Loaded](attempt: Callable[[DayGuess], Loaded]) -> Loaded:
     """Load a file, and load it again with short days if real ones were tried and don't fit."""
     with suppress(_NeedsShortDays):
         return attempt(DayGuess(may_be_real=True))

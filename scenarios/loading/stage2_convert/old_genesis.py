@@ -8,7 +8,7 @@ one token, such as a bond. A *crowd* is a group of like investors, whose account
 
 from collections.abc import Mapping
 from decimal import Decimal
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from msgspec.structs import replace
 
@@ -50,7 +50,7 @@ from scenarios.tables.genesis_spec import (
 from scenarios.values.money import parse_amount
 from scenarios.workload import Workload
 
-Settings: TypeAlias = dict[str, Any]
+type Settings = dict[str, Any]
 """The path of each stated value -> that value. An entry of the genesis is named by its id."""
 
 _LOWEST_RULES: Final = {1: RULES_V4, 2: RULES_V4, 3: RULES_V5, 4: RULES_V5, 5: RULES_V8}

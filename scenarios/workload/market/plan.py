@@ -7,7 +7,7 @@ deal, share a ``Plan``: they add drafts to it, and take random choices and fresh
 
 from collections.abc import Sequence
 from datetime import date
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -19,8 +19,6 @@ from scenarios.values.derived_ids import opening_ids
 from scenarios.workload.approvals import Approving, approved
 from scenarios.workload.base import Context, Submission
 from scenarios.workload.market.participants import Participants, Trader
-
-T = TypeVar("T")
 
 ROUNDS_PER_DAY: Final = 4
 UNKNOWN: Final = "unknown"
@@ -143,7 +141,7 @@ class Plan:
     def one_in(self, count: int) -> bool:
         return self.stream.chance(PPM // count)
 
-    def pick(self, *choices: T) -> T:
+    def pick[T](self, *choices: T) -> T:
         return self.stream.pick(choices)
 
     def trader(self, *besides: Trader, among: Sequence[Trader] = ()) -> Trader:

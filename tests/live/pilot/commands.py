@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from multiprocessing import forkserver
 from multiprocessing.connection import Connection
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 from unittest import mock
 
 from chainsim._packages import ROOT
@@ -21,7 +21,6 @@ from chainsim.support import wall_clock
 PATIENCE_S = 120
 """Limit on any wait for something that must happen."""
 SCENARIO = Path(__file__).with_name("pilot.toml")
-T = TypeVar("T")
 
 
 class Done(NamedTuple):
@@ -108,7 +107,7 @@ def previous_release(root: Path) -> Path:
     return folder
 
 
-def eventually(what: str, probe: Callable[[], T]) -> T:
+def eventually[T](what: str, probe: Callable[[], T]) -> T:
     """Polls until ``probe`` returns something true."""
     began_ns = wall_clock.now_ns()
     while not (found := probe()):

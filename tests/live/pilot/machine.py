@@ -16,7 +16,7 @@ import sys
 import tempfile
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from hypothesis import HealthCheck, Phase, reject, seed, settings
 from hypothesis import strategies as st
@@ -41,7 +41,6 @@ PICKS = st.integers(0, 59)
 """Selects from a list of up to six items with equal chances."""
 PAUSES_S = st.sampled_from((0, 0, 0, 0, 0.1, 0.5, 2, 5))
 CO_SIGNING_S = st.sampled_from((0, 2, 35))
-T = TypeVar("T")
 
 
 OPERATIONS: dict[str, st.SearchStrategy[dict[str, Any]]] = {}
@@ -49,7 +48,7 @@ OPERATIONS: dict[str, st.SearchStrategy[dict[str, Any]]] = {}
 would use only a random subset in each sequence, and few procedures would meet."""
 
 
-def operation(**arguments: st.SearchStrategy[Any]) -> Callable[[T], T]:
+def operation[T](**arguments: st.SearchStrategy[Any]) -> Callable[[T], T]:
     def register(method: Any) -> Any:
         OPERATIONS[method.__name__] = st.fixed_dictionaries(arguments)
         return method
@@ -64,7 +63,7 @@ class Change(NamedTuple):
     file: str
 
 
-def _chosen(items: Sequence[T], pick: int) -> T:
+def _chosen[T](items: Sequence[T], pick: int) -> T:
     return items[pick % len(items)]
 
 

@@ -4,15 +4,12 @@ The lines marked "unused" are not executed either, but are no part of the protoc
 """
 
 from functools import cached_property
-from typing import Generic, TypeVar
 
 from chainsim import Node
 from tests.unit.explore.dead_lines_base import Base, audited, checked
 
-T = TypeVar("T")
 
-
-class Audited(Base, Generic[T]):
+class Audited[T](Base):
     longest: int = 900
 
     @audited

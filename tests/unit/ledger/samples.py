@@ -6,7 +6,7 @@ thing at a time: sender, co-signers, licence or pause.
 
 from collections.abc import Callable
 from datetime import date
-from typing import Any, TypeAlias
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -27,7 +27,7 @@ from tests.unit.ledger.support import (
     voter,
 )
 
-Sample: TypeAlias = tuple[str, AnyBody, tuple[str, ...]]
+type Sample = tuple[str, AnyBody, tuple[str, ...]]
 DEADLINE_US = 10**12
 
 

@@ -1,6 +1,6 @@
 """One Raft replica of three, whose peers a test plays by hand."""
 
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus.crypto import FastScheme
 from consensus.effects import AwaitSync, Deliver, Effect, Persist, Send, SetTimer, TimerKey
@@ -19,7 +19,6 @@ CHAIN = digest_of("test-chain")
 SCHEME = FastScheme()
 SIGNERS = {name: SCHEME.signer(digest_of("key", name)) for name in ("a", "b", "c", "client")}
 COMMITTEE = Committee(0, (Member(name, SIGNERS[name].public_key) for name in "abc"), "crash")
-M = TypeVar("M")
 
 
 def entries(*terms: int, first: int = 1) -> tuple[Entry, ...]:
@@ -88,7 +87,7 @@ class Node:
     def terms(self) -> list[int]:
         return [entry.term for entry in self.core.log.entries[1:]]
 
-    def sent(self, kind: type[M], to: str = "a") -> list[M]:
+    def sent[M](self, kind: type[M], to: str = "a") -> list[M]:
         """The messages of the last event that are of this type and go to ``to``."""
         sends = (effect for effect in self.effects if isinstance(effect, Send))
         return [it.message for it in sends if it.to == to and isinstance(it.message, kind)]

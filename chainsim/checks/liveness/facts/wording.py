@@ -7,7 +7,7 @@ which the same is true share one sentence, such as "No timer is pending at v1, v
 """
 
 from collections.abc import Hashable, Iterable, Iterator
-from typing import Final, TypeVar
+from typing import Final
 
 from chainsim.checks.stall_facts import (
     FaultPeriod,
@@ -25,9 +25,6 @@ from chainsim.support.text.quantities import percent, plural, seconds
 from consensus.types import NodeId
 from scenarios.support.rng import PPM
 from scenarios.support.short_lists import capped
-
-K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
 
 MAX_LINES: Final = 12
 """Maximum number of entries under one heading."""
@@ -260,7 +257,7 @@ class Wording:
             )
 
 
-def _group_by_key(pairs: Iterable[tuple[K, V]]) -> dict[K, list[V]]:
+def _group_by_key[K: Hashable, V](pairs: Iterable[tuple[K, V]]) -> dict[K, list[V]]:
     groups: dict[K, list[V]] = {}
     for key, value in pairs:
         groups.setdefault(key, []).append(value)

@@ -18,7 +18,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec import inspect
 
@@ -33,8 +33,6 @@ from nodes.ledger.values.records import MAX_AMOUNT, NO_BALANCE
 from scenarios.support.rng import Stream
 from scenarios.syntax.conversion import struct_type
 from scenarios.workload.market.plan import Draft
-
-T = TypeVar("T")
 
 SYNONYMS: Final[dict[str, str]] = {
     **dict.fromkeys(("source", "target"), kinds.ACCOUNT),
@@ -229,7 +227,7 @@ class Candidates:
             return self._reused(name, 10**6) * pick((97, 100, 100, 103)) // 100
         return self._reused(name, 1) if self._chance(6) else pick((1, 1, 2, 3))
 
-    def _reused(self, name: str, default: T) -> T:
+    def _reused[T](self, name: str, default: T) -> T:
         """Pick a value seen earlier in a field called ``name``, or occasionally ``default``."""
         values = [value for field, value in self._focus if field == name] if self._chance(7) else []
         picked = self._stream.pick(values or self._known[name] or [default])

@@ -11,7 +11,7 @@ is a bank.
 
 from collections.abc import Iterator
 from operator import attrgetter
-from typing import Final, TypeAlias
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -28,7 +28,7 @@ from scenarios.workload.base import Submission
 from scenarios.workload.market.payments import TRAVEL_HASH
 from scenarios.workload.market.plan import Draft, Plan
 
-Steps: TypeAlias = Iterator[tuple[int, Draft]]
+type Steps = Iterator[tuple[int, Draft]]
 """Transactions with the numbers of their rounds."""
 
 VARIANT_ODDS: Final = 10

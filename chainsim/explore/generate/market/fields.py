@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from datetime import date, timedelta
 from functools import cache, lru_cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 from msgspec import inspect
@@ -19,8 +19,6 @@ from msgspec.structs import replace
 
 from scenarios.support.rng import PPM, Stream
 from scenarios.syntax.conversion import struct_type
-
-S = TypeVar("S", bound=msgspec.Struct)
 
 MAX_INTEGER: Final = 2**62
 """The upper bound for an integer field whose schema has none."""
@@ -82,7 +80,7 @@ class Fields:
             self._seen[name, type(value)].append(value)
             self._seen["", type(value)].append(value)
 
-    def varied(self, value: S) -> S:
+    def varied[S: msgspec.Struct](self, value: S) -> S:
         """Copy a struct with one field changed; return the original if no valid change is found."""
         fields = struct_type(type(value)).fields
         if not fields:

@@ -20,7 +20,7 @@ such a missing condition.
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final, TypeAlias
+from typing import Final
 
 from chainsim.explore.generate.market.conditions import LIMITS, Change, Conditions
 from chainsim.explore.generate.market.disorder import SETTLEMENTS, delayed
@@ -41,7 +41,7 @@ from nodes.ledger.values.codes import OK
 from scenarios.workload.base import Submission
 from scenarios.workload.market.plan import Draft, Plan
 
-Blocks: TypeAlias = Iterator[list[Submission]]
+type Blocks = Iterator[list[Submission]]
 
 MAX_REMEDIES: Final = 4
 """The maximum number of missing conditions that are supplied for one step."""

@@ -1,11 +1,9 @@
 """Random choices for a *directed run*, which steers a consensus protocol towards a fork."""
 
 from collections.abc import Callable, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from scenarios.support.rng import Stream
-
-T = TypeVar("T")
 
 
 class Choices:
@@ -20,9 +18,9 @@ class Choices:
     def chance(self, percent: int) -> bool:
         return self._stream.below(100) < percent
 
-    def shuffled(self, items: Sequence[T]) -> list[T]:
+    def shuffled[T](self, items: Sequence[T]) -> list[T]:
         return self.sample(items, len(items))
 
-    def best_of(self, items: Sequence[T], draws: int, rank: Callable[[T], Any]) -> T:
+    def best_of[T](self, items: Sequence[T], draws: int, rank: Callable[[T], Any]) -> T:
         """Draw ``draws`` items and return the one of the highest rank. More draws add more bias."""
         return max([self.pick(items) for _ in range(draws)], key=rank)

@@ -19,7 +19,7 @@ the year from ``calendar.start``. Failures and repairs are taken to be equally l
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from math import log
-from typing import Final, Literal, TypeVar
+from typing import Final, Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -50,8 +50,6 @@ STANDBY_ASSUMPTIONS: Final = (
     "A validator with a standby resumes after its delay, unless that city or its owner is down. "
     "Repair times are exponential, and the validator moves back without downtime after a repair."
 )
-
-_Scalable = TypeVar("_Scalable", bound=msgspec.Struct)
 
 
 class Contributor(msgspec.Struct, frozen=True, kw_only=True):
@@ -276,7 +274,7 @@ def within_hours(year: Downtime, text: str, hours_per_day: float, days: int) -> 
     ``text`` names those hours in the report. Failures are equally likely at all times."""
     counted, quorum = hours_per_day * days, year.no_quorum
 
-    def scaled(item: _Scalable, *names: str) -> _Scalable:
+    def scaled[Scalable: msgspec.Struct](item: Scalable, *names: str) -> Scalable:
         values = {name: getattr(item, name) for name in names}
         return replace(item, **{k: v and v * counted / YEAR_HOURS for k, v in values.items()})
 

@@ -7,6 +7,7 @@ down, or while a request is under way that meets no outage.
 """
 
 from bisect import bisect_left
+from functools import cached_property
 from itertools import accumulate
 from typing import Final
 
@@ -16,7 +17,6 @@ from chainsim.results.history.service.doubling import DEGRADING
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.spans import NEVER_US, Spans
-from consensus.support.lazy import lazy
 from scenarios.faults import fault_class
 from scenarios.faults.client import ClientFault
 from scenarios.faults.membership import CommitteeChange, ProactiveRecovery
@@ -58,7 +58,7 @@ class Observations:
         sent_us, first_us = self._results
         return first_us[bisect_left(sent_us, from_us)]
 
-    @lazy
+    @cached_property
     def _results(self) -> tuple[list[int], list[int]]:
         """The sorted times at which the answered requests were sent, and for each position the
         first result of the requests from there on."""
@@ -68,11 +68,11 @@ class Observations:
         first_us = [*accumulate(from_last, min, initial=NEVER_US + 1)]
         return [sent_us for sent_us, _ in answered], first_us[::-1]
 
-    @lazy
+    @cached_property
     def _senders(self) -> set[str]:
         return {row.client for row in self._requests.rows}
 
-    @lazy
+    @cached_property
     def _unknown(self) -> Spans:
         """The times at which neither an outage nor a request that was served shows the state."""
         requests, outages = self._requests, self._requests.outages

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import date
 from heapq import nsmallest
 from itertools import chain, islice, zip_longest
-from typing import Final, TypeVar, get_args
+from typing import Final, get_args
 
 from msgspec import UNSET, UnsetType
 
@@ -34,8 +34,6 @@ from nodes.ledger.outcomes.refusals import decode_refusal
 from nodes.ledger.values import details
 from nodes.ledger.values.codes import E_CAP
 from scenarios.values.money import NO_DECIMALS, Decimals
-
-T = TypeVar("T")
 
 MAX_TOTALS: Final = 50
 MAX_WORST: Final = 20
@@ -109,7 +107,7 @@ def late_coupon_days(rows: Iterable[Movement], day_us: int) -> int:
     return sum(-(-us // day_us) for us in longest_us.values())  # each rounded up
 
 
-def interleaved(rankings: Iterable[Iterable[T]]) -> Iterator[T]:
+def interleaved[T](rankings: Iterable[Iterable[T]]) -> Iterator[T]:
     """Merge rankings whose values can't be compared: all first places, then all second ones."""
     return filter(None, chain.from_iterable(zip_longest(*rankings)))
 

@@ -8,6 +8,7 @@ action such as ``pay`` that consists of several steps.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Final
 
 import msgspec
@@ -26,7 +27,6 @@ from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import ExpectationLine, Shown
-from consensus.support.lazy import lazy
 from consensus.types import Committee
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Account
@@ -77,13 +77,13 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     is_mid_run: bool = False
     """Whether a test judges the run before the end of its duration."""
 
-    @lazy
+    @cached_property
     def roots(self) -> Roots:
         """The root causes of the steps that did not succeed."""
         assert self.requests is not None
         return Roots(self.requests)
 
-    @lazy
+    @cached_property
     def _is_advancing(self) -> bool:
         """Whether the run goes on, and nothing shows that its open steps are stuck."""
         requests = self.requests

@@ -13,6 +13,7 @@ doesn't count as its wait. ``Spans`` is a set of time intervals.
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
+from functools import cached_property
 from itertools import count
 from operator import attrgetter
 from typing import Final, Literal, NamedTuple
@@ -32,7 +33,6 @@ from chainsim.results.tables.requests.wait_starts import set_starts
 from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.service.periods import OUTAGE_STATES, Absence, Service
 from chainsim.results.values.spans import NEVER_US, Spans
-from consensus.support.lazy import lazy
 from consensus.types import Digest, NodeId
 from nodes.ledger.values.receipts import Receipt
 from scenarios.verbs.spec import Leftover, Seat
@@ -171,18 +171,18 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return "never-sent"
         return "open" if row.offered_us is not None else "held"
 
-    @lazy
+    @cached_property
     def open(self) -> list[RequestRow]:
         """The requests that were due and still await a result."""
         return [row for row in self.rows if row.open]
 
-    @lazy
+    @cached_property
     def under_way(self) -> Spans:
         """The times at which some request had been sent, and had no result yet."""
         sent = ((row.sent_us, self.ended_us(row)) for row in self.rows if row.sent_us is not None)
         return Spans.merged(sent)
 
-    @lazy
+    @cached_property
     def awaited(self) -> Spans:
         """The times at which some request was due and had no result, even if it was not sent."""
         waits = [(row.due_us, self.ended_us(row)) for row in self.rows]
@@ -190,7 +190,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         skipped_us = (row.due_us for row in self.planned if row.step in self.absent)
         return Spans.merged((*waits, *((at_us, at_us + 1) for at_us in skipped_us)))
 
-    @lazy
+    @cached_property
     def finalities_us(self) -> list[int]:
         """The sorted times to finality of the final requests."""
         final = (row for row in self.rows if row.final_us is not None)
@@ -198,7 +198,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             return sorted(map(self.wait_us, final))
         return sorted(self.wait_us(row) - self.uncounted_us(row) for row in final)
 
-    @lazy
+    @cached_property
     def waits_us(self) -> list[int]:
         """The sorted waits of the final requests, except those that draw or repay credit."""
         rows = (row for row in self.rows if not row.is_credit)
@@ -275,7 +275,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         is_covered = row.due_us in down and self.during(down, row) == self.wait_us(row)
         return is_covered and row.due_us in self._serving
 
-    @lazy
+    @cached_property
     def _behind_refusals(self) -> set[int | None]:
         """The steps that are held, directly or through others, for one that the ledger refused.
         That step waits for its party's cash or a similar remedy, and not for the network."""
@@ -288,21 +288,21 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
                 held.add(row.step)
         return held
 
-    @lazy
+    @cached_property
     def _only_down(self) -> dict[NodeId, Spans]:
         """The downtime of each client, less the time in which it was also cut off."""
         cut_off = self.service.down_and_cut_off or {}
         return {node: down & ~Spans(cut_off.get(node, ())) for node, down in self.downtime.items()}
 
-    @lazy
+    @cached_property
     def _machines(self) -> MachineWaits:
         return MachineWaits(self.planned or self.rows, self._only_down, self.absent, self.end_us)
 
-    @lazy
+    @cached_property
     def _serving(self) -> Spans:
         return self.service.of_network.spans("serving")
 
-    @lazy
+    @cached_property
     def outages(self) -> Spans:
         return self.service.spans(*OUTAGE_STATES)
 

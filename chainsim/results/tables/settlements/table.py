@@ -11,6 +11,7 @@ is *idle* if it stopped early because nothing more would have happened.
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import date
+from functools import cached_property
 from itertools import chain
 from typing import Final
 
@@ -59,7 +60,6 @@ from chainsim.results.values.spans import NEVER_US
 from chainsim.results.values.window import ends_with_duration
 from chainsim.support.text.amounts import token_decimals, unit_of
 from chainsim.support.text.moments import clock_of
-from consensus.support.lazy import lazy
 from consensus.types import Digest
 from nodes.ledger.values.records import Account, BalanceKey, Party, Rules
 from scenarios.derived_facts import ends_before_plan
@@ -151,7 +151,7 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         known = self.accounts.get(account) or self.planned_accounts.get(account)
         return known.owner if known else account
 
-    @lazy
+    @cached_property
     def obligations(self) -> list[Movement]:
         """The rows that a party was obliged to settle. An unsold auction counts as failed. A row
         that never reached the ledger counts only once it is overdue."""

@@ -8,7 +8,7 @@ in microseconds.
 """
 
 import datetime
-from typing import Final, Literal, TypeAlias, get_args
+from typing import Final, Literal, get_args
 
 import msgspec
 
@@ -16,7 +16,7 @@ from chainsim.results.values.changes import Cause
 from chainsim.results.values.money.ending import Ending, stored_failure
 from chainsim.results.values.money.orders import AuthorityOrder
 
-Kind: TypeAlias = Literal[
+Kind = Literal[
     "coupon",
     "redemption",
     "allotment",
@@ -55,9 +55,7 @@ Kind: TypeAlias = Literal[
 - ``claim``: A coupon that a seller passes on in cash. It is due when the trade settles.
 """
 
-Outcome: TypeAlias = Literal[
-    "unpaid", "failed", "unsold", "late", "open", "on-time", "unplanned", "void"
-]
+Outcome = Literal["unpaid", "failed", "unsold", "late", "open", "on-time", "unplanned", "void"]
 """The outcome of a row of the table of settlements.
 
 - ``on-time``: The first honest validator executed it by its due time. It is also *delayed* if it
@@ -84,7 +82,7 @@ OUTCOMES: Final[tuple[Outcome, ...]] = get_args(Outcome)
 FAILURES: Final[tuple[Outcome, ...]] = ("unpaid", "failed", "unsold")
 BREACHES: Final[tuple[Outcome, ...]] = (*FAILURES, "late")
 
-Effect: TypeAlias = Literal["lost", "extra", "changed", "late", "delayed"]
+Effect = Literal["lost", "extra", "changed", "late", "delayed"]
 """The difference between a row and the same row in the run without faults.
 
 - ``lost``: The settlement happens only without the faults. If the faults leave a bond unsold, its
@@ -96,10 +94,10 @@ Effect: TypeAlias = Literal["lost", "extra", "changed", "late", "delayed"]
   ``request_timeout`` later than without the faults.
 """
 
-Limit: TypeAlias = Literal["programme", "series", "minter", "queue"]
+Limit = Literal["programme", "series", "minter", "queue"]
 """The limits on issuance and on the queue, which share the receipt code E_CAP."""
 
-Deadline: TypeAlias = Literal["close", "extension", "day", "stated"]
+Deadline = Literal["close", "extension", "day", "stated"]
 """The kind of a settlement's deadline: the market's close, the extended close, the end of the due
 day, or a time that the transaction states."""
 

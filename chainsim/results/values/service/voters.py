@@ -4,12 +4,12 @@ A summary stores the record, because a trace file has neither the state of the l
 that change the validator set.
 """
 
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from chainsim.trace.inability import Inability
-from consensus.support.lazy import lazy
 from consensus.types import NodeId
 
 if TYPE_CHECKING:
@@ -66,7 +66,7 @@ class Voters(msgspec.Struct, frozen=True, dict=True):
         """All periods in which a member took no part in deciding blocks."""
         return *self.lone_waits, *self.exclusions
 
-    @lazy
+    @cached_property
     def _lasting_absences(self) -> list[Exclusion]:
         return [absence for absence in self.absences if absence.why in AFTER_EFFECTS]
 

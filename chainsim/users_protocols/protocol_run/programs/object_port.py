@@ -8,7 +8,7 @@ messages by them. Its *mutable* fields are those that a Byzantine sender may for
 fields list node ids in place of signatures.
 """
 
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any, Final, TypeGuard
 
@@ -29,7 +29,7 @@ from chainsim.users_protocols.protocol_run.messages import UNLABELLED, Message
 from chainsim.users_protocols.protocol_run.programs.sharing import Packed, pack_value
 
 _NO_DATA: Final = msgspec.Raw(b"0")
-_validated: Final[set[Hashable]] = set()
+_validated: Final[set[tuple[object, ...]]] = set()
 """The cache keys of ``_validate_fields``: one for each type of message that has passed."""
 
 
