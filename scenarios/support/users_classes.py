@@ -5,12 +5,12 @@ Users subclass ``chainsim.Check`` or ``chainsim.Attack``, override its *hooks* (
 """
 
 from collections.abc import Callable
-from inspect import signature
 
 from consensus.declaring.lookup import import_named
 from consensus.errors import ConfigurationError
 from nodes.byzantine.users import Attack
 from scenarios.errors import did_you_mean
+from scenarios.support.signatures import signature_of
 
 
 def find_attack(name: str) -> type[Attack]:
@@ -35,7 +35,7 @@ def find_subclass[T](name: str, kind: str, base: type[T]) -> type[T]:
     if not _accepts_arguments(cls, 0):
         raise ConfigurationError(f"{name}.__init__ must need no argument besides self")
     for hook in hooks:
-        parameters = signature(getattr(base, hook)).parameters
+        parameters = signature_of(getattr(base, hook)).parameters
         if not _accepts_arguments(getattr(cls, hook), len(parameters)):
             raise ConfigurationError(f"{name}.{hook} must take ({', '.join(parameters)})")
     return cls
@@ -43,7 +43,7 @@ def find_subclass[T](name: str, kind: str, base: type[T]) -> type[T]:
 
 def _accepts_arguments(function: Callable[..., object], arguments: int) -> bool:
     try:
-        signature(function).bind(*range(arguments))
+        signature_of(function).bind(*range(arguments))
     except TypeError:
         return False
     return True

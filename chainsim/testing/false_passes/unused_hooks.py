@@ -11,6 +11,7 @@ from types import CodeType, FunctionType
 from typing import Final
 
 from scenarios.errors import typo_hint
+from scenarios.support.signatures import signature_of
 
 HOOKS: Final = ("before_signing", "before_replying", "counts_vote", "accepts_certificate")
 
@@ -60,7 +61,7 @@ def _remedy(base: type, name: str, method: FunctionType, unchanged: dict[str, ty
 
 def _takes_arguments_of(method: FunctionType, hook: FunctionType) -> bool:
     try:
-        inspect.signature(method).bind(*inspect.signature(hook).parameters)
+        signature_of(method).bind(*signature_of(hook).parameters)
     except TypeError:
         return False
     return True

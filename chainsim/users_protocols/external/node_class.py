@@ -19,6 +19,7 @@ from consensus.declaration import Declaration
 from consensus.declaring.external import command_of, declaration_in
 from consensus.declaring.lookup import find_protocol, is_external
 from consensus.errors import ConfigurationError
+from scenarios.support.signatures import signature_of
 
 HANDLERS: Final = {
     "__init__": ("self",),
@@ -110,11 +111,11 @@ def _handler_problems(node_class: Any) -> tuple[str, ...]:
         if inspect.iscoroutinefunction(handler) or inspect.isgeneratorfunction(handler):
             problems.append(f"must define {name} without async or yield")
         try:
-            inspect.signature(handler, follow_wrapped=False).bind(*parameters)
+            signature_of(handler, follow_wrapped=False).bind(*parameters)
         except TypeError:
             problems.append(f"must define {name} as {name}({', '.join(parameters)})")
     try:
-        inspect.signature(node_class.invariant).bind("nodes")
+        signature_of(node_class.invariant).bind("nodes")
         is_classmethod = not inspect.isfunction(inspect.getattr_static(node_class, "invariant"))
     except TypeError:
         is_classmethod = False
