@@ -78,7 +78,7 @@ def test_all_outputs_give_the_totals_of_the_exported_table(seed, tmp_path):
     assert oracle.totals(rows) == totals
     (path,) = write_workbook(run.folder / "chain.sqlite", tmp_path / "run.xlsx")
     with CalamineWorkbook.from_path(path) as book:
-        header, *cells = book.get_sheet_by_name("settlements").to_python()
+        header, *cells = book.get_sheet_by_name("settlements", load_merged_cells=False).to_python()
     assert oracle.totals(dict(zip(header, it, strict=True)) for it in cells) == totals
 
     (varied,) = chainsim.vary(run.scenario, {"seed": [seed]}).table.rows()

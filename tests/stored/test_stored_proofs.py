@@ -84,7 +84,9 @@ def workbook_columns(file: Path) -> dict[tuple[str, object], list[Any]]:
     workbook = CalamineWorkbook.from_path(file)
     columns = {}
     for sheet in workbook.sheet_names:
-        for heading, *cells in zip(*workbook.get_sheet_by_name(sheet).to_python(), strict=True):
+        for heading, *cells in zip(
+            *workbook.get_sheet_by_name(sheet, load_merged_cells=False).to_python(), strict=True
+        ):
             columns[sheet, heading] = cells
     return columns
 

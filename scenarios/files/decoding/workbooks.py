@@ -72,7 +72,7 @@ def _zipped(data: bytes, limits: Limits) -> Iterator[Grid]:
             )
             marks = marks or Marks(name, limits)
             marks.is_hidden = metadata.visible != SheetVisibleEnum.Visible
-            sheet = book.get_sheet_by_name(name)
+            sheet = book.get_sheet_by_name(name, load_merged_cells=False)
             marks.reach(*(last + 1 for last in sheet.end or (-1, -1)))
             rows: list[list[object]] = [[*row] for row in sheet.to_python(skip_empty_area=False)]
             yield name, _pad_rows(rows, marks), marks

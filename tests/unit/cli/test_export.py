@@ -185,7 +185,9 @@ def test_workbook_text_never_becomes_a_formula_a_link_or_markup(tmp_path: Path) 
         connection.executemany("INSERT INTO blocks VALUES (?)", zip(texts))
     [path] = workbook.write_workbook(tmp_path / "chain.sqlite", tmp_path / "a.xlsx")
     with calamine.CalamineWorkbook.from_path(path) as book:
-        assert [text for [text] in book.get_sheet_by_index(0).to_python()] == ["what", *texts]
+        assert [
+            text for [text] in book.get_sheet_by_index(0, load_merged_cells=False).to_python()
+        ] == ["what", *texts]
     with zipfile.ZipFile(path) as packed:
         assert not re.search(b"<f[ >]|<hyperlink", packed.read("xl/worksheets/sheet1.xml"))
         assert {part.compress_type for part in packed.infolist()} == {zipfile.ZIP_DEFLATED}
@@ -202,8 +204,14 @@ def test_a_workbook_keeps_text_and_numbers(tmp_path: Path, monkeypatch: pytest.M
     [path] = workbook.write_workbook(tmp_path / "chain.sqlite", tmp_path / "a" / "b.xlsx")
     with calamine.CalamineWorkbook.from_path(path) as book:
         assert book.sheet_names == [*TABLES[:3], "receipts 2", *TABLES[3:], "units"]
-        assert "14.65 EUR" in dict(book.get_sheet_by_name("units").to_python())["money"]
-        one, two = (book.get_sheet_by_name(n).to_python() for n in ("receipts", "receipts 2"))
+        assert (
+            "14.65 EUR"
+            in dict(book.get_sheet_by_name("units", load_merged_cells=False).to_python())["money"]
+        )
+        one, two = (
+            book.get_sheet_by_name(n, load_merged_cells=False).to_python()
+            for n in ("receipts", "receipts 2")
+        )
     assert one[0] == two[0] == ["what", "amount"]
     found = [*one[1:], *two[1:]]
     assert [row[0] for row in found] == [*texts[:-1], "x" * 32_764 + "..."]

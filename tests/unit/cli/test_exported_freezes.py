@@ -45,7 +45,9 @@ def test_all_formats_show_freezes_of_parties_accounts_and_amounts(run, chainsim)
     for name in ("csv", "xlsx", "beancount"):
         chainsim("export", str(run.folder), "--format", name)
     [table], [book], [journal] = map(run.folder.rglob, ("balances.csv", "*.xlsx", "*.beancount"))
-    sheet = calamine.CalamineWorkbook.from_path(book).get_sheet_by_name("balances")
+    sheet = calamine.CalamineWorkbook.from_path(book).get_sheet_by_name(
+        "balances", load_merged_cells=False
+    )
     for header, *rows in (csv.reader(table.read_text().splitlines()), sheet.to_python()):
         assert header == ["account", "asset", "partition", "amount", "freeze", "country"]
         assert frozen(rows) == FROZEN

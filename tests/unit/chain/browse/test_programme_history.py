@@ -124,7 +124,7 @@ def test_exports_have_the_table_and_can_be_repeated(run, tmp_path):
     )
     assert len(lines) == len(run.programme_history) + 1
     book = CalamineWorkbook.from_path(tmp_path / "a.xlsx")
-    sheet = book.get_sheet_by_name("programme_history").to_python()
+    sheet = book.get_sheet_by_name("programme_history", load_merged_cells=False).to_python()
     assert (sheet[0], sheet[-1][3], len(sheet)) == (lines[0], 3000, len(lines))
 
 
