@@ -14,6 +14,8 @@ chainsim lazily, and uses nothing that pytest 6.2 and pluggy 0.13 lack, such as 
 and hooks with ``wrapper=True``.
 """
 
+from __future__ import annotations
+
 import re
 import sys
 from collections import Counter, defaultdict

@@ -4,6 +4,8 @@ These limits are the same for all replicas: a proposal that one refuses, every o
 limits on what a replica stores in total are listed in ``tests/unit/pbft/tables.py``.
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:

@@ -6,6 +6,8 @@ A case passes only if it was *judged* (the run gave it something to test) and ho
 not judged is skipped, and so is a violation that the scenario expects or ignores.
 """
 
+from __future__ import annotations
+
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple

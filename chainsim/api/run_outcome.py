@@ -5,6 +5,8 @@ protocol alone, by playing a fixed list of events (a *schedule*) to it. They hav
 clients, so their tables are empty.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from functools import cached_property
 from pathlib import Path

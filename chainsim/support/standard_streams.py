@@ -6,6 +6,8 @@ library or a user's protocol. If output was lost although it still had a destina
 disk, ``take_output_error`` reports that afterwards.
 """
 
+from __future__ import annotations
+
 import errno
 import io
 import os

@@ -6,6 +6,8 @@ holds the one ``Core``, and reaches the others through it. The components that a
 numbers are those of ``consensus/pbft/README.md``.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, ClassVar, Final
 

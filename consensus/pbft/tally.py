@@ -5,6 +5,8 @@ are left to ``NormalCase``, untouched. Every vote could take the full path inste
 result: ``tests/unit/explore/test_short_ways.py`` compares the two.
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Any, Final
 
 from consensus.common.ballot import MORE, Ballot

@@ -6,6 +6,8 @@ validators and accounts, sees the messages sent to its node, and may send anythi
 number of clients may be Byzantine: no property depends on an honest one.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 

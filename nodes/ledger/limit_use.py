@@ -57,8 +57,9 @@ TRACED_TYPES: Final = ("SERIES_DEFINE", *_REASONS)
 """The transaction types that a ``History`` must identify; of others it needs only the postings."""
 
 
+# ``A`` is the type in which an output gives amounts.
 class HolderLimit[A](msgspec.Struct, frozen=True, kw_only=True):
-    """One limit of a series with its use. ``A`` is the type in which an output gives amounts."""
+    """One limit of a series with its use."""
 
     series: str
     """The series' id."""

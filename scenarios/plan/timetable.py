@@ -1,5 +1,7 @@
 """The ``Timetable`` of a scenario, which converts between its virtual time and business dates."""
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING
 
 from scenarios.calendar.business_days import Timetable

@@ -53,7 +53,7 @@ def check_methods() -> str:
     for hook in users_checks.HOOKS:
         method = getattr(users_checks.Check, hook)
         _, argument = inspect.signature(method).parameters.values()
-        cls = getattr(users_checks, argument.annotation)
+        cls = argument.annotation
         rows.append((f"`{hook}({argument.name})`", as_text(method.__doc__), _members(cls)))
     return table(("method to override", "meaning", "its argument has"), rows)
 

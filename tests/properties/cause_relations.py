@@ -1,5 +1,7 @@
 """Compares the causes that a run names with its trace; see ``site_relations`` for the form."""
 
+from __future__ import annotations
+
 from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING

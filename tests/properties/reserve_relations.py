@@ -1,5 +1,7 @@
 """Compares what a run's summary says about shortfalls and halts with the blocks in its trace."""
 
+from __future__ import annotations
+
 from collections import Counter
 from collections.abc import Iterator
 from itertools import groupby

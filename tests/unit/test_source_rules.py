@@ -86,6 +86,18 @@ def test_every_source_folder_is_a_package_so_that_the_wheel_includes_it() -> Non
     assert [path for path in SOURCES if not path.with_name("__init__.py").exists()] == []
 
 
+def test_modules_with_imports_for_type_checkers_keep_their_annotations_as_text() -> None:
+    """Otherwise ``inspect.signature`` raises ``NameError`` for their functions."""
+    texts = {path: path.read_text("utf-8") for path in SOURCES}
+    del texts[ROOT / "chainsim/__init__.py"]  # It imports these names on first use.
+    assert [
+        path
+        for path, text in texts.items()
+        if re.search(r"(?m)^if TYPE_CHECKING:.*\n +(from|import) ", text)
+        and "from __future__ import annotations" not in text
+    ] == []
+
+
 def test_no_test_folder_is_named_like_a_package() -> None:
     tests = ROOT / "tests"
     assert not [name for name in PACKAGES if (tests / name).exists()]

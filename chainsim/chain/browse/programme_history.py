@@ -8,6 +8,8 @@ redemption. A day's *peak* is the highest use at the day's start or after any of
 Amounts are in minor units, and "ppm" is parts per million.
 """
 
+from __future__ import annotations
+
 import datetime
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence

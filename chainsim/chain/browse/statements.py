@@ -6,6 +6,8 @@ change of a balance's partition (free, reserved and so on). A *netting* settles 
 payments at once, and posts only their net amounts.
 """
 
+from __future__ import annotations
+
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from functools import cached_property

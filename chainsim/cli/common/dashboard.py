@@ -4,6 +4,8 @@ Without a terminal, the dashboard's events are printed as plain lines. Imports a
 functions, so that commands without ``--live`` start quickly.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING

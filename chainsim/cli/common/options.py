@@ -3,6 +3,8 @@
 ``Refused`` is the exception for invalid input; it ends a command with a message and exit code 2.
 """
 
+from __future__ import annotations
+
 import os
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress

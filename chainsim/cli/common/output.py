@@ -5,6 +5,8 @@ No write fails, because the entry point has called ``standard_streams.protect``.
 untrusted files, so ``sanitise_text`` strips the control characters that could steer a terminal.
 """
 
+from __future__ import annotations
+
 import os
 import shutil
 import sys

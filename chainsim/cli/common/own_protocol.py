@@ -5,6 +5,8 @@ check of the run. When a command ends in an exception, this module works out whe
 blame. The context variables below hold the state of the current command.
 """
 
+from __future__ import annotations
+
 import os
 import sys
 import traceback

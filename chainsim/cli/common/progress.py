@@ -5,6 +5,8 @@ never affects the run. Some runs also simulate a *baseline*, the same scenario w
 either alongside or afterwards; the bar covers both.
 """
 
+from __future__ import annotations
+
 import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress

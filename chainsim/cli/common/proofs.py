@@ -4,6 +4,8 @@ A proof is a file that shows that a quorum of validators has signed a fact, such
 balance. Checking it needs only the chain's genesis.
 """
 
+from __future__ import annotations
+
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 

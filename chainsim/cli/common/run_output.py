@@ -1,5 +1,7 @@
 """Prints the summary of a run, and suggests the commands that the user may run next."""
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Final
 
 from chainsim.cli.common import options, output

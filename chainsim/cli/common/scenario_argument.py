@@ -4,6 +4,8 @@ The argument is a built-in scenario's name, a file, or a recorded run. A user's 
 depend on Python's hash seed, so a command may restart itself under the seed that a file records.
 """
 
+from __future__ import annotations
+
 import os
 import re
 import sys

@@ -4,6 +4,8 @@
 steps that leads to a violation; it is saved as a counterexample.
 """
 
+from __future__ import annotations
+
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -4,6 +4,8 @@ Such a series of runs is a *sweep*. This module parses the options and prints th
 ``chainsim.api.exploring`` does the work.
 """
 
+from __future__ import annotations
+
 import re
 from functools import cached_property
 from itertools import product

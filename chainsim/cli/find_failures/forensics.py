@@ -6,6 +6,8 @@ from the recording), for example if the code has changed. Forks are then found f
 in the recorded trace, which are protocol steps such as a commit.
 """
 
+from __future__ import annotations
+
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 

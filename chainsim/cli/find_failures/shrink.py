@@ -1,5 +1,7 @@
 """``chainsim shrink``: finds the smallest scenario that fails like a recorded run."""
 
+from __future__ import annotations
+
 from contextlib import suppress
 from math import inf
 from pathlib import Path

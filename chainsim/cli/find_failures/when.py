@@ -1,5 +1,7 @@
 """``chainsim when``: estimates the time at which a run's failure became likely."""
 
+from __future__ import annotations
+
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 

@@ -1,5 +1,7 @@
 """``chainsim costs``: traffic, disk and CPU use, extrapolated from one run to days and years."""
 
+from __future__ import annotations
+
 from functools import partial
 from typing import TYPE_CHECKING
 

@@ -3,6 +3,8 @@
 A *seat* is a place in the validator set. ``chainsim.api.seats`` does the calculation.
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING
 
 import rich_click as click

@@ -5,6 +5,8 @@ business day or paying a coupon. With ``--out``, the party's own steps are writt
 can submit.
 """
 
+from __future__ import annotations
+
 import datetime
 import json
 from collections.abc import Iterator

@@ -5,6 +5,8 @@ signature with the key in its own folder (``--sign``), and the sender then submi
 (``--send``).
 """
 
+from __future__ import annotations
+
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 

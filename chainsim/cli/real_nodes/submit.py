@@ -10,6 +10,8 @@ of that earlier transaction. A ``Result`` has no request ``number`` if nothing w
 ``code`` until the ledger has answered.
 """
 
+from __future__ import annotations
+
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

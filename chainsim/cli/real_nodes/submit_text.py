@@ -6,6 +6,8 @@ the result of that earlier transaction. A ``Result`` has no request ``number`` i
 and no ``code`` until the ledger has answered.
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec

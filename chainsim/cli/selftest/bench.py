@@ -3,6 +3,8 @@
 Each benchmark is called a *row*, after its line in the table of results.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING

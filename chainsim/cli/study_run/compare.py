@@ -4,6 +4,8 @@ Each row of a comparison has one setting or figure, with its value in every run.
 first *milestone* (a protocol step, such as a commit) at which two runs' traces differ.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from pathlib import Path

@@ -4,6 +4,8 @@ Beancount is a plain-text format for double-entry books. goAML is the XML format
 report large transactions to a financial intelligence unit.
 """
 
+from __future__ import annotations
+
 import json
 import tempfile
 from collections.abc import Callable, Iterator

@@ -4,6 +4,8 @@ A simulation is deterministic, so a replay must give the same trace. It can be w
 dashboard (``--live``), or listed event by event (``--timeline``).
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING
 
 import rich_click as click

@@ -4,6 +4,8 @@ Some runs simulate *the protocol alone*, without ledger or clients. The page of 
 only its *account*: a recorded, step-by-step description of what happened.
 """
 
+from __future__ import annotations
+
 import sys
 from importlib.util import find_spec
 from pathlib import Path

@@ -5,6 +5,8 @@ For each *goal*, such as halting the ledger, the group's attack is tried in a si
 *sheet*. ``chainsim.api.attack`` does the work.
 """
 
+from __future__ import annotations
+
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING

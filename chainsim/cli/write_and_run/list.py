@@ -3,6 +3,8 @@
 A ``Heading`` is a scenario's name, title and tags, which can be read without loading it.
 """
 
+from __future__ import annotations
+
 import textwrap
 from typing import TYPE_CHECKING, Final
 

@@ -5,6 +5,8 @@ picks a mode: ``vary`` compares settings, ``batch`` makes several runs, and a si
 here. Most imports are inside the functions, so that the command starts quickly.
 """
 
+from __future__ import annotations
+
 from dataclasses import replace
 from functools import partial
 from pathlib import Path

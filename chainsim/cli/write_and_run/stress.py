@@ -5,6 +5,8 @@ is *held up* while payments or trades wait because of an outage. By default, eac
 *screened* (estimated without simulating consensus), and only the worst are then simulated in full.
 """
 
+from __future__ import annotations
+
 import csv
 from collections.abc import Iterator
 from contextlib import contextmanager

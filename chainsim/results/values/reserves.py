@@ -12,9 +12,9 @@ from chainsim.results.values.acts import AssetTotal
 from scenarios.values.units import PPM
 
 
+# ``A`` is the type in which quantities are given, such as ``AssetTotal``.
 class Backing[A](msgspec.Struct, frozen=True, kw_only=True):
-    """A commodity's stock, by its vault's word, against its tokens at one moment. ``A`` is the
-    type in which quantities are given, such as ``AssetTotal``."""
+    """A commodity's stock, by its vault's word, against its tokens at one moment."""
 
     stock: A
     """The unencumbered quantity in the vault."""

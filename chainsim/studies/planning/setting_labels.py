@@ -4,6 +4,8 @@ A ``Point`` is one combination of settings, each as ``PATH=VALUE``. For example,
 ``faults=[{kind="crash",node="v1",at="5s"}]`` gets the heading "faults" and the label "crash v1".
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 

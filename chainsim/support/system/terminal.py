@@ -4,6 +4,8 @@
 ``target`` are the file descriptors of the input and the output.
 """
 
+from __future__ import annotations
+
 import os
 import select
 import sys

@@ -6,6 +6,8 @@ issue of a bond, bill or commodity). ``Units`` has each series' unit and each to
 places.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 

@@ -5,6 +5,8 @@ and times are shown as clock times. With *compressed days*, it takes less, and t
 seconds with a date. A run without dates shows seconds alone.
 """
 
+from __future__ import annotations
+
 import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Final

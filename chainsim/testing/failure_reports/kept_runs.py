@@ -4,6 +4,8 @@ A test drives a ``Cluster`` of the test kit, which records the test's actions as
 pytest plugin runs that scenario again into a run folder, and adds the command to the test's report.
 """
 
+from __future__ import annotations
+
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol

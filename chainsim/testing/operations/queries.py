@@ -5,6 +5,8 @@ request by its *label*, a name that it gets when it is submitted. ``WrongUse`` r
 the test itself.
 """
 
+from __future__ import annotations
+
 from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, get_args

@@ -4,6 +4,8 @@ A *party* is a bank, an investor or an authority. The calls that tests make are 
 blocking, the non-waiting and the asynchronous form of each call all use one ``PartySession``.
 """
 
+from __future__ import annotations
+
 import os
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property

@@ -4,6 +4,8 @@ The *kernel* is the small simulator that runs such a protocol without a ledger o
 (such as a delivery or a time-out) at a time. It wraps whatever a node sends in a ``Message``.
 """
 
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:

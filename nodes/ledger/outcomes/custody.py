@@ -19,8 +19,9 @@ MOVE_ORDER: Final = "move"
 """The order reference that marks a forced transfer as a part of a move."""
 
 
+# ``A`` is the type in which an output gives amounts.
 class Custody[A](msgspec.Struct, frozen=True, kw_only=True):
-    """The investors' holdings at one firm. ``A`` is the type in which an output gives amounts."""
+    """The investors' holdings at one firm."""
 
     custodian: str
     """The firm's id."""

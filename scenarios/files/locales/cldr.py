@@ -4,6 +4,8 @@ The scenario's currencies suggest where a file was written: with SEK, "kr" is a 
 million. Babel is imported on first use, because most files need none of its data.
 """
 
+from __future__ import annotations
+
 import pickle
 import unicodedata
 from collections.abc import Iterator

@@ -10,6 +10,8 @@ Only then are all locales tried. If the locales tried disagree, the cell is not 
 says which locales to try: a set of currency codes, or None for all.
 """
 
+from __future__ import annotations
+
 import datetime
 import re
 import unicodedata

@@ -5,6 +5,7 @@
 
 import inspect
 import pkgutil
+from annotationlib import Format, get_annotations
 from importlib import import_module
 from typing import get_args
 
@@ -54,7 +55,7 @@ def functions_that_handle(body: type[Body]) -> list[object]:
     return [
         function
         for name, function in functions
-        if not name.startswith("_") and function.__annotations__ == signature
+        if not name.startswith("_") and get_annotations(function, format=Format.STRING) == signature
     ]
 
 
@@ -72,7 +73,7 @@ def test_modules_with_handlers_export_only_data_types() -> None:
             assert inspect.isclass(exported), name
             assert issubclass(exported, msgspec.Struct), name
             methods = {method for method, _ in inspect.getmembers(exported, inspect.isfunction)}
-            assert methods <= {"legs", "rules_needed", "__post_init__"}, name
+            assert methods <= {"legs", "rules_needed", "__post_init__", "__annotate_func__"}, name
 
 
 def test_released_types_keep_their_traits() -> None:

@@ -133,12 +133,7 @@ def test_rule_29_observer_blames_the_sender_of_a_false_proof_and_asks_another(
 ) -> None:
     world = World()
     world.grow()
-    hints: dict[str, type[Message]] = {
-        "Headers": Headers,
-        "ReceiptProof": ReceiptProof,
-        "BalanceProof": BalanceProof,
-    }
-    kind = hints[forge.__annotations__["answer"]]
+    kind = forge.__annotations__["answer"]
     world.forgeries["v1"] = only(kind, forge)  # the first that is asked
     world.poll()
     assert len(world.caught()) == 1

@@ -4,6 +4,8 @@ A summary stores the record, because a trace file has neither the state of the l
 that change the validator set.
 """
 
+from __future__ import annotations
+
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
