@@ -65,14 +65,14 @@ CASES: list[tuple[str, str, dict[str, Any]]] = [
     (TWINS, REACHED, {"bench/twins": {"name": "twins", "per_s": 100.0, "unit": "s"}}),
     (TWINS, SHORT, {"bench/twins": {"name": "twins", "per_s": 99.9, "unit": "s"}}),
     (TWICE, REACHED, ALL),
-    (TWICE, PARTLY, {n: r for n, r in ALL.items() if "3.14" not in n}),
+    (TWICE, PARTLY, {n: a_chunk("a", "3.15") for n in ALL}),
     (TWICE, PARTLY, {n: a_chunk("a", r["python"], 500) for n, r in ALL.items()}),
     (TWICE, SHORT, {**ALL, "determinism/again/0": a_chunk("b", "3.14")}),
     (TWICE, MISSING, {"determinism/once/0": a_chunk("a", "3.14")}),
     (
         TWICE,
         PARTLY,
-        {"sweep/swarm/0": a_chunk("a", "3.14"), "determinism/again/0": a_chunk("a", "3.15")},
+        {"sweep/swarm/0": a_chunk("a", "3.14"), "determinism/again/0": a_chunk("a", "3.14")},
     ),
     (
         TWICE,
