@@ -216,7 +216,7 @@ def network(request: pytest.FixtureRequest, chainsim_seed: int) -> NetworkClock:
     return NetworkClock(_seeded_cluster_factory(make_network, request, chainsim_seed), notify)
 
 
-def _seeded_cluster_factory[C: "Cluster"](
+def _seeded_cluster_factory[C: Cluster](
     create: Callable[..., C], request: pytest.FixtureRequest, chainsim_seed: int
 ) -> Callable[..., C]:
     """Gives a factory of clusters the test's seed, and keeps its clusters for the report."""

@@ -59,7 +59,7 @@ Rule = Literal["same", "grows", "at-least", "at-most", "backed", "covers"]
 """
 Scope = Literal["node", "cluster"]
 """Whether a claim's key is private to each node, or shared by all nodes."""
-type Value = "int | float | str | bytes | tuple[Value, ...] | Typed | None"
+type Value = int | float | str | bytes | tuple[Value, ...] | Typed | None
 """``same`` and ``backed`` accept values of any types. Under the other rules, values without an
 order, such as a number and a string, end the run with exit code 70. In an external protocol, a key
 has up to 256 characters, and a value up to 4,096 bytes of JSON.

@@ -31,7 +31,9 @@ def docstring_below(module: ModuleType, name: str) -> str:
     for declaration, below in pairwise(body):
         match declaration, below:
             case (
-                ast.AnnAssign(target=ast.Name(id=own)) | ast.Assign(targets=[ast.Name(id=own)]),
+                ast.AnnAssign(target=ast.Name(id=own))
+                | ast.Assign(targets=[ast.Name(id=own)])
+                | ast.TypeAlias(name=ast.Name(id=own)),
                 ast.Expr(value=ast.Constant(value=str(text))),
             ) if own == name:
                 return text

@@ -47,7 +47,7 @@ UNDECIDED: Final = Objection("", "")
 """Yielded where the audit can't tell whether a transaction should succeed; either result passes."""
 
 type Objections = Iterator[Objection]
-type Rule = Callable[["AuditStep", Any], Iterable[Objection]]
+type Rule = Callable[[AuditStep, Any], Iterable[Objection]]
 
 
 class Delivery(NamedTuple):
