@@ -7,13 +7,13 @@ replay (``chainsim replay --verify``).
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import zip_longest
-from os.path import commonprefix
 from pathlib import Path
 from typing import Final
 
 from chainsim.chain.database import Database, open_database
 from chainsim.chain.origin import read_origin
 from chainsim.chain.schema import BLOCK_TABLES, RUN_TABLES, Row
+from chainsim.support.text.prefixes import common_prefix
 
 _KEYS: Final = ("height", "position", "account", "asset", "validator", "key", "party", "reference")
 """The columns by which a message identifies a row."""
@@ -71,7 +71,7 @@ def _value_difference(value: object, expected: object) -> str:
         return "has other bytes than it should"
     texts = [repr(value), repr(expected)]
     if max(map(len, texts)) > _SHOWN:
-        start = max(0, len(commonprefix(texts)) - _SHOWN // 2)  # noqa: RUF071 - texts, not paths
+        start = max(0, len(common_prefix(texts)) - _SHOWN // 2)
         texts = [_excerpt(text, start) for text in texts]
     return f"is {texts[0]}, but should be {texts[1]}"
 

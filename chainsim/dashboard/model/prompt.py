@@ -3,10 +3,10 @@
 import re
 import textwrap
 from collections.abc import Callable, Sequence
-from os.path import commonprefix
 from typing import Final
 
 from chainsim.support.exit_codes import Refused
+from chainsim.support.text.prefixes import common_prefix
 
 PASTE: Final = "paste:"
 """The prefix of a key that stands for pasted text."""
@@ -115,6 +115,6 @@ class Prompt:
         if not any(name.startswith(word) for name in known):
             word = word.rpartition("/")[2]
         matches = [name for name in dict.fromkeys(known) if name.startswith(word)]
-        self.before += commonprefix(matches)[len(word) :]  # noqa: RUF071 - no paths
+        self.before += common_prefix(matches)[len(word) :]
         if len(matches) > 1:
             self.note = " ".join(name.strip() for name in matches)
