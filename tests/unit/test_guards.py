@@ -24,6 +24,7 @@ def test_guard_has_a_place_for_each_step_of_a_deal_that_calls_it():
     assert found == {"mint", "open_auction", "open_offer", "settle"}
 
 
+@pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")  # xdist has a thread
 def test_refusal_counts_only_for_its_own_place_and_the_audit_notices_its_absence():
     def observed():
         observer = Observer()

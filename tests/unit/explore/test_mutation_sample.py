@@ -108,6 +108,7 @@ def test_mutant_in_shared_code_that_pbft_and_qbft_never_run_gets_all_its_time_un
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:.*multi-threaded:DeprecationWarning")  # xdist has a thread
 def test_tests_run_only_in_the_files_that_a_mutant_changes_and_name_the_first_failure():
     file, tests = "consensus/common/self_checks/containers.py", "tests/unit/pbft/test_containers.py"
     sites = sites_of(file, parse(file), set())
