@@ -358,7 +358,8 @@ class Cluster(MessageRules):
         base = self._recording.base
         with as_wrong_use():
             require_known(names, base)
-        wait = Wait(names, self._stepper, self._oversights.required)
+        operations = self._stepper.history.operation
+        wait = Wait(names, self._simulation, self._recording, operations, self._oversights.required)
         if claims_progress(names, base.expect):
             while (until_us := wait.next_stop_us()) is not None:
                 self._run_on(until_us, wait)

@@ -5,17 +5,21 @@ the same reference. So a party whose entry node is down may repeat a request thr
 The first request then stays open at its client, but the party has its result.
 """
 
+from collections.abc import Callable
+
 from chainsim.runs.build import Simulation
-from chainsim.testing.stepping.history import History
 from consensus.types import NodeId
 from nodes.client import Client
 from nodes.ledger.transactions import decode
 from nodes.ledger.values.codes import E_DUP
 from scenarios.values.client_ids import party_of
 
+type Operations = Callable[[str, int], bytes]
+"""Gives the encoded transaction of a request, from its party and its number."""
+
 
 def settled_by_repetition(
-    simulation: Simulation, history: History
+    simulation: Simulation, operations: Operations
 ) -> dict[tuple[NodeId, int], str]:
     """Map the client and number of each such request to its reference."""
     settled = {}
@@ -26,7 +30,7 @@ def settled_by_repetition(
         references = {it.number: reference_of(it.operation) for it in client.open_requests}
         if not any(references.values()):
             continue
-        answered = _answered_references(id_, simulation, history)
+        answered = _answered_references(id_, simulation, operations)
         for number, reference in references.items():
             if reference and answered.get(reference, 0) > number:
                 settled[id_, number] = reference
@@ -40,12 +44,12 @@ def reference_of(operation: bytes) -> str:
 
 
 def _answered_references(
-    client: NodeId, simulation: Simulation, history: History
+    client: NodeId, simulation: Simulation, operations: Operations
 ) -> dict[str, int]:
     """Map each reference to the number of the last request with it that got a result. E_DUP is no
     such result: it says that the reference belongs to another transaction."""
     answered = {}
     for row in simulation.measurement.log.rows.values():
         if row.client == client and row.final_us is not None and row.code != E_DUP:
-            answered[reference_of(history.operation(party_of(client), row.number))] = row.number
+            answered[reference_of(operations(party_of(client), row.number))] = row.number
     return answered
