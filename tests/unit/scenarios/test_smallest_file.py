@@ -9,6 +9,7 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.testing import cluster
+from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml
 
 SECOND = 1_000_000
@@ -79,7 +80,7 @@ def test_a_seizure_without_an_order_executes_a_freeze_without_one() -> None:
 
 
 def test_a_saved_copy_loads_as_the_same_scenario() -> None:
-    scenario = load_text(TINY + "genesis.rules_version = 12")  # as a brief copy states it
+    scenario = load_text(f"{TINY}genesis.rules_version = {LATEST_RULES}")  # as a brief copy has it
     assert load_text(resolved_toml(scenario), stored=True) == scenario
     assert load_text(brief_toml(scenario)) == scenario
 
