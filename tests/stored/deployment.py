@@ -107,10 +107,13 @@ async def _record(root: Path, sample: str, monkeypatch) -> None:
             assert result.code == (step.expect_code or "OK"), result
             if step.type == "DVP_ACCEPT":
                 await network.kill("v3")
+        # A change of settings forces checkpoints, from which the other samples would then boot.
+        empty_blocks = await _change_settings(network) if sample == "snapshot" else 0
         await trio.sleep(40)  # so that the next block finds a queued payment past its deadline
         paid = await _pay(network, "paid")
         assert paid.ok, paid
         expected = {"paid": {"number": paid.number, "height": paid.height, "chain": paid.chain}}
+        expected["empty_blocks"] = empty_blocks
         expected |= await _observe(network)
         if sample in RECOVERIES:
             await _lose_quorum(network)
@@ -129,6 +132,15 @@ async def _record(root: Path, sample: str, monkeypatch) -> None:
             await network.stop(*VALIDATORS)
     expected["replaced"] = REPLACED if sample in RECOVERIES else ()
     (root / "expected.json").write_text(json.dumps(expected), "utf-8")
+
+
+async def _change_settings(network: Network) -> int:
+    """Returns the number of empty blocks with which the validators then end the epoch."""
+    order = order_of(network.folders["v0"], "SETTINGS_UPDATE", "settings = { block_max_txs = 400 }")
+    changed = await network.submit("v0", [order], "v1", "v2")
+    assert changed.ok, changed
+    await trio.sleep(10)
+    return network.services["v0"].validator.ledger.height - changed.height
 
 
 async def _pay(network: Network, reference: str):

@@ -24,6 +24,7 @@ RULES_VERSIONS = {
     "26b127c": 10,  # 0.16.0
     "0b9e5db": 10,  # 0.17.0
     "4671fc2": 11,  # 0.18.0
+    "225bf6b": 12,  # 0.19.0
 }
 """The latest version of the ledger's rules in each release, which its deployments use. A key is
 the release's commit, and the name of its folder."""

@@ -71,6 +71,9 @@ LED = "led-1-bc517852"
 SET_ASIDE = "limited-1-add50228"
 WITHOUT_SCHEMA = "plain-1-e4ae8976"
 LOADED_BESU = "sandbox-1-bdd9900f"
+SEIZED = "tiny-1-96cea110"
+HALTED = "gold-1-08c4a8df"
+LENGTHENED = "programme-1-d05f2caf"
 EXTERNALS = (EXTERNAL, PAXOS, TENDERMINT)
 """The runs that can be repeated only with ``--exec``."""
 

@@ -10,21 +10,7 @@ from tests.stored.contract import MODULES, Name, listed_names, other_names
 from tests.stored.manual import OUTPUT, pinned
 from tests.stored.outputs import fields
 
-INTENDED_BREAKS = {
-    "chainsim.Advice": r"chainsim(\.testing)?(: |\.)Advice\b",
-    "as_release": r".*: as_release\b",
-    "MissedExpectation": r"chainsim\.testing(: |\.)MissedExpectation\b",
-    "NoVerdict": r"chainsim\.testing(: |\.)NoVerdict\b",
-    "Inconclusive": r"chainsim\.testing(: |\.)Inconclusive\b",
-    "Untested": r"chainsim\.testing(: |\.)Untested\b",
-    "expect.advisory": r"scenario\.expect(: |\.)advisory\b",
-    "set_aside": r"scenario\.expect: set_aside\b",
-    "missed_keys": r".*\bmissed_keys\b",
-    "run --strict": r"command run: --strict",
-    "--fail-late": r"command explore: --fail-late",
-    "fail_late": r"chainsim\.sweep\(\): fail_late",
-    "CHAINSIM_BRIEF": r"environment: CHAINSIM_BRIEF",
-}
+INTENDED_BREAKS: dict[str, str] = {}
 """For each break, its name in ``CHANGELOG.md`` and a pattern for the start of what it removes."""
 
 PINNED = pinned()
@@ -56,10 +42,11 @@ def test_json_csv_and_results_keep_the_fields_of_the_released_manual(chainsim, o
     assert unintended({name for name in PINNED if name.owner == output} - present) == []
 
 
-@pytest.mark.parametrize("title", INTENDED_BREAKS)
-def test_an_intended_break_concerns_the_pin_and_is_in_the_changelog(title: str) -> None:
-    assert any(re.match(INTENDED_BREAKS[title], str(name)) for name in PINNED)
-    assert title in (ROOT / "CHANGELOG.md").read_text("utf-8")
+def test_each_intended_break_concerns_the_pin_and_is_in_the_newest_changelog() -> None:
+    newest_section = (ROOT / "CHANGELOG.md").read_text("utf-8").split("\n## ")[1]
+    for title, pattern in INTENDED_BREAKS.items():
+        assert any(re.match(pattern, str(name)) for name in PINNED), title
+        assert title in newest_section
 
 
 @pytest.mark.slow

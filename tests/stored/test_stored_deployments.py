@@ -37,7 +37,7 @@ BOND_OF_RULES_6 = (
     'equal_coupons = true, last_period_yield = "simple", first_coupon_date = 2040-03-01 }'
 )
 V3_IS_DOWN = "warning: it doesn't reach v3\n"
-"""Ends the output of ``/health`` that releases since 835668c recorded."""
+"""A line in the output of ``/health`` that releases since 835668c recorded."""
 
 
 async def health_of(network: Network) -> str:
@@ -60,7 +60,7 @@ async def restart_and_pay(network: Network, expected: dict, from_genesis: bool) 
         assert set(expected["metrics"]) <= set(metric_types(service))
     if "health" in expected:  # recorded since 8c7a066
         page = expected["health"].partition("release ")[0]
-        assert await health_of(network) == page.removesuffix(V3_IS_DOWN)
+        assert await health_of(network) == page.replace(V3_IS_DOWN, "")
         assert set(expected["series"]) <= set(await metric_series(network.services["v0"]))
     result = await network.submit("bank-a", operation_of("TRANSFER", PAYMENT))
     assert (result.code, result.height) == ("OK", height + 1)
@@ -80,7 +80,8 @@ def test_a_released_deployment_replays_its_chain_accepts_a_payment_and_passes_co
     assert (verified.complete, verified.tip) == (True, expected["blocks"][-1][1]), verified
     operate(tmp_path, restart_and_pay, expected, sample != "snapshot")
     summary = collected(chainsim)
-    assert summary["height"] == summary["transactions"]["final"] == len(expected["blocks"]) + 1
+    assert summary["height"] == len(expected["blocks"]) + 1
+    assert summary["transactions"]["final"] == summary["height"] - expected.get("empty_blocks", 0)
 
 
 def test_collect_keeps_the_signed_checkpoints_in_the_traces_of_released_nodes(

@@ -23,9 +23,11 @@ OTHER_FILE = re.compile(rb"\b(extends|file)\s*=|\.(csv|xlsx|ics)\b")
 NODE_SWEEPS = ("dfea528", "e9ebb4c", "d26e56b")
 """The releases whose stored sweep is of a ``chainsim.Node``."""
 PLAIN_SWEEPS = [
-    release for release in RELEASES if release not in (*NODE_SWEEPS, "c971011", "54e9525")
+    release
+    for release in RELEASES[: RELEASES.index("225bf6b")]
+    if release not in (*NODE_SWEEPS, "c971011", "54e9525")
 ]
-"""Those whose sweep needs neither a user's code nor a hash seed.
+"""Those before 0.19.0 whose sweep needs neither a user's code nor a hash seed.
 
 ``test_stored_attacks.py`` resumes that of c971011.
 """
@@ -122,6 +124,17 @@ def test_resuming_a_released_sweep_starts_again_and_says_why(chainsim, release: 
         f"Version {version} began a sweep of {base}, but it read scenarios differently, so all "
         "seeds run again. Each failure that it found counts unless its recorded faults pass now."
     ) in " ".join(done.stderr.split())
+
+
+@pytest.mark.slow
+def test_resuming_the_last_releases_sweep_keeps_its_journal_and_names_the_release(chainsim) -> None:
+    """Its passed seed counts only as long as the shipped base stays the same."""
+    (journal,) = Path(shutil.copytree(STORED / RELEASES[-1] / "sweep", "runs")).glob("*/*.jsonl")
+    stored = journal.read_bytes()
+    done = chainsim("explore", "explore-base", "--seeds", "1", "--jobs", "1", "--resume")
+    assert done.returncode == 0, done.stderr
+    assert journal.read_bytes().startswith(stored)
+    assert f"Version {json.loads(stored.splitlines()[0])['version']} began" in done.stderr
 
 
 @pytest.mark.slow

@@ -15,7 +15,18 @@ from python_calamine import CalamineWorkbook
 from nodes.ledger.execution import Ledger
 from tests.stored.outputs import json_keys
 from tests.stored.releases import STORED
-from tests.stored.runs import ADVISED, COUPONS, GOVERNED, LED, LIMITED, MOVED, RUNS, VERBS, flat
+from tests.stored.runs import (
+    ADVISED,
+    COUPONS,
+    GOVERNED,
+    HALTED,
+    LED,
+    LIMITED,
+    MOVED,
+    RUNS,
+    VERBS,
+    flat,
+)
 from tests.unit.chain.edits import execute
 from tests.unit.cli.conftest import Chainsim
 
@@ -27,6 +38,7 @@ SOURCES = {
     "26b127c": LIMITED,
     "0b9e5db": COUPONS,
     "4671fc2": LED,
+    "225bf6b": HALTED,
 }
 """The run from which each release made its samples."""
 PROOFS = {
@@ -40,6 +52,7 @@ PROOFS = {
     ("0b9e5db", "payment"): "opłata-3",
     ("4671fc2", "gold"): "GOLD",
     ("4671fc2", "holder"): "gulf-fund",
+    ("225bf6b", "gold"): "GOLD",
 }
 """The argument of ``show`` for each stored proof."""
 PAGES = {
@@ -54,6 +67,7 @@ PAGES = {
     ("0b9e5db", "series"): "BOND",
     ("0b9e5db", "investor"): "oslo",
     ("4671fc2", "programme"): "programme",
+    ("225bf6b", "programme"): "programme",
 }
 """The argument of ``show`` for each stored JSON output."""
 PROSE = frozenset({"sentence", "notes", "line", "text"})
@@ -152,7 +166,7 @@ def test_show_gives_the_released_json_for_a_stored_run(
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "commit", ["696ca9d", "a97a702", "0bd4a0e", "26b127c", "0b9e5db", "4671fc2"]
+    "commit", ["696ca9d", "a97a702", "0bd4a0e", "26b127c", "0b9e5db", "4671fc2", "225bf6b"]
 )
 def test_show_reads_a_released_final_state_without_executing_a_block(
     chainsim: Chainsim, monkeypatch: pytest.MonkeyPatch, run: str, commit: str
@@ -205,7 +219,7 @@ def csv_columns(folder: Path) -> dict[tuple[str, str], list[str]]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["0bd4a0e", "26b127c", "0b9e5db", "4671fc2"])
+@pytest.mark.parametrize("commit", ["0bd4a0e", "26b127c", "0b9e5db", "4671fc2", "225bf6b"])
 def test_a_stored_run_exports_every_column_of_its_released_tables(
     chainsim: Chainsim, run: str, commit: str
 ) -> None:

@@ -20,7 +20,9 @@ version 10 with limits on holders, stated cash accounts and entry nodes, races, 
 ledger can't keep up with. ``0b9e5db/`` has overtaken orders, late refunds, an order that offsets a
 missed one, a load test with a probe, and the saved run of a failed ``always``. ``4671fc2/`` has
 rules version 11 with a shortfall and a halt, stated leaders, an expectation that was set aside, and
-a file without ``schema``. Stored samples never change; each release adds a folder.
+a file without ``schema``. ``225bf6b/`` has rules version 12 with a seizure, a change of settings, a
+halt of redemptions, and a fault that no request met. Stored samples never change; each release adds
+a folder.
 """
 
 import json
@@ -73,6 +75,7 @@ from tests.stored.runs import (
     REAL,
     RETAIL,
     RUNS,
+    SEIZED,
     SET_ASIDE,
     SMALL_QUORUM,
     SPENT_TWICE,
@@ -120,7 +123,7 @@ REPORTED = (FORK, REAL, RETAIL, EXTERNAL, RAFT, OVERSEAS, ABSENCE, NAMED, EXTEND
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "run", sized([*REPORTED, MIXED, OWN_CHECK, VERBS, GOVERNED, LED], RUNS), indirect=True
+    "run", sized([*REPORTED, MIXED, OWN_CHECK, VERBS, GOVERNED, LED, SEIZED], RUNS), indirect=True
 )
 def test_the_report_of_a_stored_run_shows_its_recorded_summary(
     chainsim: Chainsim, run: str

@@ -35,6 +35,7 @@ ARGUMENTS = {
     "26b127c": "standby-day.toml --targets city:islamabad,bank-a",
     "0b9e5db": "standby-day.toml --targets city:islamabad,bank-a",
     "4671fc2": "standby-day.toml --targets city:islamabad,bank-a",
+    "225bf6b": "standby-day.toml --targets city:islamabad,bank-a",
 }
 """The scenario and the targets of each release's test."""
 UNREAD = re.compile(r"\b(story|backlogs)\b")

@@ -32,6 +32,9 @@ COMPLETE = (
     runs.SET_ASIDE,
     runs.WITHOUT_SCHEMA,
     runs.LOADED_BESU,
+    runs.SEIZED,
+    runs.HALTED,
+    runs.LENGTHENED,
 )
 """The runs since 0.12.0, which store their origin, signed requests and checkpoints."""
 INCOMPLETE = [name for name in runs.RUNS if name not in (*COMPLETE, runs.SMALL_QUORUM)]
