@@ -294,6 +294,9 @@ class Names:
     def share_custodian(self, first: str, second: str) -> bool:
         return not self.custodians_of(first).isdisjoint(self.custodians_of(second))
 
+    def accounts_of(self, party: str) -> list[str]:
+        return [account.id for account in self._accounts.values() if account.owner == party]
+
     def custodians_of(self, id_: str) -> set[str]:
         # If an account names no custodian, its owner's custodian counts.
         keepers = self.keepers(self._accounts[id_])

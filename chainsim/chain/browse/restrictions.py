@@ -2,7 +2,8 @@
 
 These are an authority's *orders* (a freeze of a whole party or account, or a *bar* that shuts a
 party out of the market), an unverified identity, the licence of an exchange (role ``vasp``), a
-pause of the whole ledger, and a halt or a shortfall of a token that it holds.
+pause of the whole ledger, and a halt or a shortfall of a token that it holds. A frozen amount shows
+in the balances, but its order doesn't.
 """
 
 from collections.abc import Collection, Iterator
@@ -23,6 +24,7 @@ from chainsim.chain.lookup import ReceiptRow
 from chainsim.chain.state import LedgerState
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger import transactions as tx
+from nodes.ledger.settlement.restraint import lifted_accounts
 from nodes.ledger.store import kinds
 
 
@@ -52,6 +54,7 @@ class Restrictions:
                 yield self._describe_order(order)
         if state is None:
             return
+        yield from self._frozen_amounts(state, accounts)
         if (party := state.get(kinds.PARTY, owner)) and not party.verified:
             yield f"The identity of {owner} is not verified."
         records = (state.get(kinds.ACCOUNT, account) for account in accounts)
@@ -61,6 +64,16 @@ class Restrictions:
             if firm and firm.role == "vasp" and (id_ == owner or firm.licence != "LICENSED"):
                 yield f"The exchange {id_} has the licence state {firm.licence}."
         yield from pause_notes(state)
+
+    def _frozen_amounts(self, state: LedgerState, accounts: Collection[str]) -> Iterator[str]:
+        """Yields a sentence for each order that freezes an amount in one of these accounts."""
+        freezes = state.entries(kinds.FREEZE)
+        for key in sorted(key for key in freezes if key[1] in accounts):
+            _, account, asset = key
+            for order in freezes[key].orders:
+                amount = self._source.subjects.units.text(order.amount, asset)
+                frozen = f"{order.by} has frozen {amount} in {account}"
+                yield f"In force: {frozen}, citing {order.order}."
 
     def of_tokens(self, assets: Collection[str]) -> Iterator[str]:
         """Yields a line for each of these assets that is halted, or short of backing."""
@@ -102,6 +115,8 @@ class Restrictions:
                     standing[_Order(body.party, body.account, receipt.sender, body.order)] = receipt
                 case tx.UnfreezeOrder(amount=None):
                     standing.pop(_Order(body.party, body.account, receipt.sender, body.order), None)
+                    for account in lifted_accounts(receipt.data.items()):
+                        standing.pop(_Order("", account, receipt.sender, body.order), None)
                 case tx.PartyBar():
                     standing[_Order(body.party)] = receipt
                 case tx.PartyReadmit():

@@ -25,6 +25,7 @@ from chainsim.checks.money.entries import (
     Auction,
     Cum,
     DebtChange,
+    Earned,
     Income,
     Numbering,
     Offer,
@@ -146,6 +147,8 @@ class Books:
         self.ever_issued: Final = self.supply.copy()
         self.orders: Final[dict[tuple[str, str], Orders]] = {}
         """The freeze orders on each holding, keyed by (account, asset)."""
+        self.earned: Final = defaultdict[tuple[str, str], list[Earned]](list)
+        """The coupons within the frozen cash of each (account, currency), oldest first."""
         self.full_freezes: Final[dict[tuple[str, str], set[tuple[str, str]]]] = {}
         """The freezes of a whole account, keyed (account, ""), or of all of a party's accounts,
         keyed ("", party). Each has the (authority, reference) of its orders."""
@@ -424,6 +427,16 @@ class Books:
         orders[order] = orders.get(order, 0) + change
         if orders[order] <= 0:
             del orders[order]
+        # An order's coupons are the last of its cash to go, and of those the oldest.
+        left = orders.get(order, 0)
+        for earned in self.earned_under(account, asset, order):
+            earned.amount = min(earned.amount, left)
+            left -= earned.amount
+
+    def earned_under(self, account: str, currency: str, order: tuple[str, str]) -> list[Earned]:
+        """The coupons that an order keeps frozen in an account, oldest first."""
+        coupons = self.earned.get((account, currency), ())
+        return [earned for earned in coupons if earned.order == order and earned.amount]
 
     def take_census(self, security: Security) -> None:
         """Recount how much each owner holds of a series, if it has limits on its holders."""

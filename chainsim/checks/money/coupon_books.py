@@ -26,8 +26,9 @@ from chainsim.checks.money.audit_step import (
     Objections,
 )
 from chainsim.checks.money.books import Books
-from chainsim.checks.money.entries import Cum, DueCoupon, Income, Orders, Security, Trade
+from chainsim.checks.money.entries import Cum, DueCoupon, Earned, Income, Orders, Security, Trade
 from nodes.ledger.transactions import ForcedTransfer
+from nodes.ledger.values.records import Series
 
 RECORD_HORIZON: Final = timedelta(days=400)
 """Coupons further in the past are not examined, for speed."""
@@ -138,15 +139,30 @@ def record(books: Books, security: Security, number: int, day: date, with_claims
 
 def credit_frozen(
     step: AuditStep, account: str, currency: str, amount: int, orders: Orders
-) -> None:
-    """Expect a credit of frozen cash, and split it pro rata among the freeze ``orders``."""
+) -> Orders:
+    """Expect a credit of frozen cash, and split it pro rata among the freeze ``orders``. Return
+    their shares, if the transaction succeeded."""
     step.post(account, currency, amount, "frozen")
+    shares: Orders = {}
     if step.succeeded and orders:
         total = sum(orders.values())
         shares = {order: amount * part // total for order, part in orders.items()}
         shares[next(iter(shares))] += amount - sum(shares.values())  # the oldest gets the remainder
         for order, share in shares.items():
             step.books.freeze(account, currency, order, share)
+    return shares
+
+
+def note_earned(books: Books, series: Series, account: str, shares: Orders) -> None:
+    """Remember that these ``shares`` of the orders' frozen cash are coupons of ``series``."""
+    if not books.rules.lifting_frees_all:
+        return
+    for order, share in shares.items():
+        coupons = books.earned_under(account, series.currency, order)
+        if earlier := next((earned for earned in coupons if earned.asset == series.id), None):
+            earlier.amount += share
+        else:
+            books.earned[account, series.currency].append(Earned(order, share, series.id))
 
 
 def _adjust_entitlement(step: AuditStep, coupon: DueCoupon, account: str, amount: int) -> None:

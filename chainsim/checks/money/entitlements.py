@@ -119,7 +119,8 @@ def _pay(step: AuditStep, body: CouponPay) -> Objections:
         tax = taxes.pay_income(step, security.terms, account, amount, coupon.number, [frozen])
         frozen = taxes.net_of_tax(frozen, amount, tax)
         if orders := coupon.orders.get(account):
-            coupon_books.credit_frozen(step, account, currency, frozen, orders)
+            shares = coupon_books.credit_frozen(step, account, currency, frozen, orders)
+            coupon_books.note_earned(books, security.terms, account, shares)
     step.results["paid"] = Amount(total, currency)
     if step.succeeded:
         coupon.is_over = next(unpaid, None) is None

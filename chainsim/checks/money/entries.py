@@ -29,6 +29,15 @@ type Orders = dict[tuple[str, str], int]
 """The freeze orders on one holding, oldest first: (authority, reference) -> frozen amount."""
 
 
+class Earned(msgspec.Struct):
+    """The coupons that one holding earned under one freeze order, and that are still frozen."""
+
+    order: tuple[str, str]
+    amount: int
+    asset: str
+    """The holding's series; its currency, once the series is redeemed."""
+
+
 class DebtChange(NamedTuple):
     """Cash that the central bank lends into a bank's ``account``; negative for a repayment."""
 

@@ -24,6 +24,7 @@ from chainsim.checks.money.entries import (
     BookEntry,
     Cum,
     DueCoupon,
+    Earned,
     Numbering,
     Offer,
     Orders,
@@ -106,6 +107,9 @@ def _parties(books: Books, entries: Entries) -> None:
         books.windows[owner, series] = (window.start, window.sent)
     for (account, asset), freeze in entries["freeze"].items():
         books.orders[account, asset] = _freeze_orders_dict(freeze.orders)
+    for (account, currency), entry in entries["frozen-coupons"].items():
+        coupons = [Earned(coupon.key, coupon.amount, coupon.earned_by) for coupon in entry.coupons]
+        books.earned[account, currency] = coupons
     for (kind, id_), freeze in entries["frozen"].items():
         target = (id_, "") if kind == "account" else ("", id_)
         books.full_freezes[target] = set(_freeze_orders_dict(freeze.orders))

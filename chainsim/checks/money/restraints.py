@@ -15,7 +15,7 @@ ledger should have refused it), and notes the expected postings (balance changes
 """
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from chainsim.checks.base import Text, Words
@@ -29,6 +29,7 @@ from chainsim.checks.money.audit_step import (
     Objections,
     Rule,
 )
+from chainsim.checks.money.entries import Orders, Security
 from nodes.ledger.transactions import (
     ForcedTransfer,
     FreezeOrder,
@@ -170,23 +171,73 @@ def _freeze(step: AuditStep, body: FreezeOrder) -> Objections:
 
 
 def _unfreeze(step: AuditStep, body: UnfreezeOrder) -> Objections:
-    books, order, target = step.books, (step.sender, body.order), (body.account, body.party)
-    if body.amount is not None:
-        asset, amount = body.amount.asset, body.amount.amount
-        frozen = books.orders.get((body.account, asset), {}).get(order, 0)
-        if amount > frozen:
-            freed, ordered = books.shown(amount, asset), books.shown(frozen, asset)
-            yield Objection(RESTRAINTS, "frees {}, but its order froze {}", freed, ordered)
-        yield from eligibility.check_whole_units(books, asset, amount)
-        step.shift(body.account, asset, amount, "frozen", "free")
-        if step.succeeded:
-            books.freeze(body.account, asset, order, -amount)
-    elif order not in books.full_freezes.get(target, ()):
+    if body.amount is None:
+        yield from _lift(step, body)
+        return
+    books, order = step.books, (step.sender, body.order)
+    account, asset, amount = body.account, body.amount.asset, body.amount.amount
+    frozen = books.orders.get((account, asset), {}).get(order, 0)
+    if amount > frozen:
+        freed, ordered = books.shown(amount, asset), books.shown(frozen, asset)
+        yield Objection(RESTRAINTS, "frees {}, but its order froze {}", freed, ordered)
+    yield from eligibility.check_whole_units(books, asset, amount)
+    principal = frozen - sum(earned.amount for earned in books.earned_under(account, asset, order))
+    _thaw(step, account, asset, order, amount)
+    if books.rules.lifting_frees_all and 0 < principal <= amount and step.succeeded:
+        # The last of a holding takes its coupons along, whether they are paid or not.
+        security = books.securities.get(asset)
+        currency = security.terms.currency if security else asset
+        for earned in books.earned_under(account, currency, order):
+            if earned.asset == asset:
+                coupons, earned.amount = earned.amount, 0
+                _thaw(step, account, currency, order, coupons)
+        for orders in _on_unpaid_coupons([security] if security else [], account):
+            orders.pop(order, None)
+
+
+def _thaw(step: AuditStep, account: str, asset: str, order: tuple[str, str], amount: int) -> None:
+    step.shift(account, asset, amount, "frozen", "free")
+    if step.succeeded:
+        step.books.freeze(account, asset, order, -amount)
+
+
+def _lift(step: AuditStep, body: UnfreezeOrder) -> Objections:
+    """An UNFREEZE without an amount. From rules version 13, it lifts all that the order froze of
+    its account or party; before, only the full freeze of exactly that account or party."""
+    books, order = step.books, (step.sender, body.order)
+    accounts = set[str]()
+    if books.rules.lifting_frees_all:
+        owned = (id_ for id_, account in books.accounts.items() if account.owner == body.party)
+        accounts.update([body.account] if body.account else owned)
+    targets = {(body.account, body.party), *((account, "") for account in accounts)}
+    full = [target for target in targets if order in books.full_freezes.get(target, ())]
+    holdings = [key for key, held in books.orders.items() if key[0] in accounts and order in held]
+    on_coupons = [
+        orders
+        for account in accounts
+        for orders in _on_unpaid_coupons(books.securities.values(), account)
+        if order in orders
+    ]
+    if not (full or holdings or on_coupons):
         yield Objection(RESTRAINTS, "lifts an order that was never given")
-    elif step.succeeded:
+    for account, asset in holdings:
+        _thaw(step, account, asset, order, books.orders[account, asset][order])
+    if not step.succeeded:
+        return
+    for orders in on_coupons:
+        del orders[order]
+    for target in full:
         books.full_freezes[target].remove(order)
         if not books.full_freezes[target]:
             del books.full_freezes[target]
+
+
+def _on_unpaid_coupons(securities: Iterable[Security], account: str) -> Iterator[Orders]:
+    """Yield the freeze orders on each recorded coupon that the account has yet to be paid."""
+    for security in securities:
+        for coupon in security.coupons.values():
+            if not coupon.is_over and account > coupon.last and account in coupon.orders:
+                yield coupon.orders[account]
 
 
 def _force(step: AuditStep, body: ForcedTransfer) -> Objections:

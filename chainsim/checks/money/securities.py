@@ -254,7 +254,10 @@ def _redeem_holding(step: AuditStep, security: Security, account: str) -> None:
     restricted = faces["frozen"], *(trade.delivery.amount.amount for trade in trades)
     tax = taxes.pay_income(step, series, account, gross, bound=restricted)
     if frozen := taxes.net_of_tax(faces["frozen"], gross, tax):
-        coupon_books.credit_frozen(step, account, series.currency, frozen, orders)
+        shares = coupon_books.credit_frozen(step, account, series.currency, frozen, orders)
+        for earned in books.earned.get((account, series.currency), ()):
+            if earned.asset == series.id and shares.get(earned.order):
+                earned.asset = series.currency
     for trade in trades:
         proceeds = taxes.net_of_tax(trade.delivery.amount.amount, gross, tax)
         trade.delivery = replace(trade.delivery, amount=Money(series.currency, proceeds))

@@ -80,6 +80,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     ),
     "freeze": lambda freeze: [((order.by, order.order), order.amount) for order in freeze.orders],
     "frozen": lambda freeze: sorted((order.by, order.order) for order in freeze.orders),
+    "frozen-coupons": lambda entry: [(it.key, it.amount, it.earned_by) for it in entry.coupons],
     "fx": attrgetter("rate_e4"),
     "holidays": attrgetter("dates"),
     "live-offer": str,
@@ -169,6 +170,8 @@ def _expected_parties(books: Books) -> Iterator[tuple[Key, object]]:
     yield from ((("claim", *key), claims) for key, claims in books.claims.items())
     yield from ((("window", *key), window) for key, window in books.windows.items())
     yield from ((("freeze", *key), list(orders.items())) for key, orders in books.orders.items())
+    for key, coupons in books.earned.items():
+        yield ("frozen-coupons", *key), [astuple(earned) for earned in coupons if earned.amount]
     for (id_, owner), orders in books.full_freezes.items():
         yield ("frozen", "account" if id_ else "party", id_ or owner), sorted(orders)
 

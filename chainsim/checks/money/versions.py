@@ -40,6 +40,7 @@ from nodes.ledger.versions import (
     RULES_V10,
     RULES_V11,
     RULES_V12,
+    RULES_V13,
 )
 
 MAX_PRICE_E4: Final = 10**9
@@ -87,6 +88,8 @@ class AuditRules:
         self.known_subjects: Final = version >= RULES_V12
         self.leader_stays: Final = version >= RULES_V12
         self.small_sets_grow: Final = version >= RULES_V12
+
+        self.lifting_frees_all: Final = version >= RULES_V13
 
 
 rules_of: Final = cache(AuditRules)

@@ -18,7 +18,7 @@ Other steps normally skip past a move that waits for an unresponsive party. But 
 move's new account must wait, since the ledger would refuse it.
 """
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -29,6 +29,7 @@ from chainsim.simulation.dispatch.steps import DispatchStep
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from nodes.block import Block
 from nodes.ledger import transactions as tx
+from nodes.ledger.settlement.restraint import lifted_accounts
 from nodes.ledger.values.codes import E_FROZEN, OK
 from scenarios.plan.order import body_of
 from scenarios.plan.refusal_causes import ids_named_by
@@ -44,8 +45,8 @@ class Moves:
         self._register: Final = register
         self._lanes: Final[dict[str, list[VerbRun]]] = {}
         """New account -> the lanes into it that have begun and not ended."""
-        self._freezes: Final[Counter[str]] = Counter()
-        """Account or party -> the number of freezes in force on all of its holdings."""
+        self._freezes: Final = defaultdict[str, set[tuple[str, str]]](set)
+        """Account or party -> the orders on all of its holdings, as (authority, reference)."""
         self._orders: Final[dict[str, list[DispatchStep]]] = defaultdict(list)
         """Account -> the latest sent steps that freeze it, or that empty it by forced transfer."""
         self._withheld: Final[set[str]] = set()
@@ -66,8 +67,11 @@ class Moves:
             body = tx.decode_body(request.operation)
             if isinstance(body, tx.CouponPay):
                 self._paid.add((body.series, body.number))
-            elif isinstance(body, tx.FreezeOrder | tx.UnfreezeOrder) and body.amount is None:
-                self._freezes[body.account or body.party] += 1 if receipt.type == "FREEZE" else -1
+            elif isinstance(body, tx.FreezeOrder) and body.amount is None:
+                self._freezes[body.account or body.party].add((request.sender, body.order))
+            elif isinstance(body, tx.UnfreezeOrder) and body.amount is None:
+                for target in (body.account or body.party, *lifted_accounts(receipt.data)):
+                    self._freezes[target].discard((request.sender, body.order))
 
     def _is_frozen(self, lane: Lane, account: str) -> bool:
         return bool(self._freezes[account] or self._freezes[lane.customer])

@@ -28,7 +28,7 @@ from nodes.ledger.instruments.schedule import schedule
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement import tax
 from nodes.ledger.settlement.entitlement import Income, income_account
-from nodes.ledger.settlement.restraint import adjust_freeze
+from nodes.ledger.settlement.frozen_amounts import freeze_coupon
 from nodes.ledger.store.kinds import COUPON, SERIES, UPCOMING, KeyOf
 from nodes.ledger.values.bodies import Body, DealStep, Name
 from nodes.ledger.values.codes import E_DATE, E_DUP, E_FUNDS, E_LATE, E_NOT_DUE, E_TERMS, Refused
@@ -148,7 +148,8 @@ def pay(ctx: TxContext, body: CouponPay) -> None:
         frozen, orders = income.frozen(account)
         withheld = tax.withhold(ctx, series, account, amount)
         frozen = tax.net_part(frozen, amount, withheld)
-        credit(ctx, series, account, amount - withheld, frozen, orders)
+        for share in credit(ctx, series, account, amount - withheld, frozen, orders):
+            freeze_coupon(ctx, account, series, share)
         income.forget(account)  # delete its record-date data, which has served its purpose
     coupon = replace(coupon, paid=coupon.paid + total, last=page[-1][0] if page else coupon.last)
     ctx.note("series", series.id)
@@ -186,9 +187,10 @@ def credit(
     amount: int,
     frozen: int,
     orders: tuple[Order, ...],
-) -> None:
-    """Credit a coupon of ``amount`` to a holder. The part ``frozen`` was earned on frozen bonds, so
-    it is frozen too, under the same freeze ``orders``.
+) -> list[Order]:
+    """Credit a coupon or a repayment of ``amount`` to a holder. The part ``frozen`` is owed on
+    frozen bonds, so it is frozen too. Return the share of that part which the caller must add to
+    each of the bonds' freeze ``orders``.
 
     Each order covers a share of ``frozen`` in proportion to the bonds that it froze. The oldest
     order also gets the remainder from rounding.
@@ -196,14 +198,13 @@ def credit(
     if amount - frozen:
         ctx.post(income_account(ctx, account), series.currency, "free", amount - frozen)
     if not frozen:
-        return
+        return []
     ctx.post(account, series.currency, "frozen", frozen)
     total = sum(order.amount for order in orders)
     shares = [frozen * order.amount // total for order in orders]
     shares[0] += frozen - sum(shares)
-    for order, share in zip(orders, shares, strict=True):
-        if share:
-            adjust_freeze(ctx, account, series.currency, Order(order.by, order.order, share))
+    pairs = zip(orders, shares, strict=True)
+    return [replace(order, amount=share) for order, share in pairs if share]
 
 
 def _finish_coupon(ctx: TxContext, income: Income, coupon: Coupon) -> Coupon:

@@ -28,8 +28,12 @@ from nodes.ledger.settlement import tax
 from nodes.ledger.settlement.credit import repay_from_redemption
 from nodes.ledger.settlement.dvp import deliver_proceeds, end_proposals
 from nodes.ledger.settlement.entitlement import is_issuers
+from nodes.ledger.settlement.frozen_amounts import (
+    adjust_freeze,
+    attach_coupons_to_proceeds,
+    orders_on,
+)
 from nodes.ledger.settlement.offer_book import live_offers
-from nodes.ledger.settlement.restraint import adjust_freeze, orders_on
 from nodes.ledger.store.kinds import DISCOUNT, REDEEMED, UPCOMING
 from nodes.ledger.values.bodies import Body, DealStep, Leg, Money, Name
 from nodes.ledger.values.codes import (
@@ -148,8 +152,11 @@ def _redeem_one(ctx: TxContext, series: Series, account: str) -> int:
     withheld = tax.withhold(ctx, series, account, discount)
     net = partial(tax.net_part, gross=face, tax=withheld)  # a part of the face value, after tax
     reserved = deliver_proceeds(ctx, account, series, net) if held.reserved else 0
+    orders = orders_on(ctx, account, series.id)
     if rest := face - withheld - reserved:
-        credit(ctx, series, account, rest, net(held.frozen), orders_on(ctx, account, series.id))
+        for share in credit(ctx, series, account, rest, net(held.frozen), orders):
+            adjust_freeze(ctx, account, series.currency, share)
+            attach_coupons_to_proceeds(ctx, account, series, share)
     cents = 0
     if held.reserved:
         ctx.post(account, series.currency, "reserved", reserved)
@@ -157,7 +164,7 @@ def _redeem_one(ctx: TxContext, series: Series, account: str) -> int:
     if held.free:
         cents += ctx.burn(account, series.id, held.free)
     if held.frozen:
-        for order in orders_on(ctx, account, series.id):
+        for order in orders:
             adjust_freeze(ctx, account, series.id, Order(order.by, order.order, -order.amount))
         cents += ctx.burn(account, series.id, held.frozen, "frozen")
     if held.pledged:

@@ -122,6 +122,16 @@ class Income:
         frozen = round_half_up(self.earned_by(held) * share)
         return min(frozen, self.owed(account) - self.promised(account)), orders
 
+    def release(self, account: str, order: Order) -> bool:
+        """Stop ``order`` from freezing an account's unpaid coupon; return whether it froze any."""
+        note = self._income_note(account)
+        remaining = tuple(other for other in note.orders if other.key != order.key)
+        if remaining == note.orders or self.is_paid(account):
+            return False
+        note = replace(note, orders=remaining)
+        self._ctx.put((kinds.INCOME, *self._key, account), None if note == NO_NOTE else note)
+        return True
+
     def promised(self, seller: str) -> int:
         """The part of a seller's coupon that pending trades claim."""
         claims: list[MarketClaim] = []
@@ -345,12 +355,7 @@ def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target:
     A coupon is paid to its holders in several transactions. If the target has been paid already
     but the source has not, this refuses with E_STATE.
     """
-    series, upcoming, day = ctx.series(asset), ctx.get((kinds.UPCOMING, asset)), ctx.get(kinds.DAY)
-    if series is None or upcoming is None or day is None:
-        return
-    closed = ctx.closed
-    for coupon in list(recorded_by(series, closed, upcoming.number, day.date)):
-        income = Income(ctx, series, coupon.number)
+    for number, income in _recorded_coupons(ctx, asset):
         if ctx.rules.seizures_move_claims:
             amount = min(income.transferable(source), income.carried_by(source, quantity))
         else:  # under older rules, coupons that the source got through market claims stay behind
@@ -359,9 +364,25 @@ def move_coupons(ctx: TxContext, asset: str, quantity: int, source: str, target:
         if income.is_paid(source) or amount <= 0:
             continue
         if income.is_paid(target):
-            raise Refused(E_STATE, f"coupon {coupon.number} is being paid: take the cash")
+            raise Refused(E_STATE, f"coupon {number} is being paid: take the cash")
         income.change({source: -amount, target: amount})
-        ctx.note(f"claim.{coupon.number}", amount)
+        ctx.note(f"claim.{number}", amount)
+
+
+def release_unpaid_coupons(ctx: TxContext, account: str, asset: str, order: Order) -> bool:
+    """Let the recorded coupons of a holding be paid free of ``order``, which must no longer freeze
+    the holding itself. Return whether it froze any of them."""
+    released = [income.release(account, order) for _, income in _recorded_coupons(ctx, asset)]
+    return any(released)
+
+
+def _recorded_coupons(ctx: TxContext, asset: str) -> list[tuple[int, Income]]:
+    """The coupons, by number, whose record date has passed and that aren't paid in full."""
+    series, upcoming, day = ctx.series(asset), ctx.get((kinds.UPCOMING, asset)), ctx.get(kinds.DAY)
+    if series is None or upcoming is None or day is None:
+        return []
+    coupons = recorded_by(series, ctx.closed, upcoming.number, day.date)
+    return [(coupon.number, Income(ctx, series, coupon.number)) for coupon in coupons]
 
 
 def _pay_claim(ctx: TxContext, series: Series, claim: MarketClaim, payer: str, payee: str) -> None:

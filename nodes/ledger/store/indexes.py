@@ -19,6 +19,7 @@ GROUPED: Final = frozenset(
         kinds.ACCOUNT,
         kinds.BALANCE,
         kinds.COLLATERAL,
+        kinds.FREEZE,
         kinds.LIVE_OFFER,
         kinds.MARKET_CLAIMS,
         kinds.PARTY,
@@ -51,6 +52,7 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     - holders: the accounts that hold an asset.
     - recorded: the accounts whose holding at a coupon's record date was saved.
     - accounts: the accounts of an owner.
+    - frozen: the assets of an account of which an amount is frozen.
     - offers: the unsettled offers; placements, placed: their orders, by offer and by account.
     - live, gives: the unsettled trades of a series, and out of an account.
     - trades: all unsettled trades, as series + ``SEPARATOR`` + id.
@@ -65,6 +67,8 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
         return ((("holders", key[2]), key[1]),)
     if kind == kinds.RECORDED:
         return ((("recorded", key[1], key[2]), key[3]),)
+    if kind == kinds.FREEZE:
+        return ((("frozen", key[1]), key[2]),)
     if kind == kinds.PLACEMENT:
         return ((("placements", key[1]), key[2]), (("placed", key[2]), key[1]))
     if kind == kinds.LIVE_OFFER:

@@ -52,6 +52,8 @@ def unfreeze(cycle: Cycle, authority: str, lifting: tx.UnfreezeOrder, unit: int 
             cycle.wrong_first(other, [lifting])
     wrong = [replace(lifting, amount=more), replace(lifting, order=UNKNOWN)]
     cycle.wrong_first(authority, [*wrong, replace(lifting, amount=_odd(more))])
+    if cycle.plan.genesis.rules.lifting_frees_all and cycle.round % 2:
+        lifting = replace(lifting, amount=None)  # the whole order
     cycle.send(authority, lifting)
 
 

@@ -151,7 +151,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
     "restraints": [
         ((redemption, "_redeem_one", "rest, net(held.frozen)", "rest, 0"), FROZEN_BILLS),
         ((restraint, "freeze", "ctx.move(", "("), play(sample(s.freeze))),
-        ((restraint, "unfreeze", "ctx.move(", "("), play(sample(s.unfreeze))),
+        ((restraint, "_release", "ctx.move(", "("), play(sample(s.unfreeze))),
         (drop(conditions, "check_inflow", "E_LICENCE, details.NO_LICENCE"),
          play(sample(s.transfer, target="exchange-n/main"))),
         (drop(parties, "bar", "E_ROLE"), play(sample(s.bar, party="sbp"))),
@@ -254,7 +254,7 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         ((conditions, "check_spendable", "held.free < amount", "held.free <= amount"),
          play(sample(s.transfer_of_investor, amount=Money("PKR", 1_000 * MILLION)))),
         ((dvp, "propose", "ctx.put(", "("), play(sample(s.accept))),
-        ((coupons, "credit", "if share:", "if not share:"), FROZEN_BILLS),
+        ((coupons, "credit", "if share]", "if not share]"), FROZEN_BILLS),
         ((parties, "recover_key", "ctx.put((NUMBERS", "((NUMBERS"),
          play(sample(s.transfer_of_investor), sample(s.recover_key),
               lambda desk: desk.send("ali", s.transfer_of_investor(desk)[1], number=1))),

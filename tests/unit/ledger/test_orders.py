@@ -144,8 +144,8 @@ class TestBlanketFreeze:
         seize = PAY | {"order": "court 9", "amount": money(1_000 * MILLION)}
         desk.ok("pvara", "FORCED_TRANSFER", "sbp", **seize)
 
-    def test_lifting_a_blanket_freeze_keeps_amount_freezes(self, what: dict[str, str]) -> None:
-        desk = Desk()
+    def test_lifting_a_blanket_freeze_keeps_amounts_before_version_13(self, what) -> None:
+        desk = Desk(replace(GENESIS, rules_version=12))
         desk.ok("pvara", "FREEZE", **what, order="court 7")
         part = {"account": "ali/main", "amount": money(300 * MILLION), "order": "court 7"}
         desk.ok("pvara", "FREEZE", **part)

@@ -13,6 +13,7 @@ from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.highlights import OrderFate
 from chainsim.results.values.money.orders import AuthorityOrder, Escape
 from chainsim.results.values.spans import NEVER_US
+from nodes.ledger import transactions as tx
 from scenarios.plan.order import body_of
 
 
@@ -27,9 +28,9 @@ def order_fate(escape: Escape, steps: Sequence[RequestRow], table: SettlementTab
         return "other"
     if order.type == "FREEZE":
         # A payment can pass a freeze that is still in force, if the account has enough other cash.
-        # So "lifted" also requires an UNFREEZE for each FREEZE.
+        # So "lifted" also requires an UNFREEZE for each FREEZE, or one of the whole order.
         lifts = [step for step in steps if _refers_to_order(step, "UNFREEZE", order)]
-        if len(lifts) < len(order_steps):
+        if len(lifts) < len(order_steps) and not any(map(_lifts_whole_order, lifts)):
             return "other"
         order_steps += lifts
     escaped_us = min(
@@ -43,6 +44,11 @@ def order_fate(escape: Escape, steps: Sequence[RequestRow], table: SettlementTab
         step.succeeded and (step.executed_us or NEVER_US) < escaped_us for step in order_steps
     )
     return "lifted" if came_first else "other"
+
+
+def _lifts_whole_order(step: RequestRow) -> bool:
+    body = body_of(step.plan) if step.plan else None
+    return isinstance(body, tx.UnfreezeOrder) and body.amount is None
 
 
 def _refers_to_order(step: RequestRow, type_: str, order: AuthorityOrder) -> bool:

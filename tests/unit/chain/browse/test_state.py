@@ -66,6 +66,17 @@ def test_a_suspended_licence_shows_for_the_exchange_and_its_customer(run):
     )
 
 
+def test_a_holders_page_names_the_order_of_each_frozen_amount():
+    def freeze(sender, amount, order):
+        return sent(sender, "FREEZE", account="ash/cash", amount=amount, order=order)
+
+    scenario = market(day(1), freeze("cb", "12.50 USD", "court"), freeze("reg", "3 USD", "tax"))
+    assert chainsim.run(scenario).chain.account("ash").notes == (
+        "In force: cb has frozen 12.50 USD in ash/cash, citing court.",
+        "In force: reg has frozen 3.00 USD in ash/cash, citing tax.",
+    )
+
+
 def test_owners_and_orders_of_missing_blocks_come_from_the_state(folder):
     execute(folder, "DELETE FROM blocks WHERE height IN (3, 4)")
     chain = chain_of_run(folder)
