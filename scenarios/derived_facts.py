@@ -20,6 +20,10 @@ from scenarios.syntax.conversion import entries, is_fully_converted
 from scenarios.tables.settings import settings_of
 from scenarios.values.units import HOUR_US
 
+_RECOVERY_US: Final = 60_000_000
+"""The least time that a network gets to recover from a fault."""
+_RECOVERY_TIMEOUTS: Final = 30
+"""A slower network gets this many time-outs, or block intervals."""
 LONG_RUN_US: Final = HOUR_US
 """The time after which a run is long, and the simulator may estimate its idle time."""
 
@@ -74,6 +78,14 @@ def ends_before_plan(scenario: Scenario) -> bool:
 def is_long_run(scenario: Scenario) -> bool:
     """Whether a run may last so long that its cost depends on skipping idle time."""
     return scenario.duration > LONG_RUN_US
+
+
+def recovery_us(scenario: Scenario) -> int:
+    """The time to allow for a failover and for the business that it has held up. Both grow with the
+    network's time-outs and block interval."""
+    settings = scenario.consensus
+    pace_us = max(settings.request_timeout, settings.view_change_timeout, settings.block_interval)
+    return max(_RECOVERY_US, _RECOVERY_TIMEOUTS * pace_us)
 
 
 def seats(scenario: Scenario) -> list[Validator]:

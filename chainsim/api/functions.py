@@ -43,6 +43,7 @@ from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import with_keyword_hints
 from chainsim.users_protocols.external import commands
 from scenarios.files.summary import FileSummary
+from scenarios.loading.stage1_read.by_hand import SWEEP
 from scenarios.schema import Scenario
 from scenarios.support import shell
 
@@ -273,7 +274,8 @@ def sweep(
         out=Path(out),
     )
     with commands.temporary_permissions():
-        base, _ = load_with_warnings(scenario, settings_as_overrides(settings), None, command)
+        changes = [*settings_as_overrides(settings), f"{SWEEP}="]
+        base, _ = load_with_warnings(scenario, changes, None, command)
         [(_, report)] = exploring.explore([({}, base)], plan, Observer())
     return Sweep(report)
 

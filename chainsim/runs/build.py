@@ -35,6 +35,7 @@ from chainsim.runs.assembly.dispatching import connect_dispatcher, schedule_plan
 from chainsim.runs.assembly.message_cap import MessageCap
 from chainsim.runs.assembly.setup import MakeWorld, Setup
 from chainsim.runs.baseline import SHARED, BaselineUse, undisturbed
+from chainsim.runs.last_steps import awaited_until_us
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.users_code.digest_guard import DigestGuard
 from chainsim.simulation.patching import code_is_unpatched
@@ -298,9 +299,26 @@ class Simulation(Setup):
         rows = self.measurement.log.rows.values()
         return holds_requests(self.world) and any(row.is_faked for row in rows)
 
+    def awaits_steps_until_us(self) -> int:
+        """Until when a run whose file states no duration goes on for its open steps; else 0."""
+        if not self.scenario.awaits_steps or not self.suite.cluster.connectivity.reach.possible:
+            return 0
+        return awaited_until_us(self.scenario, self.measurement, self.world.now_us)
+
+    def await_steps(self) -> None:
+        """Runs on while ``awaits_steps_until_us`` says so, and moves the scenario's end there."""
+        world, start_us = self.world, self.world.now_us
+        while not self.may_stop() and (until_us := self.awaits_steps_until_us()) > world.now_us:
+            world.run(until_us, stop=self.may_stop, progress=self._progress)
+        if world.now_us > start_us:
+            planned_us = self.scenario.plan_until or self.scenario.duration
+            self.scenario = replace(self.scenario, duration=world.now_us, plan_until=planned_us)
+            self.measurement.adopt(self.scenario)
+
     def conclude(self) -> RunResult:
         """Ends the measured run and returns its result. While a verdict is undecided, the run
         continues without new load, and only safety, money and liveness are checked."""
+        self.await_steps()
         settled = self.settled()
         self.world.close()
         if not settled or self._checks_need_time():

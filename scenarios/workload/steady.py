@@ -34,8 +34,7 @@ class Steady(Workload, frozen=True, kw_only=True):
     start: Time = 1_000_000
     """When the load begins. With ``calendar.hours``, the default is the first opening."""
     stop: Time
-    """When the load ends. With ``calendar.hours``, this field is optional and defaults to the end
-    of the run."""
+    """When the load ends. Left out: ``duration``."""
     arrivals: Literal["even", "random"] | None = None
     """``"even"`` sends at equal intervals from ``start``. ``"random"`` sends equally many
     transactions at random times. Left out: even, with a warning if transactions would keep arriving

@@ -58,7 +58,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     and a commodity without one doesn't trade. Traders spend only what the genesis, verbs and
     earlier trades give them, and keep what verbs and scripts will take. Other workloads are not
     counted, and a trade that fails can make a later one fail. A trade expires after 24 hours.
-    `stop` defaults to the end of the run. Several such workloads must follow each other in time.
+    Several such workloads must follow each other in time.
 
     The trades ignore limits on holders, so the ledger refuses some. Those settlements are void, and
     fail no expectation.

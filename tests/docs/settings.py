@@ -19,7 +19,7 @@ USUAL_FIELDS = (
 )
 """The top-level fields with which the page begins. The others follow as they are declared."""
 SAVED_FIELDS = (
-    *("plan_until", "lengthened_from", "load_test", "ends_with_load"),
+    *("plan_until", "lengthened_from", "awaits_steps", "load_test", "ends_with_load"),
     "warnings",
     "implied",
 )

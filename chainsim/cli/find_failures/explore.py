@@ -147,6 +147,7 @@ def command(
     from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.common.progress import interruptible
     from chainsim.cli.common.sweep_progress import Terminal
+    from scenarios.loading.stage1_read.by_hand import SWEEP
 
     with collect_junit_suites(junit, scenario) as suites:
         first, last = parse_seed_range(seeds)
@@ -160,7 +161,7 @@ def command(
         )
         # ``--vary`` gives one row of settings for each sweep. Write each as PATH=VALUE overrides.
         varied = [list(map("=".join, row.items())) for row in rows]
-        bases = [load(scenario, (*overrides, *texts), to_run=True) for texts in varied]
+        bases = [load(scenario, (*overrides, *texts, f"{SWEEP}="), to_run=True) for texts in varied]
         with interruptible():
             done = explore(list(zip(rows, bases, strict=True)), plan, Terminal())
         reports = [report for _, report in done]

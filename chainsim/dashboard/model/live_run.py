@@ -260,8 +260,10 @@ class LiveRun:
         self._reached_us = max(self._reached_us, self.now_us)
         has_no_more_events = not heap or heap[0][0] > self._last_us
         if self._settled or (self.now_us >= self._last_us and has_no_more_events):
-            self._ended_us = self.now_us
             is_whole = self._settled or self.now_us >= self.scenario.duration
+            if is_whole:
+                self.simulation.await_steps()  # so that a saved session includes that time
+            self._ended_us = self.now_us
             self.result = self.simulation.conclude() if is_whole else self.leave()
             self.goal = None
 

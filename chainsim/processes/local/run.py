@@ -120,9 +120,8 @@ class RealRun:
     def _play(self) -> Steps[None]:
         """Like ``Simulation.run``: runs for the duration, then until the checks reach a verdict."""
         simulation, world = self.simulation, self.world
-        duration_us = simulation.scenario.duration
         yield from self._await_connections()
-        yield from self._until(lambda: self.simulation.may_stop() or world.now_us >= duration_us)
+        yield from self._until(lambda: simulation.may_stop() or self._is_time_up())
         ended: Ending = "settled" if self.simulation.settled() else "duration"
         at_end = None
         world.close()
@@ -139,6 +138,13 @@ class RealRun:
         ended = "interrupted" if self._interrupted else ended
         reference = baseline_reference(baseline) if baseline is not None else None
         self.result = simulation.measurement.judge(ended, at_end or last, last, reference)
+
+    def _is_time_up(self) -> bool:
+        """Whether the scenario's duration is over, and the run waits for no open step."""
+        now_us, simulation = self.world.now_us, self.simulation
+        return (
+            now_us >= simulation.scenario.duration and now_us >= simulation.awaits_steps_until_us()
+        )
 
     def _await_connections(self) -> Steps[None]:
         since_ns = wall_clock.now_ns()

@@ -52,6 +52,7 @@ def retrace(
     simulation.enable_shortcuts()
     with gc_disabled():
         world.run(scenario.duration, stop=simulation.may_stop, progress=progress)
+        simulation.await_steps()
         world.close()
     simulation.release_child()
     if recorder.digest() != recorded.digest or (comparison and comparison.finish()):

@@ -38,7 +38,7 @@ class Labels:
         self._stepper: Final = stepper
         self._genesis: Final = genesis
         # This workload never runs. It only lists the accounts that can make transfers.
-        self._accounts: Final = Transfers(rate=1, stop=1).accounts(genesis)
+        self._accounts: Final = Transfers(rate=1, stop=1).funded_accounts(genesis)
         self.sent: Final[dict[Ticket, tuple[str, Order]]] = {}
         """The label and the order of each submitted request, by its ticket: (client, number)."""
         self._count = 0

@@ -46,6 +46,8 @@ TYPED: Final = "--typed"
 """``--typed=`` loads a scenario with the expectations that remain after a typed command."""
 SEARCH: Final = "--search"
 """``--search=`` loads a scenario for a search for capacity, which changes one of its settings."""
+SWEEP: Final = "--sweep"
+"""``--sweep=`` loads a scenario for a sweep, which adds random faults to it."""
 LIVE: Final = "--live"
 """``--live=45m`` sets the duration of a watched run. A fault that comes later may extend it."""
 DEFAULT_AT: Final = "5s"
@@ -104,6 +106,8 @@ class HandChanges:
         if options and (keys := drop_shipped_expectations(source, fields)):
             cause = "A search" if SEARCH in options else options[0]
             self.notes.append(f"{cause} drops the shipped expectations: {', '.join(keys)}.")
+        if SWEEP in fields:  # A sweep judges none of the other keys, so this needs no note.
+            drop_shipped_expectations(source, fields, ["within"])
 
     def apply(self, setting: Setting) -> bool:
         """Apply an override and return True if it is one of the options above; else return False.
@@ -114,7 +118,7 @@ class HandChanges:
         if option == LIVE:
             self._document["duration"] = value
             return True
-        if option == SEARCH:
+        if option in (SEARCH, SWEEP):
             return True
         if option == LIMIT:
             self._add_limit(value)

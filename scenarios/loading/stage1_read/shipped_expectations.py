@@ -20,9 +20,11 @@ DROPPED_KEYS: Final = (
 """The keys of ``[expect]`` that can go. Expected violations, ``beside`` and ``checks`` stay."""
 
 
-def drop_shipped_expectations(source: Source, overridden: Collection[str]) -> list[str]:
-    """Remove them from the document, except those that one of the ``overridden`` paths changes.
-    Return their keys."""
+def drop_shipped_expectations(
+    source: Source, overridden: Collection[str], keys: Collection[str] = DROPPED_KEYS
+) -> list[str]:
+    """Remove the shipped expectations with these ``keys`` from the document, except those that one
+    of the ``overridden`` paths changes. Return the keys of the removed ones."""
     chain = (source, *source.bases())
     origin = next((file for file in chain if file.name in shipped() and file.is_shipped), None)
     if origin is None:
@@ -34,7 +36,7 @@ def drop_shipped_expectations(source: Source, overridden: Collection[str]) -> li
         path = f"expect.{key}"
         is_inherited = source.defaulting(path).depth >= origin.depth
         is_overridden = any(field.partition("[")[0] in ("expect", path) for field in overridden)
-        is_demand = key in DROPPED_KEYS and value != "ignore"
+        is_demand = key in keys and value != "ignore"
         if is_demand and is_inherited and not is_overridden:
             dropped.append(key)
             del expect[key]

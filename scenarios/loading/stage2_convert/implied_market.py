@@ -21,6 +21,7 @@ from nodes.ledger.conventions.currencies import CURRENCIES, USD
 from scenarios.errors import ScenarioError, ScenarioErrors, quoted
 from scenarios.loading.stage1_read.stage import Read
 from scenarios.loading.user_notation.amounts import amount_keys, amounts_of
+from scenarios.loading.user_notation.default_times import is_steady
 from scenarios.market.genesis_merge import NOTHING
 from scenarios.syntax.conversion import FAILED, Converter
 from scenarios.syntax.raw import Raw, named_tables, steps_with_paths, table_at, tables
@@ -84,12 +85,16 @@ class ImpliedMarket:
                     remedy = f'add one like {{ issue = "100 {code}", to = "NAME" }}'
                     self.errors.append(ScenarioError(path, f"no step issues {code}; {remedy}"))
 
-        # Other workloads may run for as long as they are given, so they need a stated duration.
-        kinds = (workload.get("kind") for workload in tables(document, "workload"))
-        if "duration" not in document and all(kind in _STEP_KINDS for kind in kinds):
+        if "duration" not in document and all(map(_has_own_end, tables(document, "workload"))):
             self.implies_end = True
             document["duration"] = "1m"  # a stand-in, until the steps' times are converted
             implied.append("an end a minute after the last step or fault")
+
+
+def _has_own_end(workload: Raw) -> bool:
+    """Whether a workload ends by itself. Others run for as long as they are given, so they need a
+    stated duration."""
+    return workload.get("kind") in _STEP_KINDS or (is_steady(workload) and "stop" in workload)
 
 
 def _conflicts(read: Read) -> Iterator[ScenarioError]:

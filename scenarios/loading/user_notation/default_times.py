@@ -39,10 +39,16 @@ SENDING_TIMES: Final = {
 """For each kind of workload except scripts, the fields that say when a transaction is sent."""
 
 
+def is_steady(table: dict[str, Any]) -> bool:
+    """Whether a workload's table is of a kind that has a ``rate``."""
+    kind = str(table.get("kind"))
+    return kind in WORKLOADS and issubclass(WORKLOADS[kind], Steady)
+
+
 def default_stop_to_end(document: dict[str, Any]) -> None:
-    """Default the ``stop`` of each ``trades`` workload to the end of the run."""
+    """Default the ``stop`` of each workload with a ``rate`` to the end of the run."""
     for table in tables(document, "workload"):
-        if table.get("kind") == "trades" and "duration" in document:
+        if is_steady(table) and "duration" in document:
             table.setdefault("stop", document["duration"])
 
 
@@ -66,12 +72,11 @@ def fill_default_times(document: dict[str, Any], hours: str, days: DayGrid) -> N
 
     for table in tables(document, "workload"):
         kind = str(table.get("kind"))
-        if kind in WORKLOADS and issubclass(WORKLOADS[kind], Steady):
+        if is_steady(table):
             if not {"start", "stop"} <= table.keys():
                 table.setdefault("within_hours", True)
             if table.get("within_hours"):
                 table.setdefault("start", f"{opens_us}us")
-            table.setdefault("stop", document.get("duration"))
         if kind in STARTS_LATER:
             table.setdefault("start", after(opens_us, kind, "start"))
         for name in reversed(FROM_MIDNIGHT.get(kind, ())):

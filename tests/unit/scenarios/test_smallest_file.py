@@ -19,6 +19,7 @@ PAY = 'pay = "10 USD", from = "alice", to = "bob"'
 STORY = f'steps = [{ISSUE}, {{ at = "6s", {PAY} }}]\nfaults = ["crash node=leader at=5s"]\n'
 TINY = PARTIES + STORY
 LONG_FORM = """duration = "66s"
+awaits_steps = true
 validators = 4
 [genesis]
 include = "none"
@@ -104,11 +105,43 @@ def test_the_kit_pays_in_the_smallest_market() -> None:
         ('faults = ["crash v1 at=5s for=10m"]', 665),
         ('faults = ["crash v1 at=5s for=1s every=10s until=100s"]', 160),
         (f'steps = [{{ at = "6s", {PAY} }}]\nfaults = ["crash v1 when=prepared for=5m"]', 366),
+        ('workload = [{ kind = "requests", rate = "1/s", stop = "1h" }]', 3660),
         (f'duration = "10s"\n{STORY}', 10),
     ],
 )
 def test_the_run_ends_a_minute_after_the_last_step_or_fault(text: str, seconds: int) -> None:
     assert load_text(PARTIES + text).duration == seconds * SECOND
+
+
+PAYMENTS = f"steps = [{ISSUE}{', { pay = "1 USD", from = "alice", to = "bob" }' * 14}]\n"
+SLOW_BLOCKS = PARTIES + PAYMENTS + 'consensus.block_interval = "5s"\n'
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        SLOW_BLOCKS,
+        PARTIES + PAYMENTS + 'faults = ["slow-fsync nodes=all factor=500 at=0s"]',
+        SLOW_BLOCKS + 'faults = ["crash nodes=v1,v2 at=2s for=5m"]',
+    ],
+    ids=["slow blocks", "slow disks", "after an outage"],
+)
+def test_an_implied_end_follows_the_result_of_the_last_step(text: str) -> None:
+    run = chainsim.run(text)
+    assert (run.ok, run.summary.transactions.final) == (True, 15)
+    assert run.summary.virtual_time_us > load_text(text).duration
+
+
+def test_a_stated_duration_cuts_the_steps_off() -> None:
+    summary = chainsim.run(SLOW_BLOCKS + 'duration = "1m"').summary
+    assert (summary.virtual_time_us, summary.exit_code) == (60 * SECOND, 1)
+
+
+@pytest.mark.parametrize("nodes", ["v1,v2", "alice"])
+def test_an_implied_end_does_not_wait_for_a_step_that_can_get_no_result(nodes: str) -> None:
+    steps = f'steps = [{ISSUE}, {{ at = "6s", {PAY} }}]\n'
+    run = chainsim.run(f'{PARTIES}{steps}faults = ["crash nodes={nodes} at=5s"]')
+    assert (run.ok, run.summary.virtual_time_us) == (False, 66 * SECOND)
 
 
 def test_an_added_fault_lengthens_the_run_without_raising_its_uptime() -> None:
@@ -172,11 +205,6 @@ def test_a_variant_changes_the_steps_and_parties_of_the_smallest_file(tmp_path: 
         (TINY.replace("10 USD", "10 EUR"), "steps[1].pay", "no step issues EUR"),
         (TINY.replace('"bob" }', '"bop" }'), "steps[1].to", 'did you mean "bob"'),
         (TINY.replace('"6s"', '"6"'), "steps[1].at", "unit"),
-        (
-            TINY + 'workload = [{ kind = "requests", rate = "1/s", stop = "1h" }]',
-            "duration",
-            "miss",
-        ),
         (TINY + 'calendar.day = "0s"', "calendar.day", "above zero"),
         (STORY, "parties", 'add parties = ["alice", "bob"]'),
         (TINY.replace("parties", "party"), "party", 'did you mean "parties"'),
@@ -188,6 +216,12 @@ def test_one_mistake_gives_one_error(text: str, path: str, words: str) -> None:
     [error] = refusal.value.errors
     assert error.path == path
     assert words in error.message
+
+
+def test_a_load_without_a_stop_needs_a_duration() -> None:
+    with pytest.raises(ScenarioErrors) as refusal:
+        load_text(TINY + 'workload = [{ kind = "requests", rate = "1/s" }]')
+    assert {error.path for error in refusal.value.errors} == {"duration", "workload[0].stop"}
 
 
 def test_a_guessed_code_leads_to_the_right_one() -> None:
