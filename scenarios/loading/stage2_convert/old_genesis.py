@@ -150,8 +150,9 @@ def with_cities(scenario: Scenario, settings: Settings) -> Scenario:
     scenario = _with_entries(scenario, "parties", parties, settings)
     if not places_all:
         return scenario
-    # A crowd with a custodian is in the custodian's city.
-    unplaced = (crowd.id for crowd in market.crowds if not (crowd.city or crowd.custodian))
+    # Only investors have clients, and those with a custodian are in the custodian's city.
+    with_clients = (crowd for crowd in market.crowds if crowd.investors)
+    unplaced = (crowd.id for crowd in with_clients if not (crowd.city or crowd.custodian))
     crowds = {id_: {"city": str(default_city(scenario))} for id_ in unplaced}
     return _with_entries(scenario, "crowds", crowds, settings)
 

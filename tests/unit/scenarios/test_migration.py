@@ -1,10 +1,13 @@
 """A file of an older schema loads as the latest, with its old defaults as ordinary settings."""
 
+from decimal import Decimal
+
 import pytest
 
 from chainsim import run
 from nodes.ledger.versions import LATEST_RULES
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
+from scenarios.loading.stage1_read.saved_by import with_release_header
 from scenarios.market.genesis import cheap_genesis, rules_version
 
 HEAD = 'name = "m"\nduration = "60s"\nvalidators = 4\n'
@@ -90,6 +93,26 @@ def test_a_migrated_scenario_is_saved_as_the_latest_schema_and_loads_equal(schem
     stated = {}
     assert load_text(write(scenario), on_migration=stated.update) == scenario
     assert stated == {}
+
+
+@pytest.mark.parametrize("stored", [False, True])
+@pytest.mark.parametrize("schema", [1, 2, 3])
+def test_only_a_crowd_whose_investors_have_no_custodian_gets_the_default_city(schema, stored):
+    crowds = """genesis.crowds = [
+      { id = "branch", owner = "dealer-a", count = 2 },
+      { id = "kept", investors = true, custodian = "dealer-b", count = 2 },
+      { id = "direct", investors = true, count = 2 },
+    ]"""
+    scenario, _ = migrate(schema, CITY_FAULT + crowds, stored=stored)
+    assert [crowd.city for crowd in scenario.genesis.crowds] == [None, None, "karachi"]
+
+
+def test_a_saved_find_keeps_a_price_that_is_refused_as_new_input():
+    text = f"schema = 5\n{HEAD}" + ISSUE.replace("2030-03-01", "2030-03-01, price = 0.985")
+    with pytest.raises(ScenarioErrors, match=r"series\[0\]\.price"):
+        load_text(text)
+    (series,) = load_text(with_release_header(text, "0.18.0")).genesis.series
+    assert series.price == Decimal("0.985")
 
 
 def test_an_empty_genesis_of_schema_2_keeps_the_policies_that_early_rules_imply():
