@@ -30,7 +30,6 @@ from scenarios.market.genesis_merge import (
 )
 from scenarios.places.cities import (
     client_cities,
-    default_city,
     in_known_cities,
     party_cities,
     stated_cities,
@@ -59,7 +58,6 @@ later version got that version instead."""
 _ENTRY_TYPES: Final = {
     "parties": PartySpec,
     "accounts": AccountSpec,
-    "crowds": CrowdSpec,
     "series": SeriesSpec,
 }
 _PAKISTANS_LIMITS: Final = {"programme_cap": "2000000000.00 USD", "ncb_share": Decimal("0.5")}
@@ -147,14 +145,8 @@ def with_cities(scenario: Scenario, settings: Settings) -> Scenario:
         for id_, city in in_known_cities(scenario, own_cities).items()
         if city != today[id_] or (places_all and not placed[id_])
     }
-    scenario = _with_entries(scenario, "parties", parties, settings)
-    if not places_all:
-        return scenario
-    # Only investors have clients, and those with a custodian are in the custodian's city.
-    with_clients = (crowd for crowd in market.crowds if crowd.investors)
-    unplaced = (crowd.id for crowd in with_clients if not (crowd.city or crowd.custodian))
-    crowds = {id_: {"city": str(default_city(scenario))} for id_ in unplaced}
-    return _with_entries(scenario, "crowds", crowds, settings)
+    # Crowds need no city: only investors have clients, and those are in their custodian's city.
+    return _with_entries(scenario, "parties", parties, settings)
 
 
 def _with_placed_nodes(scenario: Scenario, settings: Settings) -> Scenario:

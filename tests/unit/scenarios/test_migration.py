@@ -97,14 +97,13 @@ def test_a_migrated_scenario_is_saved_as_the_latest_schema_and_loads_equal(schem
 
 @pytest.mark.parametrize("stored", [False, True])
 @pytest.mark.parametrize("schema", [1, 2, 3])
-def test_only_a_crowd_whose_investors_have_no_custodian_gets_the_default_city(schema, stored):
+def test_crowds_get_no_city_where_the_other_default_cities_are_stated(schema, stored):
     crowds = """genesis.crowds = [
       { id = "branch", owner = "dealer-a", count = 2 },
       { id = "kept", investors = true, custodian = "dealer-b", count = 2 },
-      { id = "direct", investors = true, count = 2 },
     ]"""
     scenario, _ = migrate(schema, CITY_FAULT + crowds, stored=stored)
-    assert [crowd.city for crowd in scenario.genesis.crowds] == [None, None, "karachi"]
+    assert [crowd.city for crowd in scenario.genesis.crowds] == [None, None]
 
 
 def test_a_saved_find_keeps_a_price_that_is_refused_as_new_input():
