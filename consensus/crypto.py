@@ -26,6 +26,23 @@ _UNSTORED: Final = (canonical("reply")[1:], canonical("packet")[1:])
 start at the second byte, as the first counts the fields. The signatures of these messages are never
 stored in a block or proof, so a simulation may replace them (see ``Ed25519Scheme.vouch_to``)."""
 
+_FIELD_PRIME: Final = 2**255 - 19
+_ORDER_8_Y: Final = 0x05FC536D880238B13933C6D305ACDFD5F098EFF289F4C345B027B2C28F95E826
+_WEAK_KEYS: Final = frozenset(
+    (encoded_y | sign << 255).to_bytes(32, "little")
+    for y in (1, _FIELD_PRIME - 1, 0, _ORDER_8_Y, _FIELD_PRIME - _ORDER_8_Y)
+    for encoded_y in range(y, 2**255, _FIELD_PRIME)
+    for sign in (0, 1)
+)
+"""Every encoding of the eight points of order 1, 2, 4 or 8. A key is the coordinate y and the sign
+of x (RFC 8032, 5.1.2). Libraries also accept a y that isn't reduced, and a sign for x = 0."""
+
+
+def is_weak_key(public_key: bytes) -> bool:
+    """Whether anybody can sign for this Ed25519 key, because it is a point of small order. A
+    placeholder of zeros is such a key; one that derives from a private key never is."""
+    return public_key in _WEAK_KEYS
+
 
 class Signer(Protocol):
     """Holds one private key."""

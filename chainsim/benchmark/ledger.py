@@ -63,7 +63,7 @@ def funded_genesis(accounts: int) -> Genesis:
     return Genesis(
         rules_version=LATEST_RULES,
         chain="speed",
-        validators=(Seat(id="v", public_key=bytes(32)),),
+        validators=(Seat(id="v", public_key=b"v" * 32),),
         parties=(Party(id="d", role="dealer", public_key=_KEY),),
         first_business_day=date(2021, 3, 3),
         accounts=tuple(Account(id=f"d/{number}", owner="d") for number in range(accounts)),

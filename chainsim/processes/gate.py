@@ -21,7 +21,7 @@ import msgspec
 from chainsim import __version__
 from chainsim.processes import log
 from chainsim.processes.certificates import MAX_KEYS, PeerRejected, ProvenPeer
-from consensus.crypto import Signer
+from consensus.crypto import Signer, is_weak_key
 from consensus.encoding import digest_of
 from consensus.messages import CertifiedState
 from consensus.replica_state.configurations import Configurations
@@ -184,7 +184,9 @@ class Gate:
             if party.public_key in peer.keys:
                 self._clients[name] = peer.id
             self.keys[peer.id] = party.public_key
-        return peer.id != node.id and self.keys.get(peer.id) in peer.keys
+        key = self.keys.get(peer.id, b"")
+        # Anybody can prove in TLS that it holds a weak key.
+        return peer.id != node.id and key in peer.keys and not is_weak_key(key)
 
     def client_of(self, party: str) -> NodeId:
         """The node id of a party's client."""

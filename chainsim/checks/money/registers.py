@@ -93,6 +93,7 @@ def _register(step: AuditStep, body: PartyRegister) -> Objections:
     if by_custodian != (body.role == "investor"):
         yield Objection(AUTHORITY, "the sender may not register a party of role {}", body.role)
     yield from authority.admitted(step, body.role)
+    yield from authority.check_strong_key(step, body.public_key)
     is_known_entity = bool(body.lei) and body.lei in books.leis
     if body.id in books.parties or body.public_key in books.keys or is_known_entity:
         yield Objection(REGISTERS, "{}, its key or its LEI is registered already", body.id)
@@ -112,6 +113,7 @@ def _register(step: AuditStep, body: PartyRegister) -> Objections:
 
 def _change_key(step: AuditStep, party: Party, key: bytes) -> Objections:
     books = step.books
+    yield from authority.check_strong_key(step, key)
     if key in books.keys:
         yield Objection(REGISTERS, "the new key is in use")
     if step.succeeded:

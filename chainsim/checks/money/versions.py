@@ -90,6 +90,7 @@ class AuditRules:
         self.small_sets_grow: Final = version >= RULES_V12
 
         self.lifting_frees_all: Final = version >= RULES_V13
+        self.strong_keys: Final = version >= RULES_V13
 
 
 rules_of: Final = cache(AuditRules)

@@ -31,11 +31,12 @@ from chainsim.processes.deployed.order_amounts import with_plain_amounts
 from chainsim.processes.deployed.order_settings import read_settings
 from chainsim.support import wall_clock
 from chainsim.support.text.amounts import token_decimals
-from consensus.crypto import Signer
+from consensus.crypto import Signer, is_weak_key
 from consensus.encoding import digest_of
 from consensus.limits import MAX_OPERATION_BYTES
 from consensus.types import Committee
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.request_checks.weak_keys import WEAK_KEY
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, SettingsUpdate, Transaction
 from nodes.ledger.versions import RULES_V1
@@ -300,6 +301,9 @@ def _encode(
     )
     if read is None:
         raise Unusable("; ".join(problems))
+    for name in ("public_key", "new_public_key"):
+        if is_weak_key(getattr(read, name, None) or b""):
+            raise Unusable(f"body.{name}: {WEAK_KEY}; give the public key of a real key pair")
     units = stated_units(type_name, fields, rules_version) or msgspec.UNSET
     operation = Transaction(read, units=units).encode()
     if len(operation) > MAX_OPERATION_BYTES:

@@ -22,7 +22,7 @@ from chainsim.support.stopping import signals_postponed
 from chainsim.support.text.json_input import decode_json
 from chainsim.support.text.settings import describe_settings
 from consensus.types import NodeId
-from nodes.ledger.genesis import Genesis, Seat
+from nodes.ledger.genesis import Genesis, Seat, weak_key_problems
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.succession import successor_of
@@ -194,7 +194,10 @@ def define_successor(
     leaders = tuple(id_ for id_ in genesis.leaders or () if id_ in nodes)
     scenario = with_changes(scenario, replace(settings, leaders=leaders))
     scenario = replace(scenario, validators=validators, observers=observers)
-    if problems := genesis.problems():
+    # A chain that began under earlier rules may inherit weak keys, but gets no new ones.
+    newcomers = (party for party in genesis.parties if party.id in party_keys)
+    weak = [f"{path}: {message}" for path, message in weak_key_problems(seats, newcomers)]
+    if problems := weak or genesis.problems():
         raise Unusable(f"the successor network is invalid: {'; '.join(problems)}")
     return Definition(
         chain=genesis.hash.hex(),

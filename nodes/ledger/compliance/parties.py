@@ -19,6 +19,7 @@ from nodes.ledger.compliance.claims import SUPERVISORS, is_verified, known_party
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.conventions.identifiers import is_valid_lei
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.request_checks.weak_keys import check_new_key
 from nodes.ledger.store.kinds import ACCOUNT, BARRED, KEY, LEI, NUMBERS, OLD_KEY, PARTY
 from nodes.ledger.values.bodies import Body, Name, NewName, PublicKey, Restraint, Text
 from nodes.ledger.values.codes import (
@@ -76,6 +77,7 @@ def register(ctx: TxContext, body: PartyRegister) -> None:
     is_custodian = ctx.sender.role in CUSTODIANS
     if is_custodian != (body.role == "investor"):
         raise Refused(E_ROLE, WrongRegistration(ctx.sender.role, body.role).detail)
+    check_new_key(ctx, body.public_key)
     key = (KEY, body.public_key.hex())
     if ctx.party(body.id) is not None or ctx.get(key) is not None:
         raise Refused(E_DUP, f"{body.id} or its key is registered already")
@@ -184,6 +186,7 @@ def recover_key(ctx: TxContext, body: KeyRecover) -> None:
 
 
 def _change_key(ctx: TxContext, party: Party, public_key: bytes) -> None:
+    check_new_key(ctx, public_key)
     new = (KEY, public_key.hex())
     if ctx.get(new) is not None:
         raise Refused(E_KEY, "that key is in use")

@@ -8,6 +8,7 @@ succeeded, so none succeeds twice.
 
 from consensus.encoding import digest_of
 from nodes.ledger.context import TxContext
+from nodes.ledger.request_checks import weak_keys
 from nodes.ledger.store.kinds import APPROVED
 from nodes.ledger.transactions import KeyRotate, Transaction
 from nodes.ledger.values.codes import E_DUP, E_KEY, E_LATE, Refused
@@ -43,7 +44,7 @@ def with_approvers(ctx: TxContext, transaction: Transaction) -> TxContext:
             key = body.new_public_key if isinstance(body, KeyRotate) else None
         if approval.public_key != key:
             raise Refused(E_KEY, f"the approval of {party.id} is not under its registered key")
-        if not (
+        if weak_keys.is_void(block, approval.public_key) or not (
             block.verifier
             and block.verifier.verify(approval.public_key, digest, approval.signature)
         ):

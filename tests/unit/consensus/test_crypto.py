@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus.crypto import MEMO_LIMIT, SCHEMES, Ed25519Scheme, FastScheme, Scheme
+from consensus.crypto import MEMO_LIMIT, SCHEMES, Ed25519Scheme, FastScheme, Scheme, is_weak_key
 from consensus.encoding import canonical
 from consensus.messages import MESSAGE_TYPES, Reply, signed
 
@@ -200,3 +200,26 @@ def test_signer_reuses_its_latest_signature_only_for_the_same_payload() -> None:
     assert signer.sign(b"status") is signer.sign(b"status")
     for payload in (b"", b"vote", b"status"):
         assert verifier.verify(signer.public_key, payload, signer.sign(payload))
+
+
+def small_order_encodings() -> set[bytes]:
+    """Derives the points whose order divides 8 from the curve -x² + y² = 1 + d·x²·y² alone."""
+    p = 2**255 - 19
+    d = -121665 * pow(121666, -1, p)
+
+    def roots(square: int) -> set[int]:  # RFC 8032, 5.1.3
+        guess = pow(square, (p + 3) // 8, p)
+        guesses = (guess * pow(2, turn * (p - 1) // 4, p) % p for turn in range(4))
+        return {root for root in guesses if (root * root - square) % p == 0}
+
+    # Doubling a point of order 8 gives y = 0, so x² = -y², and d·y⁴ + 2·y² - 1 = 0.
+    squares = {(root - 1) * pow(d, -1, p) % p for root in roots(1 + d)}
+    ys = {1, p - 1, 0}.union(*map(roots, squares))
+    unreduced = {y + p for y in ys if y + p < 2**255}
+    return {(y + sign).to_bytes(32, "little") for y in ys | unreduced for sign in (0, 2**255)}
+
+
+def test_every_encoding_of_a_point_of_small_order_is_a_weak_key() -> None:
+    encodings = small_order_encodings()
+    assert (len(encodings), all(map(is_weak_key, encodings))) == (14, True)
+    assert not is_weak_key(Ed25519Scheme().signer(bytes(32)).public_key)

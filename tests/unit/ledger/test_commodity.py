@@ -46,7 +46,7 @@ def test_a_bar_backs_one_series_and_one_vault_keeps_it() -> None:
     assert attest(desk, bar("b-1")) == "OK", "b-2 left the first series …"
     assert attest(desk, bar("b-9"), bar("b-2"), series="gold-b") == "OK", "… for the second"
     assert attest(desk, bar("b-9"), series="pib-51-3y") == "E_BACKING"
-    key = {"public_key": bytes(32)}
+    key = {"public_key": b"k" * 32}
     desk.ok("sbp", "PARTY_REGISTER", "mof", id="vault-2", role="vault", **key)
     desk.numbers["vault-2"] = 0
     assert attest(desk, bar("b-1"), who="vault-2") == "E_BACKING"

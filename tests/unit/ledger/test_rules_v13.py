@@ -1,14 +1,28 @@
-"""Rules version 13: lifting an order frees all that it froze."""
+"""Rules version 13: lifting an order frees all that it froze, and weak keys count for nothing."""
 
 from datetime import date
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
+from consensus.crypto import Ed25519Scheme
+from consensus.messages import CoSignature
+from nodes.ledger.execution import Ledger
 from nodes.ledger.settlement.restraint import lifted_accounts
+from nodes.ledger.transactions import Approval, Approvals, KeyRotate, Noop, Transaction
 from tests.unit.checks.ledger_story import TracedDesk
-from tests.unit.ledger.coupon_steps import COUPON, LOT, on_record_day, pay_coupon
-from tests.unit.ledger.support import COUPON_DAY, MILLION, PIB, money
+from tests.unit.ledger.coupon_steps import COUPON, LOT, QUORUM, on_record_day, pay_coupon
+from tests.unit.ledger.support import (
+    COUPON_DAY,
+    GENESIS,
+    MILLION,
+    PIB,
+    Desk,
+    key,
+    money,
+    with_party,
+)
 
 HOLDER = "exchange-a/main"
 CASH = 7 * MILLION
@@ -145,6 +159,73 @@ def test_lifting_frees_a_coupon_that_was_frozen_under_earlier_rules() -> None:
     desk = frozen_over_record_date(12)
     pay_coupon(desk)
     assert desk.do("pvara", "UNFREEZE", party="exchange-a", order="court").code == "E_NO_ORDER"
-    desk.ok("node-1", "RULES_UPGRADE", "node-2", "node-3", "node-4", version=13)
+    desk.ok("node-1", "RULES_UPGRADE", *QUORUM, version=13)
     desk.ok("pvara", "UNFREEZE", party="exchange-a", order="court")
     assert frozen_cash(desk) == 0
+
+
+WEAK = bytes(32)
+RULES_12 = replace(GENESIS, rules_version=12)
+
+
+@pytest.mark.parametrize(("version", "code"), [(12, "OK"), (13, "E_KEY")])
+@pytest.mark.parametrize(
+    ("signers", "type_name", "fields"),
+    [
+        (["dealer-1"], "PARTY_REGISTER", {"id": "new", "role": "investor"}),
+        (["dealer-1", "pvara"], "KEY_RECOVER", {"party": "sara"}),
+        (["node-1", *QUORUM], "VALIDATOR_UPDATE", {"change": "add", "validator": "node-6"}),
+        (["node-1", *QUORUM], "VALIDATOR_UPDATE", {"change": "rotate", "validator": "node-1"}),
+    ],
+)
+def test_no_transaction_sets_a_weak_key(signers, type_name, fields, version, code) -> None:
+    desk = TracedDesk(replace(GENESIS, rules_version=version))
+    assert desk.do(signers[0], type_name, *signers[1:], public_key=WEAK, **fields).code == code
+    assert desk.violations() == {}
+
+
+def test_party_cannot_rotate_to_a_weak_key() -> None:
+    desk, cosignatures = TracedDesk(), (CoSignature("sara", WEAK, b""),)
+    receipt = desk.send("sara", KeyRotate(new_public_key=WEAK), cosignatures=cosignatures)
+    assert (receipt.code, desk.violations()) == ("E_SIG", {})
+
+
+def test_weak_key_of_earlier_rules_signs_nothing_until_it_is_replaced() -> None:
+    desk = TracedDesk(replace(with_party("sara", public_key=WEAK), rules_version=12))
+
+    def signed_and_cosigned() -> tuple[str, str]:
+        cosigned = desk.send("ali", Noop(), cosignatures=(CoSignature("sara", WEAK, b""),))
+        return desk.send("sara", Noop()).code, cosigned.code
+
+    assert signed_and_cosigned() == ("OK", "OK")
+    desk.ok("node-1", "RULES_UPGRADE", *QUORUM, version=13)
+    assert signed_and_cosigned() == ("E_SIG", "E_SIG")
+    desk.ok("dealer-1", "KEY_RECOVER", "pvara", party="sara", public_key=key("new"))
+    assert (desk.send("sara", Noop()).code, desk.violations()) == ("OK", {})
+
+
+@pytest.mark.parametrize(("version", "code"), [(12, "OK"), (13, "E_KEY")])
+def test_forged_approval_of_a_weak_key_is_invalid(version, code) -> None:
+    identity = bytes([1]) + bytes(31)  # One signature is valid for every text under this key.
+    desk = Desk(replace(with_party("sara", public_key=identity), rules_version=12))
+    desk.ledger = Ledger(desk.ledger.genesis, None, Ed25519Scheme().verifier())
+    desk.ok("node-1", "RULES_UPGRADE", *QUORUM, version=version)
+    forged = Approval("sara", identity, identity + bytes(32))
+    approvals = Approvals(nonce=bytes(16), deadline_us=10**12, signatures=(forged,))
+    assert desk.send("ali", Transaction(Noop(), approvals=approvals).encode()).code == code
+
+
+def test_rules_are_not_upgraded_while_a_validator_is_to_get_a_weak_key() -> None:
+    desk = TracedDesk(RULES_12)
+    update = {"change": "add", "validator": "node-6", "public_key": WEAK}
+    desk.ok("node-1", "VALIDATOR_UPDATE", *QUORUM, **update)
+    assert desk.do("node-1", "RULES_UPGRADE", *QUORUM, version=13).code == "E_KEY"
+    assert desk.violations() == {}
+
+
+def test_only_a_genesis_of_earlier_rules_may_have_weak_keys() -> None:
+    seats = (replace(GENESIS.validators[0], public_key=WEAK), *GENESIS.validators[1:])
+    genesis = replace(with_party("sara", public_key=WEAK), validators=seats)
+    paths = [path for path, _ in genesis.problems_by_path()]
+    assert paths == ["validators.public_key", "parties.public_key"]
+    assert replace(genesis, rules_version=12).problems() == []

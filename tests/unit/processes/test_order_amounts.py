@@ -210,3 +210,17 @@ def test_json_with_a_repeated_key_is_refused(tmp_path):
     file.write_text(f'{{"reference": "r", "type": "TRANSFER", "body": {body}}}')
     with pytest.raises(Unusable, match='line 1: "amount"'):
         read_orders(ChainNow(cheap_genesis(load_text(market())), 0), file)
+
+
+@pytest.mark.parametrize(
+    ("type_name", "body"),
+    [
+        ("PARTY_REGISTER", 'id = "new", role = "investor", public_key'),
+        ("KEY_ROTATE", "new_public_key"),
+        ("VALIDATOR_UPDATE", 'change = "rotate", validator = "v0", public_key'),
+    ],
+)
+def test_a_key_for_which_anybody_can_sign_is_not_sent(type_name: str, body: str) -> None:
+    assert operation_of(type_name, f'{body} = "{"11" * 32}"')
+    with pytest.raises(Unusable, match="public_key: anybody can sign"):
+        operation_of(type_name, f'{body} = "{"00" * 32}"')
