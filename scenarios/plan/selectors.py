@@ -7,11 +7,12 @@ from scenarios.faults import Fault, NodeFault
 from scenarios.faults.base import LineFault
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.faults.process import ChangeView, Diverge
-from scenarios.market.node_groups import ALL_VALIDATORS, OWNER, group_selectors
+from scenarios.market.node_groups import ALL_VALIDATORS, OWNER, group_selectors, owner_of
 from scenarios.plan.attackers import client_parties
 from scenarios.plan.newcomers import all_ledger_nodes, governance_verbs, newcomers
 from scenarios.plan.owners import owners
 from scenarios.schema import Scenario
+from scenarios.syntax.shorthands import city_key
 from scenarios.values.client_ids import client_id
 
 
@@ -23,7 +24,10 @@ def selected_node_ids(scenario: Scenario, selector: str) -> list[str] | None:
     if selector == ALL_VALIDATORS:
         return [id_ for ids in owners(scenario).values() for id_ in ids]
     nodes = all_ledger_nodes(scenario)
-    return [node.id for node in nodes if selector in (node.id, *group_selectors(node))]
+    ids = [node.id for node in nodes if selector in (node.id, *group_selectors(node))]
+    if not ids and selector.startswith(OWNER):  # Letter case doesn't tell owners apart.
+        return [node.id for node in nodes if city_key(owner_of(node)) == city_key(value)]
+    return ids
 
 
 def corruptible_nodes(scenario: Scenario) -> set[str]:

@@ -13,21 +13,37 @@ from scenarios.syntax.party_names import letters
 
 _TYPO_LENGTHS: Final = range(4, 40)
 """The lengths of the words that are searched for typos. Shorter ones are labels, as in "site-a"."""
+_LABEL: Final = re.compile(r"(?<![A-Z])[A-Z]{1,5}(?![A-Za-z])|\b[a-z]\b|[\W_]")
+"""Matches punctuation, and what tells "bank-a" from "bank-b", "BankA" from "BankB", or "ICBC" from
+"OCBC". More than five capitals are a name, such as "LONDON"."""
 _MAX_NAME: Final = 200
 """Longer names are not searched, since the work grows with the square of a name's length."""
 
 
 def similar_pairs(names: Iterable[str]) -> Iterator[tuple[str, str]]:
     """Yield (earlier name, name) for each name that resembles an earlier one."""
-    # There may be thousands of names, too many to compare each pair. So two names count as similar
-    # if they share one of their ``_typo_patterns``.
-    seen: dict[str, str] = {}
+    # There may be thousands of names, too many to compare each pair. So only the names that share
+    # one of their ``_typo_patterns`` are compared.
+    seen: dict[str, list[str]] = {}
     for name in dict.fromkeys(names):
-        patterns = list(_typo_patterns(name))
-        if earlier := next((seen[pattern] for pattern in patterns if pattern in seen), None):
+        patterns = list(_typo_patterns(name[:_MAX_NAME]))
+        near = (other for pattern in patterns for other in seen.get(pattern, ()))
+        if earlier := next((other for other in near if not differ_by_label(other, name)), None):
             yield earlier, name
         for pattern in patterns:
-            seen.setdefault(pattern, name)
+            seen.setdefault(pattern, []).append(name)
+
+
+def differ_by_label(one: str, other: str) -> bool:
+    """Whether two names that are one letter apart tell the members of a group apart on purpose."""
+    if re.findall(r"\d+", one) != re.findall(r"\d+", other):
+        return True
+    if letters(one) == letters(other):
+        return False
+    if _LABEL.sub("", one) == _LABEL.sub("", other):
+        return True
+    # A last letter may count too, as in "zonea" and "zoneb".
+    return one[:-1] == other[:-1] and {one[-1], other[-1]} <= set("abcdef")
 
 
 class TypoIndex:

@@ -36,3 +36,5 @@ class Meanings:
     strict_weights = Rule(4)  # A weight of metal without a unit is an error.
     explicit_amounts = Rule(5)  # Misleading amounts such as "100 BOND" or "500.000 EUR" are errors.
     doubtless_files = Rule(6)  # Whatever may have been misread in a data file is an error.
+    refuses_slips = Rule(6)  # A value that was probably not meant, like price = 985, is an error.
+    caseless_owners = Rule(6)  # Owners whose names differ only in letter case are one.

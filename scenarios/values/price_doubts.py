@@ -33,14 +33,21 @@ def low_price_error(written: object) -> str:
     )
 
 
-def high_price_warning(written: object) -> str:
-    """A warning if a price of debt looks like a price per 1,000; otherwise ""."""
+def high_price_doubt(written: object) -> str:
+    """Why a price of debt looks like a price per 1,000 as it was written; "" if it doesn't."""
     price = _bare_number(written)
     if price is None or price <= _HIGHEST_USUAL:
         return ""
     meant = price / 10
-    advice = f"did you mean {meant.normalize():f}?" if meant <= _HIGHEST_USUAL else "check its unit"
-    return f"{price:f} is read as a price per 100 of face value; {advice}"
+    other = f"{meant.normalize():f}" if meant <= _HIGHEST_USUAL else "correct its unit"
+    return (
+        f'{price:f} would be a price per 100 of face value; write "{price:f}%" for that, or {other}'
+    )
+
+
+def price_doubt(written: object) -> str:
+    """Why a price of debt needs a percent sign, being very low or very high; "" if it doesn't."""
+    return low_price_error(written) or high_price_doubt(written)
 
 
 def _bare_number(written: object) -> Decimal | None:

@@ -124,6 +124,31 @@ def _units(type_: inspect.Type, name: str, value: Any) -> Iterator[str]:
         yield parse_amount(value).asset
 
 
+def bare_amounts(type_name: str, fields: dict[str, Any]) -> Iterator[tuple[str, int]]:
+    """Yield (path, value) for each amount of a body that is a positive integer without a unit. The
+    form of exports, ``{ asset = "BOND", amount = 100 }``, is left out."""
+    return _bare_amounts(struct_type(BODIES[type_name]), "", fields, "body")
+
+
+def _bare_amounts(
+    type_: inspect.Type, name: str, value: Any, path: str
+) -> Iterator[tuple[str, int]]:
+    core = _bare_type(type_)
+    if isinstance(core, inspect.StructType) and isinstance(value, dict) and core.cls is not Money:
+        known, short = _fields_of(core.cls)
+        for key, item in value.items():
+            if field := known.get(short.get(key) or key):
+                yield from _bare_amounts(field.type, field.name, item, join(path, key))
+    elif isinstance(core, inspect.VarTupleType) and isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _bare_amounts(core.item_type, name, item, f"{path}[{index}]")
+    elif isinstance(core, inspect.IntType) and _is_amount(core, name) and type(value) is int:
+        # A denomination of 1 allows any amount, and is the only one that a commodity may have.
+        is_plain = value <= 0 or (name, value) == ("denomination", 1)
+        if not is_plain:
+            yield path, value
+
+
 def convert_fields(
     cls: type,
     fields: dict[str, Any],

@@ -17,7 +17,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean, quoted
 from scenarios.files.quantities.typed_amounts import TypedAmounts
-from scenarios.loading.user_notation.verb_amounts import unambiguous
+from scenarios.loading.user_notation.verb_amounts import bare_weight_doubt, unambiguous
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.money import (
@@ -27,9 +27,9 @@ from scenarios.values.money import (
     plain_words,
     show_amount,
 )
-from scenarios.values.price_doubts import high_price_warning, is_price_field, low_price_error
+from scenarios.values.price_doubts import is_price_field, price_doubt
 from scenarios.values.units import UnitError, without_percent_sign
-from scenarios.workload.bodies import convert_fields, unit_of
+from scenarios.workload.bodies import bare_amounts, convert_fields, unit_of
 
 _UNKNOWN: Final = "?"
 """Stands for the currency of a series that was defined after the genesis."""
@@ -43,6 +43,7 @@ def with_plain_amounts(
     if type_name not in BODIES:
         return fields
     reader = _BodyReader(genesis, type_name, fields, warnings)
+    reader.refuse_bare_weights(fields)
     return convert_fields(BODIES[type_name], fields, reader.convert, "body")
 
 
@@ -69,6 +70,12 @@ class _BodyReader:
         self._commodity: Final = subject if self._amounts.is_commodity(subject) else ""
         """The commodity that the transaction is about; empty if it is about none."""
 
+    def refuse_bare_weights(self, fields: dict[str, Any]) -> None:
+        """Raises ``UnitError`` for a quantity of a commodity that has no unit."""
+        if self._commodity and (bare := next(bare_amounts(self._type_name, fields), None)):
+            path, number = bare
+            raise UnitError(f"{path}: {bare_weight_doubt(self._amounts, number, self._commodity)}")
+
     def convert(self, path: str, name: str, type_: inspect.Type, value: Any) -> Any:
         """Converts the value of the field that the ledger calls ``name``."""
         if is_price_field(self._type_name, name):
@@ -90,10 +97,8 @@ class _BodyReader:
         # Exports write a price as an integer, times 10,000, under a key with the suffix _e4.
         is_exported = path.endswith("_e4") and type(value) is int
         written = Decimal(value).scaleb(-4) if is_exported else value
-        if error := low_price_error(written):
-            raise UnitError(f"{path.removesuffix('_e4')}: {error}")
-        if warning := high_price_warning(written):
-            self._warnings.append(f"{path}: {warning}")
+        if doubt := price_doubt(written):
+            raise UnitError(f"{path.removesuffix('_e4')}: {doubt}")
         return number
 
     def _amount(self, typed: str, *, is_number: bool) -> str:

@@ -8,9 +8,10 @@ the variant's. The merge remembers where each value came from, so that an error 
 import re
 from typing import Any, Final
 
-from scenarios.errors import ScenarioError, did_you_mean, join, typo_hint
+from scenarios.errors import ScenarioError, did_you_mean, is_mistyped, join
 from scenarios.support import shell
 from scenarios.support.paths import is_file_path
+from scenarios.syntax.similar_names import differ_by_label
 from scenarios.syntax.toml_remedies import WHOLE_ARRAY
 
 BY_ID: Final = (
@@ -20,8 +21,6 @@ BY_ID: Final = (
 """The arrays whose entries are merged by their ``id``."""
 
 _ENTRY: Final = re.compile(r"[^\[]+\[[0-9]+\]")
-_SERIAL: Final = re.compile(r"[0-9]+|(?<=-)[a-z]\b")
-"""Matches the number or letter that tells the ids of a group apart, as in v3 or bank-a."""
 
 
 class Extension:
@@ -36,7 +35,8 @@ class Extension:
         self._inherited: Final[set[str]] = set()
         """The paths of the base that the merge has visited, to detect typos in ``replaced``."""
         self.errors: Final[list[ScenarioError]] = []
-        self.warnings: Final[list[str]] = []
+        self.misspelt_ids: Final[dict[str, tuple[str, str]]] = {}
+        """Merged path -> (an id that the variant adds, the base's id that it may misspell)."""
         self._own: Final[set[str]] = set(replaced)
         """The paths in the merged document whose values take nothing from the base."""
         self._entries: Final[dict[str, str]] = {}
@@ -120,8 +120,8 @@ class Extension:
             place = f"{path}[{index}]"
             self._entries[place] = f"{path}[{changes[id_]}]" if id_ in changes else ""
             change = own[changes[id_]] if id_ in changes else {}
-            if id_ not in entries and (hint := _spelling_hint(id_, untouched)):
-                self.warnings.append(f'{path}: "{id_}" is not in the base, so it is added{hint}')
+            if id_ not in entries and (meant := _misspelt_id(id_, untouched)):
+                self.misspelt_ids[f"{place}.id"] = (id_, meant)
             merged.append(self._merge_tables(entries.get(id_, {}), change, place))
         return merged
 
@@ -135,12 +135,11 @@ def _changes_entries(value: Any, path: str) -> bool:
     return is_tagged and any(isinstance(entry, dict) and "kind" not in entry for entry in value)
 
 
-def _spelling_hint(new: str, ids: list[str]) -> str:
-    """A hint at the id of which ``new`` is probably a misspelling, or ""."""
-    # v5 next to v4 is a new member of a numbered group, and no typo.
-    if any(_SERIAL.sub("#", id_) == _SERIAL.sub("#", new) for id_ in ids):
-        return ""
-    return typo_hint(new, ids)
+def _misspelt_id(new: str, ids: list[str]) -> str | None:
+    """The one of ``ids`` of which ``new`` is probably a misspelling."""
+    return next(
+        (id_ for id_ in ids if is_mistyped(new, id_) and not differ_by_label(id_, new)), None
+    )
 
 
 def _has_ids(value: Any) -> bool:

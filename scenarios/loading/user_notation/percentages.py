@@ -1,4 +1,4 @@
-"""Strips the percent signs in a scenario, and warns of numbers that were probably fractions.
+"""Strips the percent signs in a scenario, and finds numbers that were probably fractions.
 
 A bare number counts as percent, so ``coupon = 0.05`` is 0.05 %, where the user may have meant 5 %.
 """
@@ -18,14 +18,14 @@ class PercentNotation:
     """Reads the percentages of one scenario file, and remembers the suspiciously small ones."""
 
     def __init__(self, imported_rows: tuple[str, ...]) -> None:
-        """``imported_rows`` are the path prefixes of values from data files, which get no
-        warning."""
+        """``imported_rows`` are the path prefixes of values from data files, which are not
+        doubted."""
         self._imported_rows: Final = imported_rows
         self._fractions: Final[dict[str, Decimal]] = {}
         """Path of a field -> its value, if that is so small that it is probably a fraction."""
         self._in_percent: Final[set[str]] = set()
-        """The paths of auctions and rates that are clearly in percent, and get no warning. A yield
-        of -0.3 must mean -0.3 %, so a bid of 0.1 in the same auction means 0.1 %."""
+        """The paths of auctions and rates that are clearly in percent, and are not doubted. A
+        yield of -0.3 must mean -0.3 %, so a bid of 0.1 in the same auction means 0.1 %."""
 
     def plain(self, value: Any, path: str) -> Any:
         """Return the value without its percent sign, and note whether it is suspicious."""
@@ -36,14 +36,13 @@ class PercentNotation:
             self._fractions[path] = value
         return without_percent_sign(value)
 
-    def warnings(self) -> Iterator[str]:
-        """Describe the typed percentages that were probably meant as fractions."""
+    def doubts(self) -> Iterator[tuple[str, str]]:
+        """Yield the path of each typed percentage that was probably meant as a fraction, and a
+        message."""
         for path, value in self._fractions.items():
             if not path.startswith((*self._imported_rows, *self._in_percent)):
-                yield (
-                    f'{path} = {value} means {value} %; write "{(value * 100).normalize():f}%" if '
-                    f'you meant a fraction, or "{value}%" to confirm it'
-                )
+                meant = f'write "{(value * 100).normalize():f}%" if you meant a fraction'
+                yield path, f'{value} means {value} %; {meant}, or "{value}%" to confirm it'
 
 
 def _smallest_usual_percent(path: str) -> Decimal:

@@ -1,9 +1,8 @@
 """Finds bond and bill prices in a scenario's *document* (its parsed TOML) that look mistaken.
 
-Debt is priced per 100 of face value. A very low price, such as 0.98, is probably a fraction, and is
-an error unless a percent sign confirms it. A very high one is probably per 1,000, and gets a
-warning. The same fields also take the price of one unit of a commodity, which may have any size, so
-prices of commodities are skipped.
+Debt is priced per 100 of face value. A very low price, such as 0.98, is probably a fraction, and a
+very high one is probably per 1,000. A percent sign confirms either. The same fields also take the
+price of one unit of a commodity, which may have any size, so prices of commodities are skipped.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -14,9 +13,10 @@ from scenarios.loading.user_notation.amounts import amounts_of, commodity_at
 from scenarios.syntax.raw import Raw, table_at, tables_with_paths
 from scenarios.values.price_doubts import (
     PRICE_FIELDS,
-    high_price_warning,
+    high_price_doubt,
     is_price_field,
     low_price_error,
+    price_doubt,
 )
 
 _PRICE_KEYS: Final = ("price", "clean_price", "dirty_price", "lowest", "highest")
@@ -41,15 +41,15 @@ def low_price_errors(document: Raw, imported: Sequence[str]) -> list[ScenarioErr
     ]
 
 
-def high_price_warnings(document: Raw, imported: Sequence[str]) -> dict[str, str]:
-    """Path -> warning, for each price of debt that looks like a price per 1,000."""
-    prices = _doubtful_prices(document, imported, high_price_warning)
+def high_price_doubts(document: Raw, imported: Sequence[str]) -> dict[str, str]:
+    """Path -> message, for each price of debt that looks like a price per 1,000."""
+    prices = _doubtful_prices(document, imported, high_price_doubt)
     return {price.path: price.doubt for price in prices}
 
 
-def confirm_low_prices(document: Raw) -> None:
-    """Add a percent sign to each very low price of debt, so that the document loads again."""
-    for price in list(_doubtful_prices(document, (), low_price_error)):
+def confirm_prices(document: Raw) -> None:
+    """Add a percent sign to each doubtful price of debt, so that the document loads again."""
+    for price in list(_doubtful_prices(document, (), price_doubt)):
         price.table[price.key] = f"{price.table[price.key]}%"
 
 

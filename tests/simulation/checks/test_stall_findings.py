@@ -94,13 +94,13 @@ CAUSES = [
         ["consensus.protocol=besu", "consensus.block_max_txs=1", "expect.within=2s"],
     ),
     ("fault", "faults[0]", [fault('kind="mangle", type="commit", drop=true, at="2s"')]),
-    ("loss", "network.loss", ["network.loss=0.97"]),
-    ("loss", "network.loss", [PAXOS, "network.loss=1"]),
+    ("loss", "network.loss", ["network.loss=97%"]),
+    ("loss", "network.loss", [PAXOS, "network.loss=100%"]),
     # This run waits for the bound of several hours, which one validator and client keep cheap.
     (
         "loss",
         "network.loss",
-        [PAXOS, "network.loss=0.9999", "validators=1", "workload[0].stop=1100ms"],
+        [PAXOS, "network.loss=99.99%", "validators=1", "workload[0].stop=1100ms"],
     ),
     ("block-interval", "consensus.block_interval", ["consensus.block_interval=1500ms", WITHIN]),
 ]
@@ -119,7 +119,7 @@ def test_a_finding_names_the_cause_of_a_stall_and_its_setting(
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "besu", "raft"])
 def test_the_loss_of_all_messages_is_blamed_without_a_wait_for_the_bound(protocol, transport):
     settings = f"consensus.protocol={protocol}", f"network.transport={transport}"
-    summary = run(*settings, "network.loss=1")
+    summary = run(*settings, "network.loss=100%")
     stall = stall_of(summary)
     assert summary.exit_code == ExitCode.LIVENESS
     assert (stall.cause, stall.setting) == ("loss", "network.loss")

@@ -4,13 +4,13 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from chainsim import ScenarioWarning, load, run
+from chainsim import load, run
 from chainsim.cli.find_failures.evidence import judged
 from chainsim.dashboard.app import App
 from chainsim.results.history.evidence import read_evidence
 from chainsim.runs.build import build
 from chainsim.support.exit_codes import Refused
-from chainsim.testing import CheckFailed, cluster
+from chainsim.testing import CheckFailed, WrongUse, cluster
 from consensus.declaration import rotating
 from consensus.pbft.replica import Replica as Pbft
 from consensus.protocol import Environment
@@ -273,11 +273,10 @@ def test_a_variant_of_qbft_that_leaves_the_field_out_keeps_its_leaders():
     assert leaders_through_crashes(c) == shipped
 
 
-@pytest.mark.parametrize(("base", "protocol"), [(Pbft, "pbft"), (Qbft, "qbft")])
-def test_an_order_that_is_only_declared_changes_no_leader_and_gets_advice(base, protocol):
-    with pytest.warns(ScenarioWarning, match="follows_leader=True"):
-        c = cluster(4, protocol=variant(base, "OnlyDeclared", leader=backwards))
-    assert leaders_through_crashes(c) == leaders_through_crashes(cluster(4, protocol=protocol))
+@pytest.mark.parametrize("base", [Pbft, Qbft])
+def test_an_order_that_is_only_declared_is_refused(base):
+    with pytest.raises(WrongUse, match="follows_leader=True"):
+        cluster(4, protocol=variant(base, "OnlyDeclared", leader=backwards))
 
 
 @pytest.mark.parametrize(

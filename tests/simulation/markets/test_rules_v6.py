@@ -99,9 +99,9 @@ def test_programme_moves_the_first_coupon_date_with_the_maturity() -> None:
 @pytest.mark.parametrize(
     ("fields", "load", "start"),
     [
-        ([], "", "genesis.series[0]: under ACT/365, each coupon of B "),
-        (["terms.day_count=ACT/360"], "", "genesis.series[0]: under ACT/360"),
-        ([EQUAL], definition("frequency=4"), "SERIES_DEFINE: under ACT/365, each coupon of NEW "),
+        ([], "", "genesis.series[0].terms.day_count: under ACT/365, each coupon of B "),
+        (["terms.day_count=ACT/360"], "", "genesis.series[0].terms.day_count: under ACT/360"),
+        ([EQUAL], definition("frequency=4"), "workload[1].steps[0].body.terms.day_count: under"),
         ([EQUAL], definition("equal_coupons=false"), ""),
         (["terms.equal_coupons=false"], "", ""),
         (["terms.coupon_type=floating"], "", ""),

@@ -139,7 +139,7 @@ steps = [{{ at = "9s", from = "vault", tx = "VAULT_ATTEST", body = {{ series = "
 """).workload
 
     with_units = loaded('"400 oz"', '"1.5 oz GOLD"')
-    assert with_units[0] == loaded(400_000, 1_500)[0]
+    assert (with_units[0].bar, with_units[0].mint) == (400_000, 1_500)
     assert with_units[1].steps[0].body["bars"][0]["fine_units"] == "400000 GOLD"
     with pytest.raises(ScenarioErrors, match="bar: expected a quantity of the workload's series"):
         loaded('"400 USD"', 1)

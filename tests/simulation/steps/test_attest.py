@@ -7,7 +7,6 @@ from scenarios.market.genesis import rules_version
 from tests.simulation.steps.limited_market import outcomes, ran
 from tests.simulation.steps.vault_market import (
     FIRST_ISSUE,
-    TONNE,
     after,
     codes,
     receipts,
@@ -35,7 +34,7 @@ def redeem(at: str, tonnes: int, **fields) -> dict:
 
 
 def raw_report(at: str, tonnes: int) -> dict:
-    body = {"series": "WHEAT", "amount": tonnes * TONNE, "redeemed": 0}
+    body = {"series": "WHEAT", "amount": f"{tonnes} tonnes", "redeemed": 0}
     return {"at": at, "from": "vault", "tx": "VAULT_REPORT", "body": body}
 
 
@@ -102,7 +101,7 @@ def test_a_report_of_another_party_than_the_vault_changes_no_issue():
     assert net.party("ministry").issue("1 tonne WHEAT", to="north").ok
 
 
-REDEMPTION = {"series": "WHEAT", "account": "north/cash", "amount": 100 * TONNE}
+REDEMPTION = {"series": "WHEAT", "account": "north/cash", "amount": "100 tonnes"}
 RAW_REDEMPTION = {"from": "north", "tx": "COMMODITY_REDEEM", "body": REDEMPTION}
 
 
@@ -180,7 +179,7 @@ def test_the_last_of_several_reports_prevails_although_none_is_awaited():
 
 
 def test_a_report_without_an_order_follows_the_delayed_attestation_of_a_script():
-    body = {"series": "WHEAT", "bars": [{"serial": "LOT", "fine_units": 2000 * TONNE}]}
+    body = {"series": "WHEAT", "bars": [{"serial": "LOT", "fine_units": "2000 tonnes"}]}
     raw = {"at": "5s", "from": "vault", "tx": "VAULT_ATTEST", "body": body}
     steps = [raw, attest("6s", 400, wait=False)]
     net = after("40s", with_vault(steps=steps, faults=[VAULT_DOWN]))

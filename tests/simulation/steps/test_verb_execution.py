@@ -414,11 +414,11 @@ def test_price_of_a_verb_gives_way_to_the_fixing_of_a_workload(workload):
     assert (codes(run), "PRICE_FIX E_DUP" in executed(run)) == (["OK"], False)
 
 
-def test_price_of_debt_far_above_100_gets_a_warning():
-    with pytest.warns(Warning, match=r"steps\[0\].price: 995 .* did you mean 99.5\?"):
-        net = started('steps = [{ issue = "100 USD BOND", to = "north", price = 995 }]')
-    with pytest.warns(UserWarning, match=r"did you mean 99.5\?"):
-        net.party("ministry").issue("100 USD BOND", to="north", price=995)
+def test_party_issues_debt_far_above_100_only_with_a_percent_sign():
+    ministry = started("").party("ministry")
+    with pytest.raises(WrongUse, match=r'"995%" for that, or 99\.5'):
+        ministry.issue("100 USD BOND", to="north", price=995)
+    ministry.send.issue("100 USD BOND", to="north", price="995%")
 
 
 def test_party_issues_debt_below_2_per_100_only_with_a_percent_sign():

@@ -52,7 +52,7 @@ def market(*steps: dict, script: tuple[dict, ...] = ()) -> dict:
 
 
 def attestation(at: str, tonnes: int, **more: str) -> dict:
-    body = {"series": "TEA", "bars": [{"serial": "LOT", "fine_units": tonnes * TONNE}]}
+    body = {"series": "TEA", "bars": [{"serial": "LOT", "fine_units": f"{tonnes} tonnes"}]}
     return {"at": at, "from": "board", "tx": "VAULT_ATTEST", "body": body} | more
 
 
@@ -128,7 +128,7 @@ def test_a_workloads_refused_attestation_is_a_shortfall_too():
     document = market()
     document["calendar"]["day"] = "20s"
     # The workload attests its 1,000 tonnes each day, but a script has found and minted more.
-    mint = {"series": "TEA", "account": "treasury/cash", "amount": 500 * TONNE}
+    mint = {"series": "TEA", "account": "treasury/cash", "amount": "500 tonnes"}
     minting = {"at": "6s", "from": "treasury", "cosigners": ["central"], "tx": "COMMODITY_MINT"}
     document["steps"][0]["at"] = "3s"
     document["workload"] = [

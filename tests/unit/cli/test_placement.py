@@ -7,8 +7,6 @@ from xml.etree import ElementTree
 import pytest
 
 import chainsim as api
-from scenarios.loader import load_text
-from scenarios.loading.cross_field_rules.expect import placement_warnings
 from tests.unit.cli.conftest import Chainsim
 
 NETWORK = """
@@ -90,23 +88,6 @@ def test_fault_on_an_owner_hits_the_observer_that_the_gate_counts_once_it_joins(
     ]
     loaded = api.load(NETWORK, {"observers": observers, "faults": faults})
     assert loaded.faults[0].nodes == ("a", "e")
-
-
-@pytest.mark.parametrize(
-    ("setting", "warning"),
-    [
-        ("validators[2].owner=B", '"b" and "B" count as two owners'),
-        ("validators[2].owner=north", '"North" and "north" count as two owners'),
-        ("validators[2].city=lon-don", '"london" and "lon-don" count as two cities'),
-        ("validators[2].owner=a", 'owner = "a" does not include the validator a'),
-    ],
-)
-def test_group_that_is_probably_split_by_mistake_gets_a_warning(setting: str, warning: str) -> None:
-    assert not list(placement_warnings(load_text(NETWORK)))
-    reported: list[object] = []
-    any_city = 'network.latency={kind="constant", value="5ms"}'
-    load_text(NETWORK, overrides=[setting, any_city], report=reported.append)
-    assert [str(it)[: len(warning)] for it in reported] == [warning]
 
 
 def test_seats_names_an_owner_of_all_validators(chainsim: Chainsim) -> None:

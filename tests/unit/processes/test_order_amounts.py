@@ -224,3 +224,19 @@ def test_a_key_for_which_anybody_can_sign_is_not_sent(type_name: str, body: str)
     assert operation_of(type_name, f'{body} = "{"11" * 32}"')
     with pytest.raises(Unusable, match="public_key: anybody can sign"):
         operation_of(type_name, f'{body} = "{"00" * 32}"')
+
+
+@pytest.mark.parametrize("read", [in_file, submitted])
+@pytest.mark.parametrize(
+    ("type_name", "body", "slip", "confirmed"),
+    [
+        ("BID", BID, "985", '"985%"'),
+        ("VAULT_REPORT", 'series = "GOLD", redeemed = 0, amount = %s', "400", '"0.400 GOLD"'),
+    ],
+)
+def test_probable_slip_is_refused_with_the_text_that_confirms_it(
+    read, type_name, body, slip, confirmed
+):
+    with pytest.raises((ScenarioErrors, Unusable), match=confirmed):
+        read(type_name, body % slip)
+    read(type_name, body % confirmed)

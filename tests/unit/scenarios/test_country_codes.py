@@ -2,7 +2,7 @@
 
 import pytest
 
-from scenarios.loader import load_text
+from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import cheap_genesis
 
 SERIES = """
@@ -31,12 +31,13 @@ def warnings_of(text):
 
 
 @pytest.mark.parametrize("countries", ["{ UK = 5 }", '[{ country = "UK", rate = 5 }]'])
-def test_treaty_rate_for_uk_is_that_of_gb_and_other_unassigned_codes_get_a_warning(countries):
+def test_treaty_rate_for_uk_is_that_of_gb_and_other_unassigned_codes_are_refused(countries):
     text = f'{SERIES}terms.tax = {{ account = "mof/own", countries = {countries} }}'
     assert load_text(text) == load_text(text.replace("UK", "GB"))
     assert not warnings_of(text)
-    (warning,) = warnings_of(text.replace("UK", "EL"))
-    assert "country EL" in warning
+    with pytest.raises(ScenarioErrors, match="country EL"):
+        load_text(text.replace("UK", "EL"))
+    assert not warnings_of(text.replace("UK", "XA"))
 
 
 def test_party_in_uk_is_in_gb_except_in_a_stored_run():

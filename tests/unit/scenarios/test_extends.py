@@ -1,5 +1,7 @@
 """A scenario that extends another equals the one that is written out in full."""
 
+import re
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -110,8 +112,8 @@ def market_variant(folder: Path, text: str) -> str:
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        ('validators = [{ id = "spb", city = "dubai" }]', 'did you mean "sbp"?'),
-        ('validators = [{ id = "pvra" }]', 'did you mean "pvara"?'),
+        ('validators = [{ id = "spb", city = "dubai" }]', 'to change "sbp"'),
+        ('validators = [{ id = "pvra" }]', 'to change "pvara"'),
         ('validators = [{ id = "bank-b" }, { id = "secp" }]', ""),
         ("validators = 7", 'faults[0].node: "sbp" was a node'),
         ('validators = 7\nfaults = [{ kind = "crash", node = "sbp", at = "1s" }]', ""),
@@ -120,12 +122,11 @@ def market_variant(folder: Path, text: str) -> str:
     ],
     ids=range(7),
 )
-def test_variant_warns_only_of_a_change_that_misses_its_aim(
+def test_variant_is_refused_only_for_a_change_that_misses_its_aim(
     tmp_path: Path, text: str, expected: str
 ) -> None:
-    read: list[object] = []
-    load(market_variant(tmp_path, text), report=read.append)
-    assert [expected in it for it in read if isinstance(it, str)] == [True] * bool(expected)
+    with pytest.raises(ScenarioErrors, match=re.escape(expected)) if expected else nullcontext():
+        load(market_variant(tmp_path, text))
 
 
 def test_variant_gives_options_to_the_data_file_of_its_base(tmp_path: Path) -> None:

@@ -86,8 +86,9 @@ def test_a_holder_without_a_country_gets_a_warning_only_under_max_abroad():
     assert loaded('max_share = "50%"', ann="")[1] == []
 
 
-def test_a_share_that_looks_like_a_fraction_gets_a_warning():
-    assert any('"0.5%"' in warning for warning in loaded("max_share = 0.5")[1])
+def test_a_share_that_looks_like_a_fraction_is_refused():
+    with pytest.raises(ScenarioErrors, match='"50%"'):
+        loaded("max_share = 0.5")
 
 
 @pytest.mark.parametrize(

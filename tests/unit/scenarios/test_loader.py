@@ -172,7 +172,7 @@ class TestOverrides:
             overrides=[
                 "faults[0].at=3s",
                 "workload[0].rate = 7/s",
-                "network.loss=0.25",
+                "network.loss=0.15",
                 'tags=["a", "b"]',
                 "network.latency={ kind = 'constant', value = '1ms' }",
                 "title=Two words",
@@ -181,7 +181,7 @@ class TestOverrides:
         assert scenario.faults[0].at == 3_000_000
         assert isinstance(scenario.workload[0], Transfers)
         assert scenario.workload[0].rate == 7 * 3600
-        assert scenario.network.loss == 250_000
+        assert scenario.network.loss == 150_000
         assert scenario.tags == ("a", "b")
         assert scenario.network.latency == ConstantLatency(value=1000)
         assert scenario.title == "Two words"

@@ -10,7 +10,7 @@ from tests.simulation.steps.vault_market import with_vault
 
 DAY = date(2027, 3, 3)
 PRICE = {"date": DAY, "price": 250}
-APPROVAL = {"subject": "north", "topic": "approval", "amount": 100}
+APPROVAL = {"subject": "north", "topic": "approval", "amount": "1.00 USD"}
 
 
 def market(version: int, type_name: str, body: dict, *others: dict, **fields) -> dict:

@@ -90,8 +90,8 @@ def test_mistake_gets_one_error_with_its_line_and_remedy(text: str) -> None:
 def test_percentage_takes_a_percent_sign_and_a_fraction_is_doubted(text: str) -> None:
     signed, plain = (load_text(START + text.replace("VALUE", it)) for it in ('"3.5%"', "3.5"))
     assert signed == plain == load_text(resolved_toml(signed))
-    [warning] = warnings_of(text.replace("VALUE", "0.035"))
-    assert 'write "3.5%"' in warning
+    with pytest.raises(ScenarioErrors, match=r'write "3\.5%"'):
+        warnings_of(text.replace("VALUE", "0.035"))
     assert warnings_of(text.replace("VALUE", '"0.035%"')) == []
 
 

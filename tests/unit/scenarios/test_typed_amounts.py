@@ -135,7 +135,7 @@ def test_cell_is_refused_for_its_notation_but_not_for_what_it_is_converted_to():
         load_text(text % "7 TB")
 
 
-@pytest.mark.parametrize(("price", "meant"), [(985, ["98.5?"]), (97.6, [])])
+@pytest.mark.parametrize(("price", "meant"), [(985, ["98.5"]), (97.6, [])])
 def test_price_far_above_100_gets_a_warning(price, meant):
     row = f'time = "9:30", from = "a/x", to = "b/x", quantity = "$5 TB", clean_price = {price}'
     _, warnings = loaded(MARKET % (5, "1 PKR") + LOG % f"[{{ {row} }}]")

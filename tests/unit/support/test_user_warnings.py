@@ -8,7 +8,6 @@ import chainsim
 from chainsim.testing import cluster
 
 DOUBTS = {
-    "a likely typo": {"network.loss": 0.3},
     "an unmeetable limit": {"expect.metric": ["uptime > 100%"]},
     "too few leaders": {"consensus.leaders": ["r0"]},
 }

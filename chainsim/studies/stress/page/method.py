@@ -25,7 +25,6 @@ from chainsim.support.text.moments import clock_of
 from chainsim.support.text.prose import first_few, join_with_and, sentences
 from chainsim.support.text.quantities import long_duration, plural
 from scenarios.derived_facts import seats
-from scenarios.loading.cross_field_rules.placement import city_warnings
 from scenarios.places.cities import node_cities
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import parse_setting
@@ -108,14 +107,6 @@ def _draws_credit(workload: Workload) -> bool:
         return any(step.tx == "CREDIT_DRAW" for step in workload.steps)
     # A haircut of ``NO_CREDIT`` (100 %) leaves the collateral without value.
     return isinstance(workload, IntradayCredit) and workload.haircut < NO_CREDIT
-
-
-def assumed_city_warnings(analysis: Analysis) -> list[str]:
-    """The scenario's warnings about who is assumed to be in which city, if a city is tested."""
-    for row in analysis.rows:
-        if analysis.ranking.outage(row).is_city:
-            return [sentences([text]) for text in city_warnings(analysis.scenarios[row.point])]
-    return []
 
 
 def auctions(analysis: Analysis) -> str:

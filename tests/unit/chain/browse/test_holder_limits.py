@@ -103,11 +103,11 @@ def offer(type_: str, **orders: int) -> list[dict]:
 
 def auction(**bids: int) -> list[dict]:
     """An auction in which all bids win."""
-    total = 100 * sum(bids.values())
+    total = f"{sum(bids.values())} USD"
     terms = {"id": "a", "series": "NOTE", "target": total, "settlement_days": 0}
     steps, won = [day(1), sent("cb", "AUCTION_OPEN", **terms)], []
     for party, face in bids.items():
-        bid = {"reference": 1, "amount": 100 * face}
+        bid = {"reference": 1, "amount": f"{face} USD"}
         accounts = dict.fromkeys(("cash_account", "securities_account"), f"{party}/cash")
         steps.append(sent(party, "BID", auction="a", price=100, **bid, **accounts))
         won.append(bid | {"dealer": party})

@@ -143,18 +143,18 @@ def test_a_scaled_order_that_settles_late_shows_its_share_and_its_taxed_coupon()
 
 
 def test_each_bid_has_its_own_line_and_a_partly_filled_one_shows_what_it_got():
-    bid = {"auction": "a", "amount": 100_000} | accounts("lotus")
-    shares = [{"dealer": "lotus", "reference": n, "amount": 50_000 * n} for n in (1, 2)]
+    bid = {"auction": "a", "amount": "1000 KZT"} | accounts("lotus")
+    shares = [{"dealer": "lotus", "reference": n, "amount": f"{500 * n} KZT"} for n in (1, 2)]
     chain = bond_market(
         (
             3,
             "cb",
             "AUCTION_OPEN",
-            {"id": "a", "series": "B", "target": 150_000, "settlement_days": 0},
+            {"id": "a", "series": "B", "target": "1500 KZT", "settlement_days": 0},
         ),
         (3, "lotus", "BID", bid | {"reference": 1, "price": 98}),
         (3, "lotus", "BID", bid | {"reference": 2, "price": 99}),
-        (3, "cb", "AUCTION_CLOSE", {"auction": "a", "cutoff": 98, "amount": 150_000}),
+        (3, "cb", "AUCTION_CLOSE", {"auction": "a", "cutoff": 98, "amount": "1500 KZT"}),
         (3, "cb", "AUCTION_ALLOT", {"auction": "a", "allotments": shares}),
         (3, "cb", "AUCTION_SETTLE", {"auction": "a"}),
     )

@@ -1,0 +1,31 @@
+"""A *slip* is a value of a valid scenario that its author probably did not mean."""
+
+from typing import NamedTuple
+
+from scenarios.loading.stage3_check.stage import Valid
+
+
+class Slip(NamedTuple):
+    """One value that was probably not meant."""
+
+    paths: tuple[str, ...]
+    """The fields in which the mistake may be, the likeliest first. Of two spellings of a name, for
+    example, either may be wrong."""
+    message: str
+    """What the value means as it is, and the edit that corrects it."""
+    names: tuple[str, ...] = ()
+    """The doubted names. Any of them in the scenario's list ``confirmed`` settles the doubt."""
+
+
+def is_users(valid: Valid, path: str) -> bool:
+    """Whether a user wrote the value at ``path``, in a file or in an option of the command."""
+    read = valid.read
+    if path.partition(".")[0] in read.by_hand.lines:
+        return True
+    source = read.origin(valid.expanded.short.written_path(path))
+    # chainsim never saves a top-level ``steps``, so a user has edited a saved file that has one.
+    return (
+        source is None
+        or source.is_by_user
+        or ("steps" in source.top_level and not source.is_shipped)
+    )

@@ -1,0 +1,180 @@
+"""A value that was probably not meant is refused, with an edit that confirms it."""
+
+import re
+from decimal import Decimal
+
+import pytest
+
+from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
+from scenarios.syntax.similar_names import similar_pairs
+
+MARKET = """
+schema = 6
+duration = "1m"
+network.latency = "5ms"
+calendar = { start = 2027-03-01, day = "24h" }
+validators = [
+  { id = "w", owner = "Delta Bank", city = "frankfurt" },
+  { id = "x", owner = "Bank A", city = "dc1" },
+  { id = "y", owner = "Bank B", city = "dc2" },
+  { id = "z", city = "paris" },
+]
+workload = [
+  { kind = "days" },
+  { kind = "verbs", steps = [{ issue = "100 USD BOND", to = "north", price = 98.5 }] },
+  { kind = "script", steps = [
+    { at = "9s", from = "vault", tx = "VAULT_ATTEST", body = { series = "GOLD", bars = [
+      { serial = "1", fine_units = "400 oz" },
+    ] } },
+  ] },
+]
+[genesis]
+include = "none"
+currencies = ["USD"]
+parties = [
+  { id = "cb", role = "central-bank" },
+  { id = "ministry", role = "ministry" },
+  { id = "vault", role = "vault" },
+  { id = "north", role = "bank", balance = ["1m USD"], country = "DE" },
+]
+series = [
+  { id = "BOND", instrument = "bond", coupon = 5, maturity_date = 2030-01-05 },
+  { id = "GOLD", instrument = "commodity", metal = "gold", price = 4000 },
+]
+"""
+UNEQUAL = 'coupon = 5, terms = { day_count = "ACT/365", frequency = 2 }'
+SLIPS = [  # the right text, the slip, the refused field, and the text that confirms the slip
+    ("98.5", "985", "workload[1].steps[0].price", '"985%"'),
+    ("coupon = 5", "coupon = 0.05", "genesis.series[0].coupon", 'coupon = "0.05%"'),
+    ('"400 oz"', "400", "workload[2].steps[0].body.bars[0].fine_units", '"0.400 GOLD"'),
+    ('"5ms"', '"5ms"\nnetwork.loss = 0.5', "network.loss", '"5ms"\nnetwork.loss = "50%"'),
+    (
+        "coupon = 5",
+        UNEQUAL,
+        "genesis.series[0].terms.day_count",
+        UNEQUAL.replace(" }", ", equal_coupons = false }"),
+    ),
+]
+NAME_SLIPS = [
+    ("paris", "frankfurth", "validators[3].city"),
+    ("paris", "Frank-furt", "validators[3].city"),
+    ("Bank B", "Delta Bnak", "validators[2].owner"),
+    ("Bank B", "x", "validators[2].owner"),
+    ('"DE"', '"EL"', "genesis.parties[3].country"),
+]
+
+
+def refusal(text, *overrides, **options):
+    with pytest.raises(ScenarioErrors) as refused:
+        load_text(text, overrides=overrides, **options)
+    (error,) = refused.value.errors
+    return error
+
+
+def warnings_of(text, **options):
+    reported = []
+    load_text(text, report=reported.append, **options)
+    return reported
+
+
+def confirming_line(error):
+    return re.search(r"confirmed = \[.*\]", error.message)[0] + "\n"
+
+
+@pytest.mark.parametrize(("right", "slip", "path", "confirmed"), SLIPS)
+def test_doubtful_number_is_refused_until_it_is_confirmed(right, slip, path, confirmed):
+    error = refusal(MARKET.replace(right, slip))
+    assert error.path == path
+    assert error.line
+    assert warnings_of(MARKET.replace(right, confirmed)) == []
+
+
+@pytest.mark.parametrize(("right", "slip", "path"), NAME_SLIPS)
+def test_doubtful_name_is_refused_with_the_line_that_confirms_it(right, slip, path):
+    text = MARKET.replace(right, slip)
+    error = refusal(text)
+    assert error.path == path
+    assert warnings_of(confirming_line(error) + text) == []
+
+
+@pytest.mark.parametrize(("right", "slip"), [row[:2] for row in (*SLIPS, *NAME_SLIPS)])
+def test_slip_loads_under_an_older_schema_and_from_the_files_that_chainsim_saves(right, slip):
+    text = MARKET.replace(right, slip)
+    old = text.replace("schema = 6", "schema = 5")
+    assert len(warnings_of(old)) == (slip != "400")
+    scenario = load_text(old)
+    for saved in (resolved_toml(scenario), brief_toml(scenario)):
+        assert load_text(saved).validators == scenario.validators
+    assert warnings_of(text, stored=True) == []
+
+
+def test_slip_in_an_override_of_a_saved_file_is_refused():
+    saved = resolved_toml(load_text(MARKET))
+    path = "genesis.series[0].coupon"
+    assert refusal(saved, f"{path}=0.05").path == path
+    # The later of the two spellings is the saved one.
+    assert refusal(saved, "validators[0].city=pariss").path == "validators[0].city"
+
+
+def test_integer_is_refused_as_a_quantity_of_a_workload_and_as_an_amount_of_debt():
+    mint = '{ kind = "commodity", series = "GOLD", price = 4000, bar = 400 }'
+    assert refusal(MARKET, f"workload=[{mint}]").path == "workload[0].bar"
+    accounts = 'cash_account = "north/cash", securities_account = "north/cash"'
+    body = f'{{ series = "BOND", {accounts}, face = 1000 }}'
+    draw = f'{{ at = "9s", from = "north", tx = "CREDIT_DRAW", body = {body} }}'
+    error = refusal(MARKET, f"workload[2].steps=[{draw}]")
+    assert error.path == "workload[2].steps[0].body.face"
+
+
+def test_variant_keeps_what_its_base_confirmed_or_stated_under_an_older_schema(tmp_path):
+    base = MARKET.replace("paris", "frankfurth")
+    (tmp_path / "new.toml").write_text(f'confirmed = ["frankfurth"]\n{base}')
+    (tmp_path / "old.toml").write_text(MARKET.replace("= 6", "= 5").replace("n = 5", "n = 0.05"))
+    added = 'genesis.parties = [{ id = "minstry", role = "bank" }]\n'
+    text = f'extends = "new.toml"\n{added}'
+    error = refusal(text, folder=tmp_path)
+    assert (error.path, error.line) == ("genesis.parties[4].id", 2)
+    assert warnings_of(confirming_line(error) + text, folder=tmp_path) == []
+    variant = load_text('extends = "old.toml"\nschema = 6', folder=tmp_path)
+    assert variant.genesis.series[0].coupon == Decimal("0.05")
+
+
+def test_owners_that_differ_in_letter_case_are_one_also_for_faults():
+    text = MARKET.replace("Bank A", "delta bank").replace("Bank B", "Z")
+    scenario = load_text(text, overrides=['faults=["crash node=owner:DELTA-BANK at=1s"]'])
+    assert [node.owner for node in scenario.validators[:3]] == ["Delta Bank", "Delta Bank", "z"]
+    assert scenario.faults[0].nodes == ("w", "x")
+    assert load_text(text, stored=True).validators[1].owner == "delta bank"
+
+
+def test_similar_cities_of_a_latency_matrix_are_not_doubted():
+    pairs = '[{ from = "hamburg", to = "homburg", ms = 9 }]'
+    load_text(
+        'duration = "1s"\ncities = ["hamburg", "homburg"]\ngenesis.include = "none"\n'
+        f'network.latency = {{ kind = "matrix", measured = "round-trip", pairs = {pairs} }}'
+    )
+
+
+@pytest.mark.parametrize(
+    "names",
+    [
+        "Bank A,Bank B",
+        "BankA,BankB",
+        "Bank,Bank B",
+        "bank,bank-b",
+        "dc1,dc2",
+        "dc1-12,dc11-2",
+        "zonea,zoneb",
+        "ICBC,OCBC",
+        "Fund VIII,Fund XIII",
+        "BOND,BOND2",
+        "eu-west,eu-east",
+    ],
+)
+def test_names_that_differ_by_a_label_are_not_similar(names):
+    assert not any(similar_pairs(names.split(",")))
+
+
+@pytest.mark.parametrize("typo", ["frankfurth", "frankfurd", "FRANKFRUT", "Frankfürt", "frankfur"])
+def test_name_with_one_mistake_is_similar(typo):
+    assert any(similar_pairs(["Frankfurt", typo]))
