@@ -61,14 +61,20 @@ def delay_figures(settlements: list[dict], obligations: list[dict]) -> dict[str,
             waited += amount * delay_us
         if COLUMN_OF[row["outcome"]] == "failed":
             unsettled += amount
-    delays_us = [row["delay_us"] for row in obligations if row["delay_us"] is not None]
+    delays_us = [row["delay_us"] for row in settlements if row["delay_us"] is not None]
+    delays_us += (row["waited_us"] for row in settlements if _still_waits(row))
     outcomes = Counter(row["outcome"] for row in obligations)
     return {
         "mean_delay": round(Fraction(waited, value)) if value else None,
         "value_unsettled": unsettled,
         "obligation_delay_max": max(delays_us, default=None),
-        **{f"obligations_{name}": outcomes[name] for name in ("late", "failed", "unpaid")},
+        "obligations_late": sum(row["outcome"] == "late" for row in settlements),
+        **{f"obligations_{name}": outcomes[name] for name in ("failed", "unpaid")},
     }
+
+
+def _still_waits(row: dict) -> bool:
+    return row["outcome"] in ("open", "unpaid") and row.get("waited_us") is not None
 
 
 def settlement_totals(settlements: list[dict]) -> Counter:

@@ -6,7 +6,7 @@ from chainsim.runs.build import build
 from scenarios.loader import load_text
 from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
-from scenarios.tables.metrics import LOAD_FIGURES, METRICS
+from scenarios.tables.metrics import LOAD_THROUGHPUT, METRICS
 from tests.cases import sized
 from tests.properties.governed_markets import governed_market
 from tests.properties.moving_markets import moving_market
@@ -36,7 +36,7 @@ def limits_of(draw, has_baseline, has_load):
     return [
         f"{name} {draw.pick(('<', '<=', '==', '!=', '>=', '>'))} {BOUNDS[metric.unit]}"
         for name, metric in METRICS.items()
-        if (has_baseline or not metric.needs_baseline) and (has_load or name not in LOAD_FIGURES)
+        if (has_baseline or not metric.needs_baseline) and (has_load or name != LOAD_THROUGHPUT)
     ]
 
 

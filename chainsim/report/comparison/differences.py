@@ -252,7 +252,7 @@ def _settlement_fields(summary: RunSummary, *, is_readable: bool = False) -> dic
 def _figure_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
     """Yields a row for each measurement, such as uptime, and then for the stages of finality, the
     result codes and the message types."""
-    measured = [summary.measured for summary in summaries]
+    measured = [summary.displayed for summary in summaries]
     for name, metric in METRICS.items():
         figures = [by_name.get(name) for by_name in measured]
         if metric.is_listed and not metric.per_asset and any(figures):

@@ -32,7 +32,7 @@ MAX_KEY_FIGURES: Final = 4
 MAX_DAYS: Final = 2
 """The maximum number of days whose uptime is a key figure. The days with the worst are chosen."""
 
-PARTIAL_FIGURES: Final = ("payments_missed_close", "obligations_delayed", "obligation_delay_max")
+PARTIAL_FIGURES: Final = ("payments_missed_close",)
 """Figures that cover only some kinds of settlement. They are hidden if the report has the full
 table of settlements, which runs saved by old releases lack."""
 

@@ -18,10 +18,12 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from chainsim.checks.money.dvp import HALF, STRANDED
+from chainsim.results.figures.harm.total_harm import waited_us
 from chainsim.results.figures.money.value_date import is_awaited
 from chainsim.results.figures.money.worst_rows import late_coupon_days
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.run_tables import Tables
+from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import MONEY_FORMULAS, money_figure
 from chainsim.results.values.money.obligations import Outcome
@@ -98,7 +100,10 @@ def _finality_percentile(percent: int, tables: Tables) -> int | AtLeast | None:
 
 
 def _load_percentile(percent: int, tables: Tables) -> Value:
-    """The highest percentile of any steady load, so that a limit on it covers them all."""
+    """The highest percentile of any steady load, so that a limit on it covers them all. Without a
+    load, it is that of all transactions."""
+    if not tables.loads:
+        return _finality_percentile(percent, tables)
     lows, highs = [], []
     for of_load in tables.of_loads:
         value = _finality_percentile(percent, of_load)
@@ -241,20 +246,31 @@ def _late_coupon_days(tables: Tables) -> Value:
 
 
 def _longest_delay(tables: Tables) -> Value:
-    """The longest delay of an obligation; a lower bound while another is unpaid or waits."""
-    delays_us = [row.delay_us for row in tables.obligations if row.delay_us is not None]
-    if not delays_us:
+    """The longest delay of a settlement, or bounds on it if some still wait at the end."""
+    table = tables.settlements
+    delays_us = [row.delay_us for row in table.rows if row.delay_us is not None]
+    waiting = _waiting_rows(tables, table.rows)
+    if not waiting:
+        return max(delays_us, default=None)
+    if not table.clock.timed:  # A deployment has no planned times.
         return None
-    may_grow = _count_obligations(tables, "unpaid") or _has_waiting_obligation(tables)
-    return AtLeast(max(delays_us)) if may_grow else max(delays_us)
+    so_far_us = max([*delays_us, *(waited_us(table, row) or 0 for row in waiting)])
+    later = tables.later_settlements
+    if later is None or _waiting_rows(tables, later):
+        return AtLeast(so_far_us)
+    longest_us = max(row.delay_us or 0 for row in later)
+    return so_far_us if longest_us <= so_far_us else AtLeast(so_far_us, longest_us)
 
 
-def _has_waiting_obligation(tables: Tables) -> bool:
-    """Whether an obligation is open although its planned time has passed, even if it has not
-    reached the ledger yet."""
-    table, end_us = tables.settlements, tables.requests.end_us
-    owed = (row for row in table.rows if row.is_owed and row.outcome == "open")
-    return any(is_awaited(row, table.clock, end_us) for row in owed)
+def _waiting_rows(tables: Tables, rows: Iterable[Movement]) -> list[Movement]:
+    """The rows that are unpaid, or open although their planned time has passed, even if they have
+    not reached the ledger yet."""
+    clock, end_us = tables.settlements.clock, tables.requests.end_us
+    return [
+        row
+        for row in rows
+        if row.outcome == "unpaid" or (row.outcome == "open" and is_awaited(row, clock, end_us))
+    ]
 
 
 def _final_by_value_date_ppm(tables: Tables) -> Value:
@@ -287,9 +303,24 @@ def _count_obligations(tables: Tables, outcome: Outcome) -> int:
     return sum(len(row.amounts) for row in tables.obligations if row.outcome == outcome)
 
 
-def _delayed_obligations(tables: Tables) -> Value:
-    count = sum(len(row.amounts) for row in tables.obligations if row.is_delayed)
-    return AtLeast(count) if _has_waiting_obligation(tables) else count
+def _count_late_settlements(tables: Tables) -> int:
+    return sum(len(row.amounts) for row in tables.settlements.rows if row.outcome == "late")
+
+
+def _count_delayed_settlements(tables: Tables) -> Value:
+    """The number of delayed settlements, or bounds on it if some still wait at the end."""
+
+    def count(rows: Iterable[Movement]) -> int:
+        return sum(len(row.amounts) for row in rows if row.is_delayed)
+
+    rows, later = tables.settlements.rows, tables.later_settlements
+    so_far = count(rows)
+    if later is None:
+        later = rows
+    # An unpaid row can only become late, so it leaves the count certain.
+    if any(row.outcome == "open" for row in _waiting_rows(tables, later)):
+        return AtLeast(so_far)
+    return so_far if count(later) == so_far else AtLeast(so_far, count(later))
 
 
 FORMULAS: Final[dict[str, Formula]] = {
@@ -338,8 +369,8 @@ FORMULAS: Final[dict[str, Formula]] = {
     "late_coupon_days": _late_coupon_days,
     "obligations_unpaid": lambda t: _count_obligations(t, "unpaid"),
     "obligations_failed": lambda t: _count_obligations(t, "failed"),
-    "obligations_late": lambda t: _count_obligations(t, "late"),
-    "obligations_delayed": _delayed_obligations,
+    "obligations_late": _count_late_settlements,
+    "obligations_delayed": _count_delayed_settlements,
     "obligation_delay_max": _longest_delay,
     "dvp_settled": lambda t: sum(
         row.kind == "trade" and row.settled_us is not None for row in t.obligations

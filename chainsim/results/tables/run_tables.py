@@ -34,6 +34,9 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     settlements: SettlementTable = SettlementTable()
     value_date: ValueDate = ValueDate()
     """The counts of payments and obligations that did or didn't settle by their value date."""
+    later_settlements: Sequence[Movement] | None = None
+    """The rows of ``settlements`` after the extra time in which open requests may finish; None if
+    the run had no such time."""
     checks: Sequence[CheckResult] = ()
     height: int = 0
     nodes: Mapping[NodeId, NodeStatus] = {}

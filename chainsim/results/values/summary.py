@@ -64,7 +64,7 @@ from chainsim.support.text.quantities import percent, seconds
 from chainsim.trace.unsafe_quorum import UnsafeQuorum
 from consensus.accountability.rejections import Rejection
 from consensus.declaring.lookup import DEFAULT
-from scenarios.tables.metrics import METRICS
+from scenarios.tables.metrics import LOAD_PERCENTILES, METRICS
 from scenarios.values.units import PPM
 
 __all__ = [
@@ -404,10 +404,17 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
             del figures["transactions_offered"]
         return figures
 
+    @property
+    def displayed(self) -> dict[str, Measured]:
+        """``measured``, but without the load's percentiles if the run had no steady load. They then
+        serve only limits, and their labels would mislead."""
+        hidden = () if self.load.steady else LOAD_PERCENTILES.values()
+        return {name: figure for name, figure in self.measured.items() if name not in hidden}
+
     def shown(self, place: Literal["is_listed", "row", "plain"]) -> list[Measured]:
         """The figures to display in one part of the output. ``place`` is "is_listed" for full
         lists, "row" for the summary and dashboard, or "plain" for non-technical text."""
-        return [figure for figure in worth_showing(self.measured) if getattr(figure.metric, place)]
+        return [figure for figure in worth_showing(self.displayed) if getattr(figure.metric, place)]
 
     @property
     def effective_faults(self) -> list[FaultLine]:

@@ -76,7 +76,7 @@ def test_load_in_opening_hours_lasts_from_the_opening():
         (("--rate", "1..9", "--vary", "network.loss=0..0.5", "--limit", "p99 < 1s"), "one range"),
         (("--rate", "1,2", "--live"), "several values of --rate"),
         (("quick", "--set", "workload=[]", "--rate", "5"), "no workload with a rate"),
-        (("quick", "--set", "workload=[]", "--limit", "p99 < 1s"), "needs a workload with a rate"),
+        (("quick", "--set", "workload=[]", "--limit", "served > 1/s"), "a workload with a rate"),
     ],
 )
 def test_wrong_load_is_refused_before_any_run(chainsim: Chainsim, arguments, message):

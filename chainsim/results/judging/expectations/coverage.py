@@ -171,6 +171,10 @@ def _steady_loads_scope(scenario: Scenario, _facts: Facts, *, count: int | None 
     return f"the load of {join_with_and(first_few(loads[:count]))}" if loads else "no steady load"
 
 
+def _percentiles_scope(scenario: Scenario, facts: Facts) -> str:
+    return (_steady_loads_scope if facts.loads else _finality_scope)(scenario, facts)
+
+
 def _baseline(scenario: Scenario, _facts: Facts) -> str:
     return f"the workload with and without {plural(len(scenario.faults), 'fault')}"
 
@@ -184,16 +188,15 @@ _FIGURES: Final[dict[Callable[[Scenario, Facts], str], tuple[str, ...]]] = {
     ),
     _main_workload_scope: ("main_offered_rate", "main_final_rate"),
     partial(_steady_loads_scope, count=1): (LOAD_THROUGHPUT,),
-    _steady_loads_scope: tuple(LOAD_PERCENTILES.values()),
+    _percentiles_scope: tuple(LOAD_PERCENTILES.values()),
     _finality_scope: ("finality_p50", "finality_p99", "finality_max", "finality_mean"),
     _service_scope: ("uptime_ppm", "time_down", "time_slow", "time_no_quorum", "availability_ppm"),
     partial(_service_scope, is_in_hours=False): ("longest_recovery",),
-    _settlements_scope: (ALL_SETTLEMENTS,),
-    _payments_scope: ("payments_missed_close",),
-    of_obligations: (
-        *("obligations_unpaid", "obligations_failed", "obligations_late"),
-        *("obligations_delayed", "obligation_delay_max"),
+    _settlements_scope: (
+        *(ALL_SETTLEMENTS, "obligations_late", "obligations_delayed", "obligation_delay_max"),
     ),
+    _payments_scope: ("payments_missed_close",),
+    of_obligations: ("obligations_unpaid", "obligations_failed"),
     partial(_settlement_kind_scope, "coupon"): ("late_coupon_days",),
     partial(_settlement_kind_scope, "trade"): ("dvp_settled",),
     partial(_check, "agreement"): ("reverted_blocks",),
