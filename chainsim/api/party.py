@@ -13,12 +13,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
 
 import trio
+from msgspec.structs import replace
 
 from chainsim.api.party_methods import PARTY_GROUPS
 from chainsim.processes.deployed import outcomes, reading
 from chainsim.processes.deployed.folder import Folder
 from chainsim.processes.deployed.intents import Order, Result
 from chainsim.processes.deployed.orders import order_of, orders_of, read_orders
+from chainsim.processes.deployed.result_wording import reworded
 from chainsim.processes.deployed.shared_client import SharedClient, connected
 from chainsim.processes.deployed.submit import OperatorClient, submit
 from chainsim.processes.deployed.turns import NoTurn, turns_of
@@ -109,6 +111,14 @@ class _DeployedParty(GivesHints):
         except VerbError:
             raise Refused(f'balance: name the account, like "{self.id}/cash"') from None
 
+    def _reworded(self, results: Iterable[Result]) -> list[Result]:
+        return [reworded(self._folder.spec.genesis, result) for result in results]
+
+    def _reworded_lookup(self, lookup: reading.Lookup) -> reading.Lookup:
+        if lookup.receipt is None:
+            return lookup
+        return replace(lookup, receipt=reworded(self._folder.spec.genesis, lookup.receipt))
+
     def _orders(self, transactions: Transactions) -> list[Order]:
         if isinstance(transactions, str | os.PathLike):
             return read_orders(self._folder, Path(transactions))
@@ -178,7 +188,7 @@ class Party(_DeployedParty):
         For a queued payment, the answer has ``payment.id`` and ``payment.status``, which a
         ``Result`` lacks. Raises ``TimeoutError``."""
         read = partial(reading.receipt, key=key, timeout_us=self._timeout_us)
-        return self._read(read)
+        return self._reworded_lookup(self._read(read))
 
     def _read[T](self, read: Callable[[OperatorClient], Awaitable[T]]) -> T:
         _refuse_inside_trio()
@@ -217,7 +227,7 @@ class Party(_DeployedParty):
                 "wait: another thread made the last submission, and this one has made none. "
                 "To get a result, repeat the call with the same reference"
             )
-        return results
+        return self._reworded(results)
 
 
 class AsyncParty(_DeployedParty):
@@ -277,7 +287,7 @@ class AsyncParty(_DeployedParty):
 
     async def wait(self) -> list[Result]:
         """See ``Party.wait``."""
-        return await self._connected().wait(self._timeout_us)
+        return self._reworded(await self._connected().wait(self._timeout_us))
 
     async def balance(self, account: str | None = None) -> reading.Balance:
         """See ``Party.balance``."""
@@ -285,12 +295,15 @@ class AsyncParty(_DeployedParty):
 
     async def receipt(self, key: str | int) -> reading.Lookup:
         """See ``Party.receipt``."""
-        return await reading.receipt(self._connected(), key, self._timeout_us)
+        return self._reworded_lookup(
+            await reading.receipt(self._connected(), key, self._timeout_us)
+        )
 
     async def _send(self, orders: Sequence[Order], cosigners: Iterable[Place]) -> list[Result]:
         _issue_order_warnings(orders)
         cosigner_folders = [Folder(Path(other)) for other in cosigners]
-        return await self._connected().send(orders, cosigner_folders, self._timeout_us)
+        results = await self._connected().send(orders, cosigner_folders, self._timeout_us)
+        return self._reworded(results)
 
     def _connected(self) -> SharedClient:
         _require_trio()

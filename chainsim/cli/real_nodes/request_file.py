@@ -35,14 +35,17 @@ send: Final[Decorator] = click.option(
 )
 
 
-def write_or_show_request(folder: Folder, path: Path, operation: bytes | None) -> int:
+def write_or_show_request(
+    folder: Folder, path: Path, operation: bytes | None, timeout_us: int
+) -> int:
     """Writes a request file for ``operation``, or reads one if that is None; then shows it."""
     from chainsim.processes.deployed.cosigning.request_file import RequestFile
+    from chainsim.processes.deployed.reading import counted
 
     if operation is None:
         output.write(RequestFile.read(folder, [path]).text())
         return ExitCode.OK
-    written = RequestFile.create(folder, path, operation)
+    written = RequestFile.create(folder, path, counted(folder, operation, timeout_us))
     output.write(written.text())
     submit, file = f"{output.invocation()} submit", shell.quote(str(path))
     output.note(

@@ -200,7 +200,7 @@ def command(
                 output.note(f"Warning: {warning}.")
         if request is not None:
             operation = orders[0].operation if orders else None
-            return request_file.write_or_show_request(sender, request, operation)
+            return request_file.write_or_show_request(sender, request, operation, timeout_us)
         if send:
             orders = [Order(RequestFile.read(sender, send).operation())]
         if abandon:

@@ -16,10 +16,8 @@ from chainsim.cli.common import output
 from chainsim.support.text.amounts import genesis_units
 from chainsim.support.text.foreign import sanitise_line
 from chainsim.support.text.quantities import seconds
-from chainsim.support.text.receipts import readable
 from chainsim.support.text.settings import describe_settings
 from consensus.settings import Settings
-from nodes.ledger.conventions.currencies import PKR, commodity_unit
 from nodes.ledger.outcomes.later_rules import upgrade_advice
 from nodes.ledger.transactions import decode
 
@@ -135,6 +133,8 @@ def result_text(client: OperatorClient, result: Result) -> str:
 
 def final_text(folder: Folder, result: Result) -> str:
     """Describes a result that has a code."""
+    from chainsim.processes.deployed.result_wording import reworded
+
     if result.number is None:
         return f"{result.code}: nothing was sent: {result.detail}"
     if result.height is None and result.first is not None:
@@ -147,26 +147,16 @@ def final_text(folder: Folder, result: Result) -> str:
         text += " (sent by an earlier call)"
     elif result.latency_us is not None:
         text += f", after {seconds(result.latency_us)}"
-    units = genesis_units(folder.spec.genesis)
-    detail = readable(result.detail, units, _asset_of(result.body), result.type)
-    return text + f": {detail}".rstrip(": ")
+    return text + f": {reworded(folder.spec.genesis, result).detail}".rstrip(": ")
 
 
 def describe_transaction(folder: Folder, result: Result) -> str:
     """Describes, on one line, the transaction that a result belongs to."""
+    from chainsim.processes.deployed.result_wording import asset_of
+
     reference = f" (reference {result.reference})" if result.reference else ""
-    fields = _fields_text(result.body, folder, _asset_of(result.body))
+    fields = _fields_text(result.body, folder, asset_of(result.body))
     return f"{result.type} {fields}".strip() + reference
-
-
-def _asset_of(body: dict[str, Any]) -> str:
-    """Returns the asset that the plain numbers in a transaction ``body`` are amounts of, such as a
-    currency or a bond series. It is empty if the body names none."""
-    if "denomination" in body:  # the transaction defines a new series
-        return commodity_unit(body.get("metal", ""), body.get("unit")) or body.get("currency", PKR)
-    money = body.get("amount")
-    asset = money.get("asset") if isinstance(money, dict) else ""
-    return str(asset or body.get("series") or body.get("scope") or "")
 
 
 def _fields_text(fields: dict[str, Any], folder: Folder, subject: str) -> str:

@@ -63,7 +63,8 @@ class Result(msgspec.Struct, GivesHints, kw_only=True, omit_defaults=True):
     code: str | None = None
     """The receipt code; None if unknown, in which case the request may still have an effect."""
     detail: str = ""
-    """The ledger's explanation of the code. Amounts in it are in minor units, such as cents."""
+    """The ledger's explanation of the code. In JSON, its amounts are in minor units, such as cents.
+    In Python, they are worded as on the command line."""
     height: int | None = None
     """The height of the block that has the transaction."""
     index: int | None = None
@@ -122,7 +123,8 @@ class Intent(msgspec.Struct, frozen=True):
     on_ledger: bool = False
     """Whether the request carries the reference, so that sending it again is harmless."""
     relative: tuple[str, ...] = ()
-    """The transaction's fields that were written as times from now."""
+    """The transaction's fields that depend on the moment of the call: times from now, and what was
+    added to date a vault's count."""
 
 
 class _Call(msgspec.Struct, tag="call"):

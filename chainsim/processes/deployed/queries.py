@@ -1,14 +1,15 @@
 """The protocol with which a party reads from a deployed ledger, without sending a transaction.
 
 A party can ask for an account's balances, for a transaction's receipt, or for the *due steps*: the
-routine transactions, such as coupon payments, that should be sent by a date. ``respond`` is the
-validator's side, and ``Inquiry`` the party's. A validator's *tip* is its latest block.
+routine transactions, such as coupon payments, that should be sent by a date. A vault can ask what
+has been redeemed of its *stock*. ``respond`` is the validator's side, and ``Inquiry`` the party's.
+A validator's *tip* is its latest block.
 
 A validator signs its answer together with the question, which holds a fresh nonce. The party
 accepts an answer that f+1 validators give for one height. Their heights differ while blocks keep
 coming, so the party asks again for the heights in their answers, and each validator reconstructs
-that earlier state from its retained blocks. Due steps are always read from the latest state, so
-their height is a lower bound.
+that earlier state from its retained blocks. Due steps and stocks are always read from the latest
+state, so their height is a lower bound.
 
 Queries share the connections of consensus messages, but never reach the consensus code.
 """
@@ -26,12 +27,14 @@ from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.archiving import ArchivingDriver
 from chainsim.processes.driver import Driver, Role
 from chainsim.processes.frames import InvalidFrame
+from chainsim.processes.gate import Release
 from consensus.encoding import digest_of, encode
 from consensus.types import NodeId
 from nodes.ledger.request_checks import references
-from nodes.ledger.store.kinds import ACCOUNT, PAYMENT, REFERENCE
+from nodes.ledger.store.kinds import ACCOUNT, ATTESTATION, PAYMENT, REFERENCE
 from nodes.ledger.transactions import MAX_REFERENCE, Transaction, decode
 from nodes.ledger.values.records import Referenced
+from nodes.ledger.versions import RULES_V13
 from nodes.validator import Validator
 from nodes.wal import decode_or_none
 
@@ -44,7 +47,7 @@ POLL_S: Final = 0.01
 GRACE_S: Final = 1.0
 """For this long, a party insists on the highest reported tip. Then it accepts a lower height."""
 
-Kind = Literal["balance", "receipt", "due"]
+Kind = Literal["balance", "receipt", "due", "stock"]
 
 
 class Question(msgspec.Struct, frozen=True):
@@ -52,7 +55,8 @@ class Question(msgspec.Struct, frozen=True):
 
     kind: Kind
     subject: Annotated[str, msgspec.Meta(max_length=256)]
-    """An account, a reference (idempotency key) or request number of the party, or an ISO date."""
+    """An account, a reference (idempotency key) or request number of the party, an ISO date, or a
+    commodity series."""
     nonce: Annotated[bytes, msgspec.Meta(max_length=16)]
     height: Annotated[int, msgspec.Meta(ge=0)] | None = None
     """The block height to read at; None for the validator's latest block."""
@@ -68,6 +72,16 @@ class Holding(msgspec.Struct, frozen=True, omit_defaults=True):
     pledged: int = 0
 
 
+class Stock(msgspec.Struct, frozen=True):
+    """What a vault needs to date a count of a commodity."""
+
+    rules_version: int
+    redeemed: int = 0
+    """The total that holders have redeemed, in thousandths of the unit."""
+    counted_us: int = 0
+    """The time of the last count that the ledger has."""
+
+
 class Answer(msgspec.Struct, frozen=True):
     """A validator's answer to a query, as of block ``height``."""
 
@@ -78,6 +92,7 @@ class Answer(msgspec.Struct, frozen=True):
     due: routine.Due | msgspec.UnsetType = msgspec.UNSET
     """Unset in other answers. It is then left out of the signed bytes, so releases that don't know
     this field can still verify the signature."""
+    stock: Stock | msgspec.UnsetType = msgspec.UNSET
 
 
 class PaymentState(msgspec.Struct, frozen=True):
@@ -141,9 +156,25 @@ def answer_of(node: Validator, party: str, question: Question) -> Answer | None:
         reader = None if party in node.committee else party  # a validator may see everything
         due = routine.due_on(node.ledger, until, reader)
         return Answer(height, due=routine.with_amounts_owed(node.ledger, due, reader))
+    if question.kind == "stock":
+        return Answer(height, stock=_stock(node, party, question.subject))
     if question.kind == "balance":
         return Answer(height, holdings=_holdings(node, party, question.subject, height))
     return Answer(height, receipt=_receipt(node, party, question.subject, height))
+
+
+def _stock(node: Validator, party: str, series: str) -> Stock:
+    """Returns a series' ``Stock``. Only its vault learns the figures; the ledger refuses the
+    statement of any other party."""
+    version, stock = node.ledger.rules_version, node.ledger.get(ATTESTATION, series)
+    if stock is None or stock.vault != party:
+        return Stock(version)
+    return Stock(version, stock.redeemed or 0, stock.counted_us or 0)
+
+
+def knows_question(release: Release | None, kind: Kind) -> bool:
+    """Whether a validator's release can read a question. If not, it would close the connection."""
+    return kind != "stock" or (release is not None and release.rules >= RULES_V13)
 
 
 def _holdings(node: Validator, party: str, id_: str, height: int) -> tuple[Holding, ...] | None:
@@ -293,7 +324,8 @@ class Inquiry:
     def _ask(self, height: int | None) -> None:
         payload = MARK + encode(msgspec.structs.replace(self._question, height=height))
         for validator in self._driver.endpoint.connected:
-            self._driver.endpoint.send(validator, KIND, payload)
+            if knows_question(self._driver.gate.releases.get(validator), self._question.kind):
+                self._driver.endpoint.send(validator, KIND, payload)
 
     def _agreed_answer(self, lowest: int) -> Answer | None:
         """Returns the latest answer at or above ``lowest`` that enough validators gave, if any."""

@@ -20,9 +20,17 @@ from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Result
 from chainsim.processes.deployed.outcomes import first_use_result, named
-from chainsim.processes.deployed.queries import Answer, Holding, Kind, PaymentState, only_as_number
+from chainsim.processes.deployed.queries import (
+    Answer,
+    Holding,
+    Kind,
+    PaymentState,
+    Stock,
+    only_as_number,
+)
 from chainsim.processes.deployed.submit import OperatorClient, client_role
-from chainsim.support import event_loop
+from chainsim.processes.deployed.vault_counts import with_count
+from chainsim.support import event_loop, wall_clock
 from chainsim.support.text.hints import GivesHints
 from nodes.ledger.request_checks import references
 from nodes.ledger.transactions import decode
@@ -158,6 +166,18 @@ def due(
     if today > max(asked, answer.due.until):
         return due(folder, today, timeout_us)
     return answer.height, answer.due
+
+
+def counted(folder: Folder, operation: bytes, timeout_us: int) -> bytes:
+    """Returns a transaction for a request file, dated if it is a vault's statement of its stock.
+    Only an attestation without ``redeemed`` needs the network. Raises ``Unusable``."""
+
+    async def ask(series: str) -> Stock:
+        with OperatorClient.opened(folder, client_role(folder, ())) as client:
+            return await client.ask_stock(series, timeout_us)
+
+    now_us = max(0, wall_clock.calendar_us() - folder.began_us)
+    return event_loop.run(lambda: with_count(operation, now_us, ask))[0]
 
 
 async def _ask(

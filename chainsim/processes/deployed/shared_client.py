@@ -20,6 +20,7 @@ from chainsim.processes.deployed import outcomes
 from chainsim.processes.deployed.cosigning.signers_needed import check_new_validator
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Intent, Order, Result
+from chainsim.processes.deployed.queries import Stock
 from chainsim.processes.deployed.submit import OperatorClient, client_role, cosigning_keys
 from chainsim.processes.driver import Role
 from chainsim.processes.journal import Journal
@@ -137,6 +138,10 @@ class SharedClient(OperatorClient):
                 async with self._asking:
                     await self._look_up(intent)
         self.intents.sync()  # the caller may act on these results at once
+
+    async def _read_stock(self, series: str) -> Stock:
+        async with self._asking:
+            return await super()._read_stock(series)
 
     def _update(self, ticket: int, result: Result) -> None:
         super()._update(ticket, result)

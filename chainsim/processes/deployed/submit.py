@@ -28,7 +28,8 @@ from chainsim.processes.deployed.history import History
 from chainsim.processes.deployed.intents import FORGOTTEN, Intent, Intents, Order, is_conflict
 from chainsim.processes.deployed.intents import Result as Result  # noqa: PLC0414
 from chainsim.processes.deployed.orders import operation_of as operation_of  # noqa: PLC0414
-from chainsim.processes.deployed.queries import Answer, Inquiry, PaymentState, until
+from chainsim.processes.deployed.queries import Answer, Inquiry, PaymentState, knows_question, until
+from chainsim.processes.deployed.vault_counts import STATE_IT, with_count
 from chainsim.processes.driver import Role
 from chainsim.processes.files import Files, Flush
 from chainsim.processes.gate import OtherNetwork
@@ -243,16 +244,11 @@ class OperatorClient(DeployedDriver):
         Signs nothing until a validator is reached. Raises ``Unusable`` instead of sending an
         upgrade of the rules that could split the chain."""
         orders = [Order(operation)] if isinstance(operation, bytes) else operation
-        refusals: list[Unusable] = []
 
         async def work() -> None:
             # This writes the intents to disk before anything can be sent.
             fresh = self._plan(orders)
-            try:
-                await self._queue(self.call, fresh, cosigners, timeout_us)
-            except Unusable as refusal:  # raised once the client has stopped cleanly
-                refusals.append(refusal)
-                return
+            await self._queue(self.call, fresh, cosigners, timeout_us)
             await self._settle()
             for intent in self.call:
                 if outcomes.needs_lookup(intent, self.intents.result(intent)):
@@ -260,9 +256,7 @@ class OperatorClient(DeployedDriver):
             if len(self.call) == 1:
                 await self._look_up_payment(self.call[0])
 
-        await self._run(work, timeout_us)
-        if refusals:
-            raise refusals[0]
+        await self._attempt(work, timeout_us)
 
     async def _queue(
         self, call: list[Intent], fresh: list[Intent], cosigners: tuple[str, ...], timeout_us: int
@@ -284,8 +278,9 @@ class OperatorClient(DeployedDriver):
             heading = "nothing was sent, because RULES_UPGRADE could split the chain"
             raise Unusable(".\n".join([heading, *obstacles]))
         await self._warn_of_seats(fresh, timeout_us)
+        fresh = await self._under_current_rules(call, await self._with_counts(call, fresh))
         queue_limit = self.role.spec.parameters.limits.client_queue
-        for intent in await self._under_current_rules(call, fresh):
+        for intent in fresh:
             # Consecutive transfers are sent without waiting for results, so they may be reordered
             # if a validator fails. Other transactions wait, as they may depend on earlier ones.
             is_transfer = operation_type_name(intent.operation) in TRANSFERS
@@ -343,10 +338,51 @@ class OperatorClient(DeployedDriver):
             if not upgraded or len(versions) - upgraded >= committee.quorum:
                 return fresh
             await trio.sleep(queries.POLL_S)
-        changed = {intent.ticket: replace(intent, on_ledger=True) for intent in fresh}
+        return self._amend(call, [replace(intent, on_ledger=True) for intent in fresh])
+
+    async def _with_counts(self, call: list[Intent], fresh: list[Intent]) -> list[Intent]:
+        """Returns ``fresh``, with each statement of a vault's stock dated as counted now."""
+        now_us, counted = self.clock_us(0), []
+        for intent in fresh:
+            operation, added = await with_count(intent.operation, now_us, self._read_stock)
+            counted.append(replace(intent, operation=operation, relative=intent.relative + added))
+        return fresh if counted == fresh else self._amend(call, counted)
+
+    async def _read_stock(self, series: str) -> queries.Stock:
+        """Asks the validators what a vault needs to date a count. Raises ``Unusable`` if too many
+        of them run a release that can't tell."""
+        gate = self.gate
+        with trio.move_on_after(CONTACT_S):
+            await until(lambda: gate.releases.keys() >= set(gate.committee.ids))
+        stated = {id_: gate.releases[id_] for id_ in gate.committee.ids if id_ in gate.releases}
+        old = [id_ for id_, release in stated.items() if not knows_question(release, "stock")]
+        if gate.committee.n - len(old) >= self.role.spec.clients.replies_needed(gate.committee):
+            stock = (await self._inquire("stock", series)).stock
+            assert stock, "f+1 validators agreed, and an honest one always states the stock"
+            return stock
+        version = max(int.from_bytes(self._rules.get(id_, b"")) for id_ in stated)
+        if not RuleSet(version).dated_attestations:
+            return queries.Stock(version)  # These rules have no use for the answer.
+        raise Unusable(
+            f"nothing was sent, because the release of {', '.join(old)} doesn't tell how much "
+            f"{series} has been redeemed. Upgrade their nodes, or {STATE_IT}"
+        )
+
+    async def ask_stock(self, series: str, timeout_us: int) -> queries.Stock:
+        """Connects to read a series' ``Stock``. Raises ``Unusable``."""
+        if stocks := await self._attempt(lambda: self._read_stock(series), timeout_us):
+            return stocks[0]
+        why = self.obstacle or "too few validators answered"
+        raise Unusable(
+            f"can't ask how much {series} has been redeemed: {why}. Retry, or {STATE_IT}"
+        )
+
+    def _amend(self, call: list[Intent], fresh: list[Intent]) -> list[Intent]:
+        """Records ``call`` again, with these new forms of its unsent intents, and returns them."""
+        changed = {intent.ticket: intent for intent in fresh}
         call[:] = [changed.get(intent.ticket, intent) for intent in call]
         self.intents.begin(call)
-        return list(changed.values())
+        return fresh
 
     async def _look_up(self, intent: Intent) -> None:
         """Asks the ledger which transaction first used the intent's reference, and updates the
@@ -396,6 +432,23 @@ class OperatorClient(DeployedDriver):
             number = self.intents.result(intent).number or 0
             self._act([SubmissionRefused(0, number, ABANDONED), Persist("log", Settled(number))])
         self.stop()
+
+    async def _attempt[T](self, read: Callable[[], Awaitable[T]], timeout_us: int) -> list[T]:
+        """Runs the client for ``read``; returns its value in a list, or no value after a time-out.
+        Raises its ``Unusable`` once the client has stopped cleanly."""
+        values: list[T] = []
+        refusals: list[Unusable] = []
+
+        async def work() -> None:
+            try:
+                values.append(await read())
+            except Unusable as refusal:
+                refusals.append(refusal)
+
+        await self._run(work, timeout_us)
+        if refusals:
+            raise refusals[0]
+        return values
 
     async def _run(self, work: Callable[[], Awaitable[None]], timeout_us: int) -> None:
         """Runs the client for ``work``. A time-out, a signal or a retired chain ends it early."""

@@ -22,12 +22,12 @@ A *step* is one planned transaction. It has a ``place`` if it must keep its orde
 from collections import Counter, defaultdict
 from typing import Final, NamedTuple
 
-from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.simulation.dispatch.steps import DispatchStep
 from nodes.block import Block
 from nodes.ledger import transactions as tx
+from nodes.ledger.issuance.stock_statements import dated
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.codes import OK
 from scenarios.plan.order import body_of
@@ -108,24 +108,15 @@ class StockCounts:
     def _completed(self, step: DispatchStep, body: tx.Body) -> tx.Body:
         """Return ``body`` with the bars that were left at the count, and with ``redeemed`` and
         ``counted_us`` set, where the rules have them."""
-        is_dated = RuleSet(self._register.rules_version).dated_attestations
+        assert isinstance(body, tx.VaultAttest | tx.VaultReport), "only these have a count"
         count, awaited = self._counts[step], self._awaited_amount(step)
-        counted_us, redeemed = count.at_us, count.redeemed + awaited
+        redeemed = count.redeemed + awaited
         if isinstance(body, tx.VaultAttest) and step.plan.lists_opening_stock:
             body = replace(body, bars=_bars_left(body.bars, count.delivered + awaited))
-        if isinstance(body, tx.VaultAttest) and is_dated:
-            if body.redeemed is UNSET:
-                body = replace(body, redeemed=redeemed)
-            if body.counted_us is UNSET:
-                body = replace(body, counted_us=counted_us)
-        elif isinstance(body, tx.VaultReport) and body.amount is not None:
-            if step.plan.verb:
-                body = replace(body, redeemed=redeemed)
-            # Without ``counted_us``, the ledger dates a report by its arrival. It could then refuse
-            # an attestation that was counted later as out of date.
-            if is_dated and body.counted_us is None:
-                body = replace(body, counted_us=counted_us)
-        return body
+        if isinstance(body, tx.VaultReport) and body.amount is not None and step.plan.verb:
+            body = replace(body, redeemed=redeemed)  # The verb plans a placeholder.
+        rules = RuleSet(self._register.rules_version)
+        return dated(body, rules, redeemed=redeemed, counted_us=count.at_us)
 
     def _awaited_amount(self, step: DispatchStep) -> int:
         """The sum of the successful redemptions that were under way when the statement ``step`` was

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.simulation.steps.vault_market import TONNE, after, codes, receipts, stock, with_vault
+from tests.simulation.steps.vault_market import after, codes, receipts, stock, with_vault
 
 pytestmark = pytest.mark.slow
 
@@ -11,7 +11,7 @@ REDEMPTION = {"at": "6s", "redeem": "600 tonnes WHEAT", "from": "north", "wait":
 
 
 def attestation(at: str, tonnes: int, **fields) -> dict:
-    body = {"series": "WHEAT", "bars": [{"serial": "lot", "fine_units": tonnes * TONNE}]}
+    body = {"series": "WHEAT", "bars": [{"serial": "lot", "fine_units": f"{tonnes} tonnes"}]}
     return {"at": at, "from": "vault", "tx": "VAULT_ATTEST", "body": body} | fields
 
 
