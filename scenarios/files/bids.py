@@ -32,6 +32,7 @@ from scenarios.files.quantities.money_words import MONEY
 from scenarios.files.quantities.quotes import BASES, PERCENT, quote_to_percent_factor, unknown_word
 from scenarios.files.records import SECTION, CellEntry, Record, Table
 from scenarios.files.remedies import convert_records
+from scenarios.files.row_totals.copied_rows import doubt_copied_rows
 from scenarios.files.unused import check_unused_columns, refuse_contradictions
 from scenarios.support.short_lists import join_capped
 from scenarios.syntax.raw import Raw
@@ -107,6 +108,8 @@ def bids(sheets: list[Sheet], options: Reading) -> tuple[list[Raw], Table]:
         return row
 
     rows, book = convert_records(book, bid, options)
+    sections = [record.section for record in book.records]
+    doubt_copied_rows(sections, book, options, effect="bids again")
     _check_bid_sizes(rows, book, series, options)
     _add_bidders(rows, key, auction, options, directory)
     return rows, book

@@ -52,6 +52,8 @@ _NEGATIVE: Final = re.compile(r"\((.*)\)(?![\d.,])")
 """Matches a negative number in accounting notation, such as (100)."""
 _GROUPED: Final = re.compile(r"\d{1,3}(,\d{2,3})*,\d{3}|\d{1,3}(\.\d{2,3})*\.\d{3}")
 """Matches digits grouped in thousands, or in lakhs and crores."""
+SOUTH_ASIAN_SCALE: Final = re.compile(r"(?i)(?<![a-z])(?:lakh|lac|crore)s?(?![a-z])")
+"""Matches a scale of South Asia, where the decimal mark is always a point."""
 _ARABIC_MARKS: Final = str.maketrans("\u066b\u066c", ".,")
 """The Arabic separators of decimals and of thousands."""
 _QUOTED: Final = re.compile(r"""^=?(["'])(.*)\1$""")
@@ -142,6 +144,8 @@ class Numbers:
             for text in texts:
                 number = split_number(text) or split_number(normalise_sign(text))
                 if number is not None and (mark := decimal_mark(number.digits)):
+                    if mark == "?" and SOUTH_ASIAN_SCALE.search(number.unit):
+                        mark = "."
                     example_by_mark.setdefault(mark, text)
         self.ambiguous: Final = example_by_mark.pop("?", "")
         """The first number whose only separator may mark thousands or decimals."""

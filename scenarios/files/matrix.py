@@ -71,6 +71,8 @@ _TO_MS: Final = {
 _ALIASES: Final = {"milliseconds": "ms", "millis": "ms", "msec": "ms", "seconds": "s", "sec": "s",
                    "microseconds": "us", "μs": "us"}  # fmt: skip
 _UNITS: Final = (*_TO_MS, *_ALIASES, "in")
+_FOREIGN_UNIT: Final = re.compile(r"(?i)se[ckg][ou]n|mi[ck]ro|nano|(?![\x00-\u024f])[^\W\d]")
+"""Matches a word for seconds or their parts in Latin letters, and any letter of another script."""
 _UNIT_IN_NOTE: Final = re.compile(
     rf"(?:^|\b[Ii]n |, |[(\[_])({'|'.join(_TO_MS)}|(?i:{'|'.join(_ALIASES)}))(?=$|[)\],.]| \()"
 )
@@ -419,7 +421,7 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     check_unused_columns(parsed, (), options, used=others)
     corner = SheetRow(sheet.rows[index].line, sheet.rows[index].cells[side : side + 1])
     unit = unit or _unit_in_notes((*parsed.remarks, corner))
-    _warn_of_titles(() if unit else parsed.remarks, options)
+    _doubt_titles(() if unit else parsed.remarks, options)
     column_cities = {words(name) for name in names.values()}
     row_cities: dict[str, str] = {}
     errors = []
@@ -448,13 +450,14 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
     return [pair for pairs in convert_records(parsed, pairs_of, options)[0] for pair in pairs]
 
 
-def _warn_of_titles(rows: tuple[SheetRow, ...], options: Reading) -> None:
-    """Warn that the titles ``rows``, if there are any, may give a unit in another language."""
+def _doubt_titles(rows: tuple[SheetRow, ...], options: Reading) -> None:
+    """Doubt those of the titles ``rows`` that may give a unit in another language."""
+    rows = tuple(row for row in rows if _FOREIGN_UNIT.search(row.text))
     if rows:
         texts = join_capped((f'"{row.text[:80]}"' for row in rows), 4)
-        text = f"line {rows[0].line}: a title may give the unit of the latencies: {texts}; "
-        text += 'name the unit, like "us"; for milliseconds'
-        options.summary.advise(text, {"units": {"latency": "ms"}})
+        cause = f"a title may give the unit of the latencies: {texts}"
+        question = 'name the unit, like "us"; for milliseconds'
+        options.doubt(cause, question, rows[0].line, units={"latency": "ms"})
 
 
 def _drop_unmeasured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]:
@@ -508,7 +511,7 @@ def _from_rows(sheets: list[Sheet], options: Reading) -> list[Raw]:
     """Read a table with one row per pair of cities as a list of {"from", "to", "ms"}."""
     parsed = table.read(find(sheets, _COLUMNS, options), _COLUMNS, options, size=SIZE)
     unit = parsed.units.get("latency") or _unit_in_notes(parsed.remarks)
-    _warn_of_titles(() if unit else parsed.remarks, options)
+    _doubt_titles(() if unit else parsed.remarks, options)
     options.summary.note(f'latencies are from "{parsed.headers.get("latency")}", in {unit or "ms"}')
 
     check_unused_columns(parsed, _COLUMNS, options)

@@ -8,7 +8,7 @@ multiplier of amounts, such as "million" or "K".
 
 import datetime
 import re
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from decimal import Decimal
 from typing import Final
 
@@ -43,6 +43,7 @@ HARMLESS: Final = re.compile(
     r"|e ?mail|(tele)?phone)( ?\d)?"
 )
 """Matches the headers of columns that can be left unread: notes, row numbers and addresses."""
+_LINK: Final = re.compile(r"(?i)(?:[a-z]+://|www\.)\S+")
 
 ERRORS: Final = (
     "#N/A", "#VALUE!", "#REF!", "#DIV/0!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", UNCALCULATED,
@@ -251,3 +252,9 @@ class Table(msgspec.Struct, frozen=True):
 def _at(cell: CellEntry, error: Unclear) -> FileError:
     """Convert a parser's error into one that names the cell's line and column."""
     return FileError(str(error), cell.line, cell.column, Remedy.GENERAL.unless_stated(error))
+
+
+def are_links(cells: Iterable[str]) -> bool:
+    """Whether a column holds web addresses, which can be left unread whatever its header."""
+    filled = (cell for cell in cells if cell and not is_placeholder(cell))
+    return bool(_LINK.fullmatch(next(filled, ""))) and all(map(_LINK.fullmatch, filled))

@@ -43,7 +43,14 @@ from scenarios.files.decoding.sheets import (
     too_large,
     words,
 )
-from scenarios.files.formats import SIX_DIGITS, Dates, Numbers, infer_date_order, split_number
+from scenarios.files.formats import (
+    SIX_DIGITS,
+    SOUTH_ASIAN_SCALE,
+    Dates,
+    Numbers,
+    infer_date_order,
+    split_number,
+)
 from scenarios.files.header import DEEPEST_HEADER, Column, Header, Places
 from scenarios.files.options import REST, OptionNeeded, Reading, SkippedLines
 from scenarios.files.records import ERRORS, SECTION, CellEntry, Record, Table
@@ -469,6 +476,8 @@ def _number_formats(
         # Usually the mark is known, or no cell needs it. ``ambiguous`` is a cell such as "1.500".
         if parser.mark or not parser.ambiguous:
             return parser
+        if column and SOUTH_ASIAN_SCALE.search(header.names[column - 1]):
+            return Numbers((), ".", separator)
         # If commas separate the columns, the parser takes a point as the decimal mark.
         if separator == "," and "." in parser.ambiguous:
             options.summary.note(f'default: the point in "{parser.ambiguous}" is a decimal mark')

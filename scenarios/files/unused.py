@@ -22,7 +22,7 @@ from scenarios.files.header import Column, match
 from scenarios.files.headerless import are_row_numbers
 from scenarios.files.options import Reading
 from scenarios.files.quantities.money_words import SCALES, is_unit, titles, unit_of
-from scenarios.files.records import HARMLESS, SECTION, Table
+from scenarios.files.records import HARMLESS, SECTION, Table, are_links
 from scenarios.support.short_lists import join_capped
 
 _SAMPLED: Final = 1000
@@ -58,7 +58,7 @@ def check_unused_columns(
         # Spreadsheets and pandas export row numbers in a column without a header.
         is_index = name in (f"column {index + 1}", "unnamed 0") and are_row_numbers(cells)
         is_harmless = HARMLESS.fullmatch(name) or (harmless and re.fullmatch(harmless, name))
-        if not (is_harmless or is_replaced or is_index):
+        if not (is_harmless or is_replaced or is_index or are_links(cells)):
             unused[header] = cells
     headings = [record.section for record in table.records]
     if len(set(headings)) > 1 and SECTION not in (*chosen, *options.ignore):

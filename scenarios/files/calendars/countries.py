@@ -162,7 +162,13 @@ def _build_calendar(name: str, years: range) -> Any:
     code, _, region = codes.strip().partition("-")
     is_country = kind == "country"
     known = holidays.registry.COUNTRIES if is_country else holidays.registry.FINANCIAL
-    names = {alias.upper(): entry[1] for entry in known.values() for alias in entry}
+    # A country's names are synonyms. A market's are not: each of Euronext's exchanges has its own
+    # holidays, although the package lists them together.
+    names = {
+        alias.upper(): entry[1] if is_country else alias
+        for entry in known.values()
+        for alias in entry
+    }
     if code.upper() not in names:
         example = "an ISO 3166 code, like DE" if is_country else "a code like ECB, NYSE or XLON"
         hint = did_you_mean(code.upper(), names)

@@ -61,7 +61,18 @@ OBSERVANCE: Final = re.compile(
     r"(?:$|[).:]| in\b)|补班|補班"
 )
 """Matches the label of a day that is marked, but is no public holiday."""
-HALF_DAY: Final = re.compile(r"(?i)half[- ]day|early clos(?:e|ing|ure)|clos(?:es?|ing) early")
+_CLOCK: Final = r"\b(?:\d\d?(?:[:.]\d\d)? ?[ap]\.?m\b|\d\d?[:h]\d\d\b|\d\d? uhr\b|noon\b|midday\b)"
+HALF_DAY: Final = re.compile(
+    r"(?i)\b(?:half|short|shortened|partial|reduced)[- ](?:(?:trading|business|working) )?"
+    r"(?:day|session|hours|trading)|\bhalf[- ]holiday|\bearly[- ](?:market )?clos(?:e|ing|ure)"
+    r"|\bclos(?:es?|ing) early|\b(?:mornings?|afternoons?)(?: session| trading)? only"
+    rf"|\b(?:clos(?:es?|ing)|ends)(?: at|:)? {_CLOCK}|{_CLOCK}\.?(?: [a-z]{{2,4}})? close\b"
+    r"|\bhalber (?:handels)?tag|\bverkürzter handel|\bdemi-(?:journée|séance)"
+    r"|\bmedia (?:jornada|sesión)"
+)
+"""Matches the label of a day on which the market is open for fewer hours."""
+_PART_OF_DAY: Final = re.compile(rf"(?i){_CLOCK}|\b(?:morning|afternoon)\b")
+"""Matches a time of day, with which a label may say that the market closes for only some hours."""
 _OPEN: Final = re.compile(r"(?i)\bopen\b")
 
 
@@ -174,9 +185,9 @@ def _check_yes_no_column(parsed: Table, index: int, options: Reading) -> None:
 
 def _check_open_days(parsed: Table, index: int, options: Reading) -> None:
     """Doubt the rows that an unused column labels as open, as a half day or as an observance."""
-    lines = []
+    labels, lines = (_OPEN, HALF_DAY, _PART_OF_DAY, OBSERVANCE), []
     for record in parsed.records:
-        if any(label.search(record.at(index)) for label in (_OPEN, HALF_DAY, OBSERVANCE)):
+        if any(label.search(record.at(index)) for label in labels):
             lines.append(record.line)
     cause = f'every row closes the market, but "{parsed.unread[index]}" says that it may be open'
     options.doubt_rows(cause, lines)

@@ -30,7 +30,7 @@ from scenarios.files.holdings.holder_countries import country_column
 from scenarios.files.locales.cldr import Codes, is_currency_sign
 from scenarios.files.options import IGNORE, SECOND_ID, OptionNeeded, Reading, SkippedLines
 from scenarios.files.quantities.money_words import MONEY, is_unit, unit_of, with_codes
-from scenarios.files.records import HARMLESS, NIL, Column, is_placeholder
+from scenarios.files.records import HARMLESS, NIL, Column, are_links, is_placeholder
 from scenarios.files.table import lines_of_other_groups
 from scenarios.syntax.shorthands import city_key
 from scenarios.tables.genesis_spec import PARTY_ROLES
@@ -189,7 +189,7 @@ def _recognised_columns(
     for index, title in enumerate(titles):
         cells = cells_below(header.sheet, header.index, index)
         is_unread = options.ignores(title) or HARMLESS.fullmatch(words(title))
-        if cells and index not in places.values() and not is_unread:
+        if cells and index not in places.values() and not (is_unread or are_links(cells)):
             unknown[index] = cells
 
     # A meaning that fits two columns is given to neither.

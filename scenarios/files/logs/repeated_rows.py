@@ -1,7 +1,8 @@
 """Doubts the duplicate rows in an imported payment log, as when two exports overlap.
 
-Two genuine payments can have the same time, parties and amount. So a row counts as a duplicate only
-if it has a reference (the payment's id), and that is repeated too.
+Two genuine payments can have the same time, parties and amount. So a single row counts as a
+duplicate only if it has a reference (the payment's id), and that is repeated too. A whole run of
+repeated rows is doubted even without references.
 """
 
 import re
@@ -11,6 +12,7 @@ from typing import Final
 
 from scenarios.files.options import Reading
 from scenarios.files.records import Table, is_placeholder
+from scenarios.files.row_totals.copied_rows import doubt_copied_rows
 from scenarios.support.short_lists import join_capped
 from scenarios.syntax.raw import Raw
 from scenarios.values.money import parse_amount
@@ -33,6 +35,10 @@ def check_repeats(rows: Sequence[Raw], table: Table, options: Reading) -> None:
     cause = "rows that equal an earlier row, reference included, are sent again: "
     cause += f"{len(pairs):,}, worth {options.summary.amounts(totals)} ({join_capped(pairs, 3)})"
     options.doubt_rows(cause, lines)
+    if not lines:
+        # A heading or a sheet's name may give the date, and the cells only the time.
+        dates = [row.get("date") for row in rows]
+        doubt_copied_rows(dates, table, options, effect="is sent again")
 
 
 def _repeats(rows: Sequence[Raw], table: Table) -> Iterator[tuple[Raw, int, int]]:

@@ -31,24 +31,24 @@ def lost_node_slips(valid: Valid) -> Iterator[Slip]:
 
 
 def ignored_balance_slips(valid: Valid) -> Iterator[Slip]:
-    """Find the balances of accounts that ``genesis.balances`` overrides."""
-    genesis, source = valid.scenario.genesis, valid.read.source
-    if not genesis.accounts:
+    """Find the balances that a variant or an override states in vain, because its base's
+    ``genesis.balances`` replaces them."""
+    genesis, read = valid.scenario.genesis, valid.read
+    register = read.origin("genesis.balances") if genesis.accounts else None
+    if register is None:
         return
     listed = {row.account for row in genesis.balances}
     for index, account in enumerate(genesis.accounts):
         path = f"genesis.accounts[{index}].balance"
         if account.balance is None or account.id not in listed:
             continue
-        # A file may override its bases on purpose; a greater depth means a more distant base.
-        is_overridden = valid.read.origin("genesis.balances") is None
-        if is_overridden and valid.read.origin(path):
-            continue
-        if source.defining(path).depth <= source.defining("genesis.balances").depth:
+        # A register replaces the balances of its own file and of that file's bases on purpose.
+        origin = read.origin(valid.expanded.short.written_path(path))
+        if origin is None or origin.depth < register.depth:
             yield Slip(
                 (path,),
                 f'this has no effect, because genesis.balances also lists "{account.id}"; '
-                "state the amount in only one of them",
+                "change the amount there, or leave that row out",
             )
 
 

@@ -192,8 +192,7 @@ def test_amounts_in_data_files_use_the_declared_decimals_of_their_token(tmp_path
     assert "total 4,001,000.87 USDC, 150.00 USDC of B" in "".join(map(str, read))
     assert decode(planned(scenario, 2)[0].operation).body.amount.amount == 163
     assert decode(planned(scenario, 4)[0].operation).body.amount.amount == 705
-    with pytest.warns(UserWarning, match="balance has no effect"):  # the file replaces them
-        (auction,) = api.run(scenario, out=tmp_path / "runs").summary.settlement.auctions
+    (auction,) = api.run(scenario, out=tmp_path / "runs").summary.settlement.auctions
     assert (auction.totals["target"], auction.rows[0].amount) == ("3.000", "2.500")
 
 

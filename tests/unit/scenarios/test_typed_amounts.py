@@ -5,9 +5,10 @@ import re
 import pytest
 
 from chainsim.support.text.amounts import scenario_units
+from scenarios.files.quantities.typed_amounts import TypedAmounts
 from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
 from scenarios.values.money import Amount, parse_amount
-from scenarios.values.units import UNITS, parse_moment
+from scenarios.values.units import UNITS, UnitError, parse_moment
 
 MARKET = """
 schema = %d
@@ -177,3 +178,14 @@ def test_a_letter_that_is_both_scale_and_sign_is_a_question_under_schema_5(table
 def test_the_question_about_a_brazilian_title_suggests_thousands_for_mil():
     with pytest.raises(ScenarioErrors, match='amount = "thousand"'):
         load_text(balances_file(5, "Valores em R$ mil\nAccount,Amount\na/x,25"))
+
+
+@pytest.mark.parametrize(
+    ("typed", "rupees"),
+    [("Rs 3,000 crore", 3 * 10**10), ("1.500 lakh PKR", 150_000), ("Rs 1,20,000 lacs", 12 * 10**9)],
+)
+def test_beside_lakh_or_crore_only_a_point_marks_decimals(typed, rupees):
+    amounts = TypedAmounts(["PKR"], {}, {})
+    assert amounts.plain(typed) == f"{rupees} PKR"
+    with pytest.raises(UnitError):
+        amounts.plain("Rs 1,5 crore")

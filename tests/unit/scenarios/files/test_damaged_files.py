@@ -279,9 +279,9 @@ ROWS = [(f"09:{n:02}", 1) for n in range(20)]
 
 
 @pytest.mark.parametrize("rows", [ROWS * 2, sorted(ROWS * 2), ROWS[:12] + ROWS[6:]])
-def test_equal_payments_without_a_reference_are_all_sent(rows):
-    scenario = log(rows)
-    assert (len(scenario.workload[-1].rows), scenario.warnings) == (len(rows), None)
+def test_log_with_a_copied_run_of_rows_gets_a_warning(rows):
+    (warning,) = log(rows).warnings
+    assert "a run of rows repeats earlier rows" in warning
 
 
 @pytest.mark.parametrize("times", [1, 2])

@@ -93,6 +93,7 @@ LOG, HELD = "Time,From,To,Amount|", "Holder,Amount|"
 PAYMENT = "09:00,ash,elm,"
 BERLIN = 'timezone = "Europe/Berlin", '
 LOTS = "Oak,11|Yew,13|Fir,17|Box,19|Bay,23|"
+DAY = "".join(f"09:0{n},ash,elm,{n}|" for n in range(1, 7))
 # The kind of file, its content and options, what to look at, and the result of each answer. The
 # first answer is the one that the refusal prints.
 DOUBTS = [
@@ -100,6 +101,8 @@ DOUBTS = [
      {"skip = [4]": "3 EUR", 'lines.4 = "record"': "5 EUR"}),
     ("log", f"Ref,{LOG}" + "".join(f"P{n},{PAYMENT}1|" * 2 for n in range(150)), "", total,
      {'lines = { 3-301 = "record" }': "300 EUR"}),
+    ("log", LOG + DAY * 2, "", total,
+     {"skip = [8, 9, 10, 11, 12, 13]": "21 EUR", 'lines.8-13 = "record"': "42 EUR"}),
     ("log", f"Scale 1:1000|{LOG}{PAYMENT}5", "", total,
      {'units = { amount = "ones" }': "5 EUR", 'units.amount = "thousand"': "5000 EUR"}),
     ("log", f"Kiasi kwa mamilioni|{LOG}{PAYMENT}5", "", total,
@@ -195,7 +198,7 @@ def test_doubtful_file_is_refused_until_an_option_settles_it(
 
 
 SOUND = [
-    ("log", LOG + f"{PAYMENT}1|{PAYMENT}2|{PAYMENT}4|" * 2, 14),
+    ("log", LOG + f"{PAYMENT}1|{PAYMENT}6|" * 2, 14),
     ("log", f"{LOG}{PAYMENT}5|Total,,,5|{PAYMENT}3|09:01,  ash,elm,1", 9),
     ("log", f"Ref,{LOG}" + f"NONREF,{PAYMENT}1|" * 2, 2),
     ("log", f"Memo,{LOG}rent,{PAYMENT}1|fee,{PAYMENT}2|fee,{PAYMENT}2", 5),
@@ -282,3 +285,64 @@ def test_event_whose_rule_is_disputed_is_refused_with_the_edits_that_settle_it(l
         load("holidays", text.format(rule))
     days = load("holidays", text.format(f"{rule};BYMONTH=8")).genesis.calendar
     assert list(map(str, days)) == ["2027-08-02", "2028-08-02"]
+
+
+@pytest.mark.parametrize(
+    ("content", "expected"),
+    [
+        (f"{LOG}09:01,ash,elm,1|{DAY}", "22 EUR"),
+        (
+            "Date,"
+            + LOG
+            + "".join(f"2027-07-0{day},{row}|" for day in (5, 6) for row in DAY.split("|")[:-1]),
+            "42 EUR",
+        ),
+    ],
+    ids=["two equal payments", "the same payments on two days"],
+)
+def test_equal_payments_that_are_no_copied_run_are_all_sent(load, content, expected):
+    assert total(load("log", content)) == expected
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "Time;From;To;Amount|09:00;ash;elm;3,000 crore",
+        "Time;From;To;Amount (crore)|09:00;ash;elm;3,000",
+    ],
+)
+def test_comma_beside_crore_separates_thousands(load, content):
+    assert total(load("log", content)) == "30000000000 EUR"
+
+
+HOLIDAYS = "Date,Holiday|2027-11-25,Harvest Day|2027-11-26,"
+
+
+@pytest.mark.parametrize(
+    "label",
+    [
+        "Eve (market closes at 1:00 p.m.)",
+        "Eve (1pm ET close)",
+        "Eve (closed from 12:30)",
+        "Eve (until noon)",
+        "Shortened trading day",
+        "Eve - morning session only",
+        "Heiligabend (halber Handelstag)",
+    ],
+)
+def test_short_trading_day_is_not_taken_for_a_holiday(load, label):
+    with pytest.raises(ScenarioErrors, match=r"skip = \[3\]"):
+        load("holidays", HOLIDAYS + label)
+
+
+@pytest.mark.parametrize(
+    "label", ["Half-yearly closing of accounts", "Yearly closure", "Half year closing", "1 May"]
+)
+def test_closing_of_the_books_is_a_holiday(load, label):
+    assert closed(load("holidays", HOLIDAYS + label)) == 2
+
+
+@pytest.mark.parametrize("link", ["https://example.org/%d.pdf", "www.example.org/%d"])
+def test_column_of_links_in_a_list_of_participants_needs_no_meaning(load, link):
+    rows = "".join(f"|Bank {n},{link % (n % 3)}" for n in range(8))
+    assert parties(load("list", f"Name,Licence{rows}")) == 8

@@ -4,8 +4,10 @@ from datetime import date
 from pathlib import Path
 from typing import Any
 
+import holidays
 import pytest
 
+from scenarios.files.calendars.countries import _build_calendar
 from scenarios.loader import ScenarioErrors, load_text
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys
@@ -148,3 +150,14 @@ def test_a_row_that_a_note_calls_open_is_refused_until_it_is_skipped(
     with pytest.raises(ScenarioErrors):
         load("")
     assert load(", skip = [3]").genesis.calendar == DAYS
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore")  # The package warns of its deprecated names.
+@pytest.mark.parametrize("kind", ["country", "market"])
+def test_each_name_of_a_calendar_has_the_holidays_of_the_class_of_that_name(kind):
+    known = holidays.registry.COUNTRIES if kind == "country" else holidays.registry.FINANCIAL
+    for name in (name for names in known.values() for name in names):
+        built = _build_calendar(f"{kind}:{name}", range(2027, 2028))
+        expected = getattr(holidays, name)(years=2027, categories=built.categories)
+        assert sorted(built) == sorted(expected), name

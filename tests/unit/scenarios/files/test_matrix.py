@@ -10,6 +10,7 @@ from chainsim.runs.build import build
 from scenarios.loader import ScenarioErrors, load_text, resolved_toml
 from scenarios.places.cities import client_cities, own_matrix
 from scenarios.schema import MatrixLatency, Scenario
+from scenarios.syntax.toml_writer import to_inline_toml
 from tests.unit.scenarios.files.answers import followed, refused
 from tests.unit.scenarios.files.readings import (
     MATRIX,
@@ -275,3 +276,10 @@ def test_a_header_without_its_corner_cell_is_read_like_one_with_it(tmp_path, row
         return with_matrix(tmp_path, content, "a", "b", "c", "a").network.latency
 
     assert latencies("a b c") == latencies("city a b c")
+
+
+def test_title_that_may_name_a_unit_in_another_language_is_doubted():
+    text = "Laufzeiten in Mikrosekunden\nfrom,to,latency\nOslo,Bern,9000\n"
+    file = to_inline_toml({"file": "t.csv", "text": text, "measured": "one-way"})
+    with pytest.raises(ScenarioErrors, match="a title may give the unit"):
+        load_text(f'duration = "1s"\ncities = ["Oslo", "Bern"]\nnetwork.latency = {file}')
