@@ -27,6 +27,7 @@ from chainsim.processes.deployed.turns import NoTurn, turns_of
 from chainsim.support.exit_codes import Refused, require_real_nodes
 from chainsim.support.text.hints import GivesHints, raise_unknown_attribute
 from chainsim.support.user_warnings import warn_at_user_line
+from consensus.declaring.lookup import without_users_code
 from scenarios.loading.user_notation.verb_amounts import amounts_of, plain_amount
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.units import UnitError, parse_duration
@@ -41,14 +42,20 @@ Transactions = Place | Iterable[Mapping[str, Any]]
 class _DeployedParty(GivesHints):
     """Checks the arguments of ``Party`` and ``AsyncParty``, and turns them into orders."""
 
-    def __init__(self, folder: Place, *, timeout: str = "30s") -> None:
+    def __init__(self, folder: Place, *, timeout: str = "30s", trusted_code: str = "") -> None:
         require_real_nodes()
-        self._folder: Final = Folder(Path(folder))
+        self._trusted_code: Final = trusted_code.split(",")
+        self._folder: Final = self._open(folder)
         self.id = self._folder.id
         try:
             self._timeout_us: Final = parse_duration(timeout)
         except UnitError as error:
             raise Refused(f"timeout: {error}") from None
+
+    def _open(self, folder: Place) -> Folder:
+        """Raises ``Refused`` if the folder names Python code that the caller doesn't trust."""
+        with without_users_code(self._trusted_code):
+            return Folder(Path(folder))
 
     if not TYPE_CHECKING:  # a type checker would accept every name
 
@@ -131,7 +138,8 @@ class Party(_DeployedParty):
 
     Wrong input raises ``Refused`` before anything is sent. ``timeout`` limits the wait for an
     answer or for the next result. Threads may share a party; their calls take turns, and other
-    processes are refused meanwhile.
+    processes are refused meanwhile. ``trusted_code`` is ``--exec``: the ``module:Class`` of the
+    network's own protocol, if it has one.
 
     Under asyncio, write ``await asyncio.to_thread(party.pay, ...)``.
     """
@@ -203,7 +211,7 @@ class Party(_DeployedParty):
         folder take turns, so this first waits for the folder to be free."""
         _refuse_inside_trio()
         _issue_order_warnings(orders or ())
-        cosigner_folders = [Folder(Path(other)) for other in cosigners]
+        cosigner_folders = [self._open(other) for other in cosigners]
         turns = turns_of(self._folder.path)
         this_thread = turns.own()
         choose_call = partial(turns.choose_call, this_thread)
@@ -301,7 +309,7 @@ class AsyncParty(_DeployedParty):
 
     async def _send(self, orders: Sequence[Order], cosigners: Iterable[Place]) -> list[Result]:
         _issue_order_warnings(orders)
-        cosigner_folders = [Folder(Path(other)) for other in cosigners]
+        cosigner_folders = [self._open(other) for other in cosigners]
         results = await self._connected().send(orders, cosigner_folders, self._timeout_us)
         return self._reworded(results)
 

@@ -147,6 +147,6 @@ def open_run(run: str | os.PathLike[str] = run_folder.LAST) -> Run:
     folder = run_folder.find(
         run if isinstance(run, str) else run_folder.as_path_argument(Path(run))
     )
-    summary = msgspec.structs.replace(read_summary(folder), run_dir=folder.as_posix())
     with without_users_code():
+        summary = msgspec.structs.replace(read_summary(folder), run_dir=folder.as_posix())
         return Run(loading.load_recorded(folder), summary, folder)

@@ -70,17 +70,24 @@ def guard_imports(guard: Callable[..., Any]) -> None:
 
 
 @contextmanager
-def without_users_code(allowed: Container[str] = ()) -> Iterator[None]:
+def without_users_code(allowed: Container[str] | None = None) -> Iterator[None]:
     """Forbid importing users' code, within a ``with`` block or a decorated function.
 
-    Readers of a stored run use this, because the run's files could name any module, and importing
-    it would execute it. Only the ``module:Name`` strings in ``allowed`` may still be imported.
+    A stored folder could name any module, and importing it would execute it. So every command
+    begins in such a block, and the functions of the Python API that read a folder open one. Only
+    the ``module:Name`` strings in ``allowed`` may still be imported; by default, those that an
+    enclosing block allows by name.
     """
-    token = _ALLOWED.set(allowed)
+    token = _ALLOWED.set((_ALLOWED.get() or ()) if allowed is None else allowed)
     try:
         yield
     finally:
         _ALLOWED.reset(token)
+
+
+def allow_users_code(names: Container[str] | None = None) -> None:
+    """Allow importing ``names``, or any code, until the enclosing ``without_users_code`` ends."""
+    _ALLOWED.set(names)
 
 
 def is_withheld(name: str) -> bool:
@@ -218,7 +225,7 @@ def import_named(name: str, kind: str) -> Any:
     Raises ``ConfigurationError`` if that fails, and under ``without_users_code``.
     """
     if is_withheld(name):
-        raise ConfigurationError(f"the {kind} {name} is not imported while a stored run is read")
+        raise ConfigurationError(f"the {kind} {name} is not imported while a stored folder is read")
     if name.partition(":")[0] in sys.modules:
         return _import_object(name, kind)
     return _import_guard(_import_object, name, kind)

@@ -3,10 +3,11 @@ Byzantine nodes, and checks."""
 
 from collections.abc import Collection, Iterable
 
-from consensus.declaring.lookup import PROTOCOLS
+from consensus.declaring.lookup import PROTOCOLS, is_withheld, without_users_code
 from nodes.byzantine import is_user_attack
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario
+from scenarios.support import shell
 
 type UsersCode = dict[str, str]
 """Name of the code -> its kind: "protocol", "behaviour" or "check"."""
@@ -23,6 +24,16 @@ def users_code(scenario: Scenario, drawn: Iterable[str] = ()) -> UsersCode:
         if is_user_attack(behaviour):
             code[behaviour] = "behaviour"
     return code | dict.fromkeys(scenario.expect.checks or (), "check")
+
+
+def withheld_code(scenario: Scenario) -> str:
+    """Ends a sentence about a file whose code may not be imported at present; empty if it may."""
+    code = users_code(scenario)
+    if not any(map(is_withheld, code)):
+        return ""
+    with without_users_code(()):  # The option replaces any earlier one, so it needs all names.
+        classes = ",".join(filter(is_withheld, code))
+    return f"names Python code, which is imported only with --exec {shell.quote(classes)}"
 
 
 def users_code_of_all(scenarios: Iterable[Scenario], drawn: Collection[str] = ()) -> UsersCode:

@@ -74,21 +74,25 @@ jobs: Final[Decorator] = click.option(
 )
 
 
-def _exec_option(metavar: str, help_text: str) -> Decorator:
+def _exec_option(metavar: str, use: Callable[[str | None], object], help_text: str) -> Decorator:
     return click.option(
         "--exec",
         metavar=metavar,
         expose_value=False,
-        callback=lambda _context, _option, command: own_protocol.COMMAND.set(command),
+        callback=lambda _context, _option, value: use(value),
         help=help_text,
     )
 
 
 external: Final = _exec_option(
-    "COMMAND", "Start this command as the consensus protocol (docs/guides/any-language.md)."
+    "COMMAND",
+    own_protocol.COMMAND.set,
+    "Start this command as the consensus protocol (docs/guides/any-language.md).",
 )
 trusted_code: Final = _exec_option(
-    "CODE", "The run's own code, if you trust it: a command, or module:Class names with commas."
+    "CODE",
+    own_protocol.trust,
+    "The code that the files name, if you trust it: a command, or module:Class names with commas.",
 )
 
 

@@ -8,6 +8,7 @@ blame. The context variables below hold the state of the current command.
 from __future__ import annotations
 
 import os
+import re
 import sys
 import traceback
 from contextlib import suppress
@@ -39,6 +40,18 @@ before the commands that chainsim suggests to the user."""
 MAY_RESTART: Final[ContextVar[bool]] = ContextVar("may_restart", default=False)
 """Whether the command may restart Python to fix the hash seed. That is safe only if the process was
 started for this command alone."""
+
+
+def trust(code: str | None) -> None:
+    """Applies ``--exec``, whose value is either ``module:Class`` names with commas, which may then
+    be imported, or the command line of an external protocol."""
+    from consensus.declaring.lookup import allow_users_code
+
+    names = (code or "").split(",")
+    if all(re.fullmatch(r"[\w.]+:[\w.]+", name) for name in names):
+        allow_users_code(names)
+    else:
+        COMMAND.set(code)
 
 
 def allow_local_imports() -> None:

@@ -7,19 +7,17 @@ depend on Python's hash seed, so a command may restart itself under the seed tha
 from __future__ import annotations
 
 import os
-import re
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import rich_click as click
 
 from chainsim.cli.common import output, own_protocol
 from chainsim.results.storage import run_folder
 from chainsim.results.storage.run_folder import as_path_argument as as_path_argument  # noqa: PLC0414
-from scenarios.support import shell
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -27,8 +25,6 @@ if TYPE_CHECKING:
     from scenarios.files.summary import FileSummary
     from scenarios.loader import OnMigration
     from scenarios.schema import Scenario
-
-_CLASS_NAME: Final = re.compile(r"[\w.]+:[\w.]+")
 
 
 def load(
@@ -56,8 +52,10 @@ def load(
     - ``new_network`` and ``on_migration`` are those of ``scenarios.loader.load``.
     """
     from chainsim.api import loading
+    from consensus.declaring.lookup import allow_users_code
     from scenarios.loading.stage1_read.by_hand import Note
 
+    allow_users_code()  # The user chose this scenario.
     own_protocol.allow_local_imports()
     if to_run:
         _adopt_hash_seed(Path(argument), replaces_fixed=False)
@@ -125,9 +123,13 @@ def _warn_once(warning: str) -> None:
 
 
 def load_recorded(folder: Path, *, to_run: bool = False) -> Scenario:
-    """The scenario of the run in ``folder``, under the ledger rules that it ran with."""
+    """The scenario of the run in ``folder``, under the ledger rules that it ran with. Its
+    Python code is imported only if it is ``to_run``, or if ``--exec`` names that code."""
     from chainsim.api import loading
+    from consensus.declaring.lookup import allow_users_code
 
+    if to_run:
+        allow_users_code()
     own_protocol.allow_local_imports()
     _adopt_hash_seed(folder / run_folder.SCENARIO, replaces_fixed=True)
     scenario = loading.load_recorded(folder, command=own_protocol.COMMAND.get(), to_run=to_run)
@@ -145,38 +147,26 @@ def open_recorded_scenario(folder: Path) -> Iterator[tuple[Scenario, str]]:
     """
     from chainsim.runs.replay import read_recorded_summary
     from chainsim.runs.users_code.recorded_code import compare_code
-    from consensus.declaring.lookup import is_withheld, without_users_code
-    from scenarios.user_code.users_code import users_code
+    from consensus.declaring.lookup import without_users_code
+    from scenarios.user_code.users_code import users_code, withheld_code
 
-    named = _take_named_classes()
-    with without_users_code():
+    with without_users_code(()):  # A class that --exec names may be missing by now.
         scenario = load_recorded(folder)
-        classes = [name for name in users_code(scenario) if is_withheld(name)]
-        if not set(classes) <= set(named):
-            flag = f"--exec {shell.quote(','.join(classes))}"
-            yield scenario, f"the run names Python code, which is imported only with {flag}"
-            return
+    if refusal := withheld_code(scenario):
+        yield scenario, f"the run {refusal}"
+        return
     recorded = read_recorded_summary(folder)
     compared = compare_code(scenario, recorded.code if recorded else {})
     lost = [code for code in compared if code.state in ("changed", "missing")]
     # A changed protocol is imported all the same: it describes the run's messages and leaders
     # better than the generic stand-in would.
     withheld = [code.name for code in lost if (code.kind, code.state) != ("protocol", "changed")]
-    with without_users_code([name for name in classes if name not in withheld]):
+    with without_users_code([name for name in users_code(scenario) if name not in withheld]):
         if compared and not lost:
             # All code is intact. Load again with it, so that its classes are validated for a
             # replay.
             scenario = load_recorded(folder)
         yield scenario, "; ".join(map(str, lost))
-
-
-def _take_named_classes() -> list[str]:
-    """The ``module:Class`` names in ``--exec``, which is then no longer read as a command."""
-    names = (own_protocol.COMMAND.get() or "").split(",")
-    if not all(map(_CLASS_NAME.fullmatch, names)):
-        return []
-    own_protocol.COMMAND.set(None)
-    return names
 
 
 def _adopt_hash_seed(file: Path, *, replaces_fixed: bool) -> None:

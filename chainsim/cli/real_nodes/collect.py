@@ -26,6 +26,7 @@ from chainsim.support.output_files import write_file
     callback=duration,
     help="Maximum clock offset between any two machines.  [default: 100ms]",
 )
+@options.trusted_code
 @options.as_json
 @options.verbose
 def command(folders: tuple[Path, ...], out: Path, error_us: int, as_json: bool) -> int:

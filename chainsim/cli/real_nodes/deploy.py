@@ -64,6 +64,7 @@ from scenarios.support import shell
     help="Move the folder --out to the successor that FILE defines.",
 )
 @options.overrides_option("Override a scenario value.")
+@options.trusted_code
 def command(
     scenario: str | None,
     out: Path,

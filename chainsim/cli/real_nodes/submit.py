@@ -97,6 +97,7 @@ if TYPE_CHECKING:
     help="Time to wait for the next result.  [default: 30s]",
 )
 @click.option("--abandon", is_flag=True, help="Without TYPE: abandon the pending request.")
+@options.trusted_code
 @options.as_json
 def command(
     folder: Path,

@@ -74,16 +74,14 @@ def command(
         require_report_extra("HTML", "Matplotlib")
         options.refuse_unwritable(target, COMPARISON)
     from chainsim.report.comparison.differences import compare
-    from consensus.declaring.lookup import without_users_code
 
     last = [run_folder.find(run) for run in runs if run_folder.means_last_run(run)]
     folders = [run_folder.find(run, taken=last) for run in runs]
-    with without_users_code():
-        compared = compare(folders, labels)
-        if len(set(folders)) < len(folders):
-            output.note(f"The same run is given more than once: {', '.join(map(str, folders))}")
-        if target is not None:
-            _write_html_page(compared, folders, target)
+    compared = compare(folders, labels)
+    if len(set(folders)) < len(folders):
+        output.note(f"The same run is given more than once: {', '.join(map(str, folders))}")
+    if target is not None:
+        _write_html_page(compared, folders, target)
     if as_json:
         output.write_json(_comparison_json(compared))
     else:

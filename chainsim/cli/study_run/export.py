@@ -57,6 +57,7 @@ _DEFAULT_NAMES = {"csv": "", "xlsx": "chain.xlsx", "beancount": "journal.beancou
     "beside it]",
 )
 @options.file("--settings", "With goaml: a TOML file with the threshold and the authority's codes.")
+@options.trusted_code
 def command(run: str, format_: str, target: Path | None, settings: Path | None) -> int:
     """Export the ledger of a run or validator for other tools.
 
@@ -176,23 +177,20 @@ class _Source(NamedTuple):
 
 @contextmanager
 def _of_run(run: str) -> Iterator[_Source]:
-    """Opens a recorded run for export. The user's own protocol code is not imported for that."""
+    """Opens a recorded run for export."""
     from chainsim.api.chains import read_genesis
     from chainsim.chain.schema import NO_LEDGER
-    from consensus.declaring.lookup import without_users_code
     from scenarios.market.genesis import make_genesis
     from scenarios.support.keys import Keys
 
     folder = run_folder.find(run)
-    with without_users_code():
-        scenario = load_recorded(folder)
+    scenario = load_recorded(folder)
     _warn_of_fork(folder)
     # A deployed network's genesis is stored; after a recovery, its scenario doesn't describe it.
     if (stored := folder / run_folder.GENESIS).is_file():
         yield _Source(folder, folder / run_folder.CHAIN, lambda: read_genesis(stored))
         return
 
-    @without_users_code()  # the exports read parties and currencies, and nothing of the protocol
     def genesis() -> Genesis:
         return make_genesis(scenario, Keys(scenario.seed, "fast"))
 

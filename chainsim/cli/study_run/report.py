@@ -19,7 +19,6 @@ from chainsim.cli.common.scenario_argument import open_recorded_scenario
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.output_kinds import CHART, PERFETTO, REPORT, write_output
-from consensus.declaring.lookup import without_users_code
 from scenarios.support import shell
 
 if TYPE_CHECKING:
@@ -108,7 +107,6 @@ def _is_protocol_alone(folder: Path) -> bool:
     return recorded is not None and recorded.schedule is not None
 
 
-@without_users_code()
 def _write_account_page(folder: Path, target: Path) -> None:
     """Write the page of a run of the protocol alone, from its recorded account."""
     from chainsim.report.pages.account_page import account_page
@@ -120,7 +118,6 @@ def _write_account_page(folder: Path, target: Path) -> None:
     output.write(f"{target}\n")
 
 
-@without_users_code()
 def _write_charts(folder: Path, target: Path) -> None:
     from chainsim.chain.schema import NO_LEDGER
     from chainsim.report.exports.slides import files_of, read_run, write

@@ -29,7 +29,7 @@ from scenarios.support.data_files import shipped
 )
 @options.overrides_option("Override a scenario value.")
 @click.option("--toml", is_flag=True, help="Print the scenario file instead, with all defaults.")
-@options.external
+@options.trusted_code
 def command(
     scenario: str,
     what: tuple[str, ...],
@@ -64,7 +64,7 @@ def command(
         _show_scenario(scenario, overrides, toml=toml)
     elif overrides or toml or own_protocol.COMMAND.get():
         file = folder / run_folder.SCENARIO
-        raise Refused(f"--set, --toml and --exec need a scenario, such as {file}")
+        raise Refused(f"--set, --toml and a command in --exec need a scenario, such as {file}")
     else:
         from chainsim.chain.source import Damage
 

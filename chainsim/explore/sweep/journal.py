@@ -28,6 +28,7 @@ from chainsim.explore.sweep.strategies import STRATEGIES
 from chainsim.support.exit_codes import Refused
 from chainsim.users_protocols.external import hash_seed
 from chainsim.users_protocols.external.protocol_code import UNKNOWN, joint_digest
+from consensus.declaring.lookup import without_users_code
 from scenarios.loader import resolved_toml
 from scenarios.schema import Scenario
 from scenarios.user_code.users_code import users_code
@@ -214,7 +215,8 @@ class Journal:
 
     def _may_concern(self, failure: Outcome) -> bool:
         """Whether a failure is of this sweep's protocol, or lacks the scenario that would tell."""
-        scenario = load_recorded(failure.scenario, failure.recorded_by)
+        with without_users_code(()):  # The journal may be that of another protocol.
+            scenario = load_recorded(failure.scenario, failure.recorded_by)
         return scenario is None or scenario.consensus.protocol == self._job.base.consensus.protocol
 
     def _of_release(self, chunk: Chunk, version: str) -> Chunk:

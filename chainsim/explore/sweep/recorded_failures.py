@@ -21,10 +21,12 @@ from chainsim.explore.sweep.job import Job
 from chainsim.explore.sweep.ledger_run import run_on_ledger
 from chainsim.explore.sweep.outcome import DETAIL, SEVERITY, Outcome, fault_kinds, run_scenario
 from chainsim.results.storage.run_folder import SCENARIO, SUMMARY
+from consensus.declaring.lookup import without_users_code
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import load, load_text, resolved_toml
 from scenarios.loading.stage1_read.saved_by import repeats_finds_of, with_release_header
 from scenarios.schema import Scenario
+from scenarios.user_code.users_code import users_code
 
 
 def rejudge(job: Job, recorded: Outcome, drawn: Outcome) -> Outcome:
@@ -102,7 +104,8 @@ def saved_scenario(runs: Path, job: Job, failure: Outcome) -> str:
         with suppress(OSError, ValueError, LookupError, TypeError, ScenarioErrors):
             checks = json.loads((folder / SUMMARY).read_bytes())["checks"]
             if failure.worst.detail in [check["detail"][:DETAIL] for check in checks]:
-                scenario = load(str(folder / SCENARIO), stored=True)
+                with without_users_code(users_code(job.base, job.model.behaviours)):
+                    scenario = load(str(folder / SCENARIO), stored=True)
                 is_same_protocol = scenario.consensus.protocol == job.base.consensus.protocol
                 if is_same_protocol and fault_kinds(scenario) == failure.kinds:
                     return resolved_toml(scenario)

@@ -26,8 +26,8 @@ from nodes.ledger.genesis import Genesis, Seat, weak_key_problems
 from nodes.ledger.governance.validators import FEWEST
 from nodes.ledger.store.kinds import PARTY
 from nodes.ledger.succession import successor_of
+from scenarios import loader
 from scenarios.derived_facts import ledger_nodes
-from scenarios.loader import resolved_toml
 from scenarios.plan.retuning import with_changes
 from scenarios.schema import Observer, Scenario, Validator
 from scenarios.tables.table import Name
@@ -75,6 +75,15 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
     genesis: Genesis
     replies: tuple[tuple[bytes, bytes], ...]
     """The predecessor's reply table, which has the results of recent requests."""
+
+    def load_scenario(self) -> Scenario:
+        """The successor's scenario. Raises ``Unusable``."""
+        settings = loader.stored_chain_overrides(self.genesis.rules_version)
+        try:
+            return loader.load_text(self.scenario, overrides=settings, stored=True)
+        except loader.ScenarioErrors as errors:
+            problems = "; ".join(map(str, errors.errors))
+            raise Unusable(f"the successor network's scenario is invalid: {problems}") from None
 
 
 def read[T](path: Path, kind: type[T]) -> T:
@@ -206,7 +215,7 @@ def define_successor(
         notes=tuple(salvage.notes),
         began=began,
         peers=peers,
-        scenario=resolved_toml(scenario),
+        scenario=loader.resolved_toml(scenario),
         genesis=genesis,
         replies=tuple(sorted(salvage.ledger.trees[1].items())),  # trees are (state, replies)
     )

@@ -48,8 +48,8 @@ from chainsim.results.storage.run_folder import GENESIS, SCENARIO
 from consensus.declaring.lookup import declaration_of
 from nodes.durable import formats
 from nodes.state_tree import StateTree
-from scenarios import loader
 from scenarios.tables.table import Name
+from scenarios.user_code.users_code import withheld_code
 
 _CHAIN_FILES: Final = (DATA, TRACE, MEMBERS, "archive", "export", ".*.lock")
 """Glob patterns of the files in a folder that belong to one chain."""
@@ -79,6 +79,8 @@ def apply(definition: Definition, path: Path) -> list[str]:
     replies = StateTree().update(definition.replies)
     if not prior or genesis.hash.hex() != definition.chain or replies.root != prior.reply_root:
         raise Unusable("the successor network's definition was changed: copy it again")
+    if refusal := withheld_code(definition.load_scenario()):
+        raise Unusable(f"the successor network's definition {refusal}")
     if not is_folder(path) and (path / MEMBER).is_file():  # made by ``new_member``: only keys
         member = read(path / MEMBER, Member)
         _check_keys(definition, member.id, [member.party_key], [member.node_key])
@@ -154,8 +156,7 @@ def install(definition: Definition, path: Path, id_: str, metrics: Address | Non
         f'[[peers]]\nid = "{name}"\nkey = "{peer.key.hex()}"\naddress = "{peer.address}"\n'
         for name, peer in definition.peers.items()
     )
-    settings = loader.stored_chain_overrides(definition.genesis.rules_version)
-    scenario = loader.load_text(definition.scenario, overrides=settings, stored=True)
+    scenario = definition.load_scenario()
     replace_file(path / PEERS, "\n".join(peers).encode())
     peer = definition.peers.get(id_)
     if peer is None:

@@ -6,6 +6,7 @@ import re
 import signal
 import sys
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from importlib import import_module
 from pathlib import Path
@@ -194,6 +195,16 @@ READERS = (
     "forensics @last",
     "compare @last @last",
     "export @last --format csv",
+    "export @last --format genesis",
+)
+FOLDER_READERS = (
+    "export net/v0 --format csv",
+    "show net/v0",
+    "verify net/v0",
+    "collect net",
+    "submit net/dealer-a --balance dealer-a/cash",
+    "deploy net/v0 --join bank-e --out joined",
+    "deploy --recover net/v0 --out recovered",
 )
 
 
@@ -211,6 +222,44 @@ def test_readers_import_a_runs_code_only_if_the_user_names_it(chainsim, kind) ->
     done = chainsim("report", "@last", "--format", "perfetto", "--exec", "u_own:Own")
     assert (done.returncode, marker.exists()) == (0, True)
     assert "Drawn from the recording" not in done.stderr
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_stored_run_in_python_imports_none_of_its_code(chainsim, kind) -> None:
+    write(kind, "pass", "open('imported', 'w').close()")
+    chainsim("run", "own.toml", "--fault", "crash node=v0 at=500ms")
+    Path("imported").unlink()
+    del sys.modules["u_own"]
+    run = api.open_run()
+    for name in ("__repr__", "_repr_html_", *(name for name in dir(run) if name[0] != "_")):
+        with suppress(api.Refused, AssertionError):  # not every run has every table, or passes
+            value = getattr(run, name)
+            repr(value() if callable(value) else value)
+        assert not Path("imported").exists(), name
+
+
+@pytest.mark.parametrize("kind", ["variant", "check"])
+def test_a_deployed_folder_that_names_code_is_refused_until_the_user_names_it(chainsim, kind):
+    write(kind, "pass", "open('imported', 'w').close()")
+    assert chainsim("deploy", "own.toml").returncode == 0
+    if kind == "check":  # Deploying drops the checks.
+        for file in Path("net").glob("*/scenario.toml"):
+            file.write_text(file.read_text().replace("[expect]", '[expect]\nchecks=["u_own:Own"]'))
+    marker = Path("imported")
+    marker.unlink()
+    del sys.modules["u_own"]
+    for command in FOLDER_READERS:
+        done = chainsim(*command.split())
+        assert (done.returncode, marker.exists()) == (2, False), command
+        assert "--exec u_own:Own" in done.stderr, command
+    with pytest.raises(api.Refused):
+        api.Party("net/dealer-a")
+    assert not marker.exists()
+
+    for command in ("export net/v0 --format csv", "show net/v0", "verify net/v0"):
+        done = chainsim(*command.split(), "--exec", "u_own:Own")
+        assert (done.returncode, marker.exists()) == (0, True), done.stderr
+    assert api.Party("net/dealer-a", trusted_code="u_own:Own").id == "dealer-a"
 
 
 def test_report_imports_no_protocol_that_only_the_summary_names(chainsim) -> None:
