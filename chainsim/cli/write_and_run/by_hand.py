@@ -15,7 +15,14 @@ from chainsim.support.exit_codes import Refused
 from nodes.byzantine import BEHAVIOURS
 from scenarios.derived_facts import ledger_nodes
 from scenarios.loader import shipped
-from scenarios.loading.stage1_read.by_hand import DEFAULT_AT, FAULT, LIVE, VALIDATORS, example
+from scenarios.loading.stage1_read.by_hand import (
+    DEFAULT_AT,
+    FAULT,
+    LIVE,
+    SANDBOX,
+    VALIDATORS,
+    example,
+)
 from scenarios.loading.stage1_read.fault_line import EXAMPLES
 from scenarios.market.genesis_merge import merged_genesis
 from scenarios.support import shell
@@ -23,6 +30,8 @@ from scenarios.support.short_lists import join_capped
 from scenarios.syntax.overrides import parse_setting
 from scenarios.syntax.shorthands import MAX_VALIDATORS
 
+LIVE_MARKETS: Final = (SANDBOX, "programme")
+"""The shipped scenarios whose random business ``lengthen_for_dashboard`` can keep going."""
 _SYNTAX: Final = (
     "A node can also be primary (the default), v0 for the first validator, v1 for the second, "
     "all, role:exchange, city:karachi, a list like a,b, "

@@ -17,7 +17,7 @@ from chainsim.cli.write_and_run.run_request import Request
 from chainsim.runs.assembly.memory_limit import require_memory, steady_transaction_count
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import plural
-from scenarios.loading.stage1_read.by_hand import DURATION, FAULT, RATE, SEARCH
+from scenarios.loading.stage1_read.by_hand import DURATION, FAULT, RATE, SANDBOX, SEARCH
 from scenarios.loading.stage2_convert.lengthening import LOAD_MARGIN_US
 from scenarios.loading.stage2_convert.load_options import (
     DEFAULT_US,
@@ -99,12 +99,14 @@ def _search_length_us(request: Request, sizes: Sequence[str]) -> int:
     for number, fault in enumerate(scenario.faults):
         is_added = number >= len(scenario.faults) - added
         from_us = fault.at or 0
-        if is_added:
-            stops_us.append(from_us + LOAD_MARGIN_US)
+        until_us = fault.until or from_us + (fault.length_us() or 0)
+        if is_added:  # The sandbox's load outlasts the fault; another only has to meet it.
+            stops_us.append(
+                (until_us if request.sources[0] == SANDBOX else from_us) + LOAD_MARGIN_US
+            )
         if fault.when is not None:  # The time of its trigger is unknown.
             stops_us.append(stated.stop)
         elif from_us < stated.stop:
-            until_us = fault.until or from_us + (fault.length_us() or 0)
             stops_us.append(min(stated.stop, until_us + LOAD_MARGIN_US))
     stops_us += _other_work_ends_us(scenario, index, start_us, stated.stop)
     return -(-(max(stops_us) - start_us) // SECOND_US) * SECOND_US  # rounded up to seconds

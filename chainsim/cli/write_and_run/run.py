@@ -196,7 +196,7 @@ def command(
     from chainsim.api.junit import suite_of_run
     from chainsim.cli.common.junit_file import collect_junit_suites
     from chainsim.cli.write_and_run import batch, by_hand, load_options
-    from scenarios.loading.stage1_read.by_hand import LIMIT, OPEN_ENDED, SANDBOX
+    from scenarios.loading.stage1_read.by_hand import LIMIT, SANDBOX
 
     request = Request(sources=scenario or (SANDBOX,), **given)
     sources, overrides, vary = request.sources, request.overrides, request.vary
@@ -216,7 +216,11 @@ def command(
             vary = (f"validators={validators}", *vary)
         # Some scenarios, such as the sandbox, get a longer duration in the dashboard, so that the
         # user has time to try things.
-        if request.live and sources[0] in OPEN_ENDED and not (request.as_json or sets_load):
+        if (
+            request.live
+            and sources[0] in by_hand.LIVE_MARKETS
+            and not (request.as_json or sets_load)
+        ):
             stated, overrides = overrides, by_hand.lengthen_for_dashboard(overrides)
             request = replace(request, is_lengthened=overrides != stated)
         elif request.real and sources == (SANDBOX,):

@@ -32,8 +32,6 @@ from scenarios.workload.verbs import Verbs
 
 SANDBOX: Final = "sandbox"
 """The shipped market for runs that name no scenario."""
-OPEN_ENDED: Final = (SANDBOX, "programme")
-"""The shipped scenarios whose first workload is lengthened to outlast any added fault."""
 
 VALIDATORS: Final = "--validators"
 FAULT: Final = "--fault"
@@ -96,6 +94,8 @@ class HandChanges:
         """The path of each added limit -> its text."""
         self.load: Final[dict[str, str]] = {}
         """The values of ``RATE`` and ``DURATION``, which apply once the workloads are converted."""
+        self.is_live = False
+        """Whether ``LIVE`` has set the duration."""
         self.notes: Final[list[str]] = []
 
     def drop_expectations(self, source: Source, settings: Sequence[Setting]) -> None:
@@ -117,6 +117,7 @@ class HandChanges:
             self.read_fault_lines()
         if option == LIVE:
             self._document["duration"] = value
+            self.is_live = True
             return True
         if option in (SEARCH, SWEEP):
             return True

@@ -57,6 +57,11 @@ def load_end_us(scenario: Scenario) -> int:
     return first[1].stop + first[1].lasts_us if first else 0
 
 
+def outlasts_faults(read: Read) -> bool:
+    """Whether the load lasts beyond the added faults, because the user has given only its rate."""
+    return read.request.name == SANDBOX and read.by_hand.load.keys() == {RATE}
+
+
 def apply(scenario: Scenario, read: Read) -> Scenario:
     """The scenario with the load that the options ask for. Raises ``ScenarioErrors``."""
     options = read.by_hand.load

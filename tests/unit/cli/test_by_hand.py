@@ -11,6 +11,7 @@ from scenarios.faults import FAULTS
 from scenarios.loader import brief_toml, load, load_text
 from scenarios.loading.stage1_read.by_hand import example
 from scenarios.loading.stage1_read.fault_line import read_fault_line
+from scenarios.plan.submissions import plan_of
 from scenarios.workload.trades import Trades
 from tests.unit.cli.conftest import Chainsim
 
@@ -82,11 +83,16 @@ def test_sandbox_pays_for_half_an_hour_in_the_dashboard(monkeypatch: pytest.Monk
     assert load("sandbox", lengthen_for_dashboard(())).workload[0].stop >= 30 * 60_000_000
 
 
-@pytest.mark.slow
-def test_late_fault_delays_a_payment_of_the_sandbox(chainsim: Chainsim) -> None:
-    summary = json.loads(chainsim("run", "--fault", "crash at=10:15 for=10s", "--json").stdout)
-    assert (summary["exit_code"], summary["view_changes"]) == (0, 1)
-    assert summary["finality_us"]["p99"] > 4_000_000
+@pytest.mark.parametrize("name", ["sandbox", "programme", "quick"])
+@pytest.mark.parametrize("time", ["at=70s for=5s", "at=10:15 for=10s", "at=5s for=2d"])
+def test_an_added_fault_leaves_the_planned_transactions_as_they_are(name: str, time: str) -> None:
+    assert plan_of(load(name, [f"--fault=crash v3 {time}"])) == plan_of(load(name))
+
+
+@pytest.mark.parametrize(("name", "stop_s"), [("sandbox", 80), ("programme", 11)])
+def test_under_a_rate_only_the_load_of_the_sandbox_outlasts_a_fault(name: str, stop_s: int) -> None:
+    scenario = load(name, ["--rate=2", "--fault=crash v3 at=70s for=5s"])
+    assert scenario.workload[0].stop == stop_s * 1_000_000
 
 
 @pytest.mark.slow
@@ -180,14 +186,6 @@ def test_summary_tells_a_long_outage_and_names_who_is_down(chainsim: Chainsim) -
     assert "exchange-a, exchange-b down" in done.stdout
     done = chainsim("run", "--fault", "partition for=10s", "--set", "duration=30s")
     assert "service stopped for 10." in " ".join(done.stdout.split())
-
-
-@pytest.mark.slow
-def test_programme_trades_past_a_late_fault_and_pauses_before_it(chainsim: Chainsim) -> None:
-    done = chainsim("run", "programme", "--fault", "crash at=10:15 for=10s", "--json")
-    summary = json.loads(done.stdout)
-    assert (summary["exit_code"], summary["view_changes"]) == (0, 1)
-    assert summary["height"] < 200
 
 
 @pytest.mark.slow

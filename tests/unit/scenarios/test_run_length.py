@@ -18,7 +18,6 @@ MILLENNIUM = "duration=1000y"
         ("sandbox", [MILLENNIUM], "duration"),
         ("sandbox", [MILLENNIUM, "--rate=5"], "duration"),
         ("sandbox", ["duration=1y", "calendar.day=10s"], "duration"),
-        ("sandbox", ["--fault=crash node=primary at=1000y for=1s"], "duration"),
         ("quick", ["duration=1000000y", "stop_early=false"], "duration"),
     ],
 )
