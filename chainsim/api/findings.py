@@ -10,7 +10,6 @@ when time is short, or when the failure came from a ledger without a network (``
 it allows a little more time.
 """
 
-import re
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from pathlib import Path
@@ -41,19 +40,17 @@ from chainsim.simulation.status import Progress
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import writing
 from chainsim.support.output_files import write_or_refuse
-from chainsim.support.output_kinds import OutputKind, matching, write_output
+from chainsim.support.output_kinds import SHRUNK, sealed, write_output
 from chainsim.support.stopping import Abandoned, checkpoint, grace_period
 from chainsim.users_protocols.external import hash_seed
 from chainsim.users_protocols.external.commands import exec_flag
 from consensus.declaring.lookup import is_external
 from scenarios.loader import brief_toml, resolved_toml
-from scenarios.loading.stage1_read.saved_by import looks_saved_by_chainsim
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.workload.script import Script
 
 SMALLEST: Final = "smallest.toml"
-_SHRUNK_MARK: Final = "# Written by chainsim shrink, which may replace this file.\n"
 """File name of the shrunk scenario in a run folder."""
 STEP_US: Final = 1_000_000
 """Virtual time per script step when a failure of a standalone ledger is rerun on a network."""
@@ -171,6 +168,10 @@ class Saver:
         target = Path(group.run_dir) / SMALLEST
         if group.repeat:
             target = self._file(group, scenario, f"-{SMALLEST}")
+            copy = 1
+            while target.exists() and not SHRUNK.recognises(target):  # The user has edited it.
+                copy += 1
+                target = self._file(group, scenario, f".{copy}-{SMALLEST}")
             group.repeat = self._command(group, target, small.scenario)
         ledger_command = group.repeat if group.ledger_only else ""
         resume_command = ledger_command or _shrink_command(small, target, observer)
@@ -237,18 +238,6 @@ def _with_time_for_steps(scenario: Scenario) -> Scenario:
     return replace(scenario, duration=scenario.duration + steps * STEP_US)
 
 
-def _is_shrunk(path: Path) -> bool:
-    if matching(rb"(#[^\n]*\n)?" + re.escape(_SHRUNK_MARK.encode()))(path):
-        return True
-    # Releases before 0.19.0 wrote no mark.
-    return path.name.endswith(SMALLEST) and looks_saved_by_chainsim(
-        path.read_text("utf-8", "replace")
-    )
-
-
-SHRUNK: Final = OutputKind("shrunk scenario", _is_shrunk)
-
-
 def write_shrunk(small: Shrunk, target: Path, observer: Observer) -> None:
     """Writes a shrunk scenario; if shrinking is unfinished, a comment says how to resume it."""
     _write_scenario_file(small, target, _shrink_command(small, target, observer))
@@ -257,8 +246,8 @@ def write_shrunk(small: Shrunk, target: Path, observer: Observer) -> None:
 def _write_scenario_file(small: Shrunk, target: Path, continuation: str) -> None:
     lines = ["Unfinished: shrinking reached its limit. Continue with:", *continuation.splitlines()]
     header = "" if small.complete else "".join(f"# {line}\n" for line in lines) + "\n"
-    header = hash_seed.header(small.scenario.consensus.protocol) + _SHRUNK_MARK + header
-    write_output(target, SHRUNK, header + brief_toml(small.described()))
+    header = hash_seed.header(small.scenario.consensus.protocol) + header
+    write_output(target, SHRUNK, sealed(header + brief_toml(small.described()), SHRUNK))
 
 
 def _shrink_command(small: Shrunk, target: Path, observer: Observer) -> str:

@@ -2,17 +2,19 @@
 
 An output replaces only an empty file, or one that chainsim wrote as the same kind of output, and
 never an input of its scenario. Pipes and devices hold nothing that could be lost. A kind is told by
-a file's content, because the user chooses the name.
+a file's content, because the user chooses the name. Users edit scenarios, so a saved one ends with
+a *seal*: a comment with a checksum, which shows whether the file is still as chainsim wrote it.
 """
 
 import mmap
 import re
 from collections.abc import Callable, Iterable
+from hashlib import sha256
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from chainsim.support.exit_codes import Refused, writing
-from chainsim.support.output_files import has_content, write_file
+from chainsim.support.output_files import has_content, to_valid_unicode, write_file
 
 
 class OutputKind(NamedTuple):
@@ -59,6 +61,29 @@ def matching(pattern: bytes) -> Callable[[Path], bool]:
 
     return matches
 
+
+def sealed(text: str, kind: OutputKind) -> str:
+    """Appends the seal of one of the kinds of scenario to its TOML ``text``."""
+    text = to_valid_unicode(text)
+    return f"{text}\n{_seal(text, kind.noun)}"
+
+
+def _seal(text: str, noun: str) -> str:
+    checksum = sha256(text.encode()).hexdigest()[:16]
+    return f"# chainsim may replace this {noun} (checksum {checksum}).\n"
+
+
+def _sealed_kind(noun: str) -> OutputKind:
+    def is_intact(path: Path) -> bool:
+        # Reading as text ignores the line ends, which git converts on Windows.
+        text, separator, comment = path.read_text("utf-8", "replace").rpartition("\n#")
+        return separator + comment == "\n" + _seal(text, noun)
+
+    return OutputKind(noun, is_intact)
+
+
+SHRUNK: Final = _sealed_kind("unedited shrunk scenario")
+SAVED: Final = _sealed_kind("unedited saved scenario")
 
 _PAGE_HEAD: Final = rb"\s*<!DOCTYPE html>.{,2000}?"
 

@@ -463,5 +463,5 @@ class Cluster(MessageRules):
         """Write ``scenario`` to a file for ``chainsim run`` or ``cluster(scenario=path).run()``.
 
         Raises ``Refused`` if that would replace the cluster's own scenario file, or a file that no
-        cluster has saved."""
+        cluster has saved, or that was edited since."""
         save_scenario(self.scenario, Path(path), self._source)

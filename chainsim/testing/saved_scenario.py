@@ -1,23 +1,13 @@
-"""Writes the file of ``Cluster.save``, without replacing a scenario that the user wrote."""
+"""Writes the file of ``Cluster.save``, without replacing what the user wrote or edited."""
 
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
 
 from chainsim.api.loading import Source, scenario_files
-from chainsim.support.output_kinds import OutputKind, write_output
+from chainsim.support.output_kinds import SAVED, sealed, write_output
 from scenarios.errors import ScenarioErrors
 from scenarios.loader import resolved_toml
-from scenarios.loading.stage1_read.saved_by import states_defaults, summary_of_run
 from scenarios.schema import Scenario
-
-
-def _is_saved(path: Path) -> bool:
-    """Whether a file has a scenario with all its defaults, and is not part of a recorded run."""
-    return states_defaults(path.read_text("utf-8", "replace")) and not summary_of_run(path)
-
-
-_SAVED: Final = OutputKind("saved scenario", _is_saved)
 
 
 def save_scenario(scenario: Scenario, target: Path, source: Source | None) -> None:
@@ -26,4 +16,4 @@ def save_scenario(scenario: Scenario, target: Path, source: Source | None) -> No
     if source is not None:
         with suppress(ScenarioErrors):  # The test may have deleted the file since.
             inputs = scenario_files(source)
-    write_output(target, _SAVED, resolved_toml(scenario), inputs)
+    write_output(target, SAVED, sealed(resolved_toml(scenario), SAVED), inputs)

@@ -13,6 +13,7 @@ from chainsim.cli.common import options, output
 from chainsim.cli.common.scenario_argument import as_path_argument, load_run_or_file
 from chainsim.results.storage.run_folder import RUNS
 from chainsim.support.exit_codes import ExitCode, Refused
+from chainsim.support.output_kinds import SHRUNK
 from chainsim.support.stopping import Abandoned, is_interrupted, time_limit
 from chainsim.users_protocols.external.commands import exec_flag
 from scenarios.support import shell
@@ -51,13 +52,7 @@ def command(
     The kind of failure stays the same, too: a livelock stays a livelock. The result is a scenario
     file that needs no strategy.
     """
-    from chainsim.api.findings import (
-        SHRUNK,
-        SMALLEST,
-        keep_regression,
-        run_into_folder,
-        write_shrunk,
-    )
+    from chainsim.api.findings import SMALLEST, keep_regression, run_into_folder, write_shrunk
     from chainsim.api.loading import scenario_files
     from chainsim.cli.common.progress import interruptible
     from chainsim.cli.common.sweep_progress import Terminal, watching_shrink

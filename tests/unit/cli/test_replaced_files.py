@@ -1,6 +1,7 @@
 """An output replaces only an earlier output of its kind, and no input of the scenario."""
 
 import shutil
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -133,6 +134,35 @@ def test_shrink_replaces_only_its_own_result_and_not_if_that_is_a_base(chainsim)
         assert chainsim("shrink", source, "-o", "a.toml").returncode == 0
     Path("variant.toml").write_text('extends = "a.toml"')
     assert "is an input" in chainsim("shrink", "variant.toml", "-o", "a.toml").stderr
+
+
+def test_shrink_keeps_its_result_once_that_is_edited(chainsim):
+    Path("mine.toml").write_text(FAILING)
+    assert chainsim("shrink", "mine.toml", "-o", "a.toml").returncode == 0
+    edited = Path("a.toml").read_text().replace("seed = 1", "seed = 2")
+    Path("a.toml").write_text(edited)
+    for source in ("mine.toml", "a.toml"):
+        assert chainsim("shrink", source, "-o", "a.toml").returncode == 2
+    assert Path("a.toml").read_text() == edited
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_edit"),
+    [
+        (b"seed = 1", b"seed = 2", True),
+        (b"schema =", b"# mine\nschema =", True),
+        (b").\n", b").\n# mine\n", True),
+        (b"\n", b"\r\n", False),
+    ],
+)
+def test_cluster_keeps_its_saved_file_once_that_is_edited(tmp_path, old, new, is_edit):
+    saved = tmp_path / "saved.toml"
+    cluster(seed=1).save(saved)
+    changed = saved.read_bytes().replace(old, new)
+    saved.write_bytes(changed)
+    with suppress(api.Refused):
+        cluster(seed=3).save(saved)
+    assert (saved.read_bytes() == changed) == is_edit
 
 
 def test_cluster_saves_over_no_scenario_of_the_user(run, tmp_path):
