@@ -13,7 +13,13 @@ from chainsim.cli.common import output
 from chainsim.cli.common.scenario_argument import load_recorded
 from chainsim.processes.deployed.folder import address
 from chainsim.processes.recovery import definition, move
-from chainsim.processes.recovery.definition import MEMBER, SUCCESSOR, Definition
+from chainsim.processes.recovery.definition import (
+    MEMBER,
+    SUCCESSOR,
+    Definition,
+    PartyCopy,
+    copy_name,
+)
 from chainsim.processes.recovery.rehearsal import rehearse
 from chainsim.results.storage import run_folder
 from chainsim.support.exit_codes import Refused
@@ -44,8 +50,9 @@ def recover(paths: Sequence[Path], out: Path, hosts: Sequence[str], port: int) -
         raise Refused("--hosts: survivors keep their addresses; give a new one with --replace")
     _print_successor(definition.recover(paths, out))
     output.note(
-        "Send the file to every institution, which then runs:\n"
-        f"  {output.invocation()} deploy --apply {out / SUCCESSOR} --out FOLDER"
+        f"{out / SUCCESSOR} has the whole ledger, so send it only to institutions with a node. "
+        f"Send each other party its own {out / copy_name('NAME')}. Each then runs:\n"
+        f"  {output.invocation()} deploy --apply FILE --out FOLDER"
     )
 
 
@@ -62,7 +69,7 @@ def apply(file: Path, folder: Path) -> None:
     """Moves one node's folder to the successor network that ``file`` defines."""
     from chainsim.chain.later_genesis import hint_for_files
 
-    successor = definition.read(file, Definition)
+    successor = definition.read_definition(file)
     if successor.genesis.hash.hex() != successor.chain and (
         hint := hint_for_files(file, kind=Definition)
     ):
@@ -112,6 +119,8 @@ def _print_successor(successor: Definition) -> None:
         lines.append("No block is in doubt.")
     lines.append("Later blocks may be lost: the destroyed validators may have committed more.")
     output.write("".join(f"{line}\n" for line in lines))
+    if isinstance(successor, PartyCopy):  # Upgrading the rules is up to the validators.
+        return
     version = first_state(successor.genesis).values.get(RULES_VERSION) or RULES_V1
     if flaws := known_flaws(version):  # a successor keeps the rules of its predecessor
         remedy = f"Send RULES_UPGRADE with version = {LATEST_RULES}; see docs/upgrading.md"

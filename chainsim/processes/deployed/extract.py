@@ -59,11 +59,12 @@ def files_without_balances(scenario: Scenario, genesis: Genesis) -> dict[str, by
     )
     return {
         SCENARIO: resolved_toml(settings).encode(),
-        GENESIS: msgspec.json.format(msgspec.json.encode(_extract(genesis))),
+        GENESIS: msgspec.json.format(msgspec.json.encode(extract_of(genesis))),
     }
 
 
-def _extract(genesis: Genesis) -> Extract:
+def extract_of(genesis: Genesis) -> Extract:
+    """The extract of a genesis. That of an extract is equal to it."""
     fields = asdict(genesis)
     fields.update(balances=_usual_account_marks(genesis), extract_of=genesis.hash)
     if genesis.predecessor:

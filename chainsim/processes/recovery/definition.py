@@ -1,9 +1,10 @@
 """``chainsim deploy --recover``: defines a new network after the old one has lost its quorum.
 
 The *successor* network starts from the latest state that the surviving validators' disks prove (the
-*salvage*). Its definition is one public file, ``successor.json``, which each institution then
-applies to its *folder* of keys and data. An institution that lost its folder supplies new public
-keys in a ``member.json``. The old chain is marked as *retired*, so that no survivor restarts it.
+*salvage*). Its definition is the file ``successor.json``, which each institution then applies to
+its *folder* of keys and data. That file has the whole ledger, so a party without a node gets a
+*copy* that has no balances. An institution that lost its folder supplies new public keys in a
+``member.json``. The old chain is marked as *retired*, so that no survivor restarts it.
 """
 
 import datetime
@@ -11,21 +12,25 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Annotated, Final, Literal
+from urllib.parse import quote
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
+from chainsim.processes.deployed.extract import Extract, extract_of, files_without_balances
 from chainsim.processes.deployed.folder import DATA, Folder, Unusable, address, require_same_network
 from chainsim.processes.files import Files, lock_exclusively, replace_file
 from chainsim.processes.recovery.salvage import Doubt, Salvage
+from chainsim.results.storage.run_folder import SCENARIO
 from chainsim.support.stopping import signals_postponed
 from chainsim.support.text.json_input import decode_json
 from chainsim.support.text.settings import describe_settings
 from consensus.types import NodeId
 from nodes.ledger.genesis import Genesis, Seat, weak_key_problems
 from nodes.ledger.governance.validators import FEWEST
-from nodes.ledger.store.kinds import PARTY
-from nodes.ledger.succession import successor_of
+from nodes.ledger.store.kinds import NUMBERS, PARTY
+from nodes.ledger.succession import first_state, successor_of
+from nodes.state_tree import StateTree
 from scenarios import loader
 from scenarios.derived_facts import ledger_nodes
 from scenarios.plan.retuning import with_changes
@@ -57,7 +62,7 @@ class Peer(msgspec.Struct, frozen=True):
 
 
 class Definition(msgspec.Struct, frozen=True, kw_only=True):
-    """The public definition of a successor network, which each institution applies."""
+    """The definition of a successor network, with the whole ledger."""
 
     format: Literal[1] = 1
     chain: str
@@ -76,6 +81,12 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
     replies: tuple[tuple[bytes, bytes], ...]
     """The predecessor's reply table, which has the results of recent requests."""
 
+    def replies_of(self, party: str) -> tuple[tuple[bytes, bytes], ...]:
+        """The party's entry of the reply table, if any, under the party's id."""
+        # Results are normally stored under the party's id, but the ledger may assign another key.
+        key = first_state(self.genesis).values.get((NUMBERS, party)) or party
+        return tuple((party.encode(), data) for name, data in self.replies if name == key.encode())
+
     def load_scenario(self) -> Scenario:
         """The successor's scenario. Raises ``Unusable``."""
         settings = loader.stored_chain_overrides(self.genesis.rules_version)
@@ -84,6 +95,56 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
         except loader.ScenarioErrors as errors:
             problems = "; ".join(map(str, errors.errors))
             raise Unusable(f"the successor network's scenario is invalid: {problems}") from None
+
+
+class PartyCopy(Definition, frozen=True, kw_only=True):
+    """The part of a definition that one party without a node may read.
+
+    It has only that party's replies and transactions in doubt, and its ``reply_root`` covers only
+    those replies. The chain id can't be computed from it.
+    """
+
+    party: str
+    genesis: Extract
+
+    def replies_of(self, party: str) -> tuple[tuple[bytes, bytes], ...]:
+        assert party == self.party, "another party's requests would seem to have had no effect"
+        return self.replies
+
+
+class _Mark(msgspec.Struct):
+    """The field by which a file shows that it is a ``PartyCopy``."""
+
+    party: str = ""
+
+
+def read_definition(path: Path) -> Definition:
+    """Reads a whole definition or a party's copy. Raises ``Unusable`` and ``OSError``."""
+    return read(path, PartyCopy if read(path, _Mark).party else Definition)
+
+
+def copy_name(party: str) -> str:
+    """The name of the file with a party's copy. Under early rules, an id may contain a slash."""
+    return f"successor-{quote(party, safe='')}.json"
+
+
+def party_copies(definition: Definition) -> Iterator[PartyCopy]:
+    """Yields a copy for each party of the successor that has no node."""
+    scenario = files_without_balances(definition.load_scenario(), definition.genesis)[SCENARIO]
+    extract = extract_of(definition.genesis)
+    assert extract.predecessor
+    for party in extract.parties:
+        if party.id in definition.peers:
+            continue
+        replies = definition.replies_of(party.id)
+        last = replace(extract.predecessor, reply_root=StateTree().update(replies).root)
+        fields = asdict(definition) | {
+            "in_doubt": tuple(block.seen_by(party.id) for block in definition.in_doubt),
+            "scenario": scenario.decode(),
+            "genesis": replace(extract, predecessor=last),
+            "replies": replies,
+        }
+        yield PartyCopy(party=party.id, **fields)
 
 
 def read[T](path: Path, kind: type[T]) -> T:
@@ -122,8 +183,10 @@ def recover(paths: Sequence[Path], out: Path) -> Definition:
         definition = define_successor(
             salvage, first.scenario, first.settings.began, peers, seated, party_keys
         )
+        out.mkdir(parents=True, exist_ok=True)
+        for copy in party_copies(definition):
+            replace_file(out / copy_name(copy.party), msgspec.json.encode(copy))
         with signals_postponed():  # Ctrl-C must not leave the chain retired without a successor
-            out.mkdir(parents=True, exist_ok=True)
             for folder in folders:
                 retire_chain(folder, definition)
             replace_file(out / SUCCESSOR, msgspec.json.format(msgspec.json.encode(definition)))

@@ -35,8 +35,11 @@ from chainsim.processes.deployed.keys import generate
 from chainsim.processes.files import Files, replace_file, sync_path
 from chainsim.processes.recovery.definition import (
     MEMBER,
+    SUCCESSOR,
     Definition,
     Member,
+    PartyCopy,
+    copy_name,
     read,
     read_disk_image,
     retire_chain,
@@ -110,7 +113,7 @@ def apply(definition: Definition, path: Path) -> list[str]:
         if folder.has_whole_genesis and not retired.exists():
             _check_blocks(definition, folder)
         retire_chain(folder, definition)
-        answers = settle(folder, definition, replies)
+        answers = settle(folder, definition)
         retired.mkdir(exist_ok=True)
         for name in (SETTINGS, PEERS, SCENARIO, GENESIS, folder.retirement.name):
             if not (retired / name).exists():
@@ -126,6 +129,9 @@ def apply(definition: Definition, path: Path) -> list[str]:
 def _check_keys(definition: Definition, id_: str, party: list[bytes], node: list[bytes]) -> None:
     """Raises ``Unusable`` unless the successor has registered keys for ``id_`` that this folder
     holds. ``party`` and ``node`` are the public keys of the institution and of its validator."""
+    if isinstance(definition, PartyCopy) and definition.party != id_:
+        wanted = SUCCESSOR if id_ in definition.peers else copy_name(id_)
+        raise Unusable(f"this is the copy for {definition.party}, but {id_} needs {wanted}")
     registered = {entry.id: entry.public_key for entry in definition.genesis.parties}
     peer = definition.peers.get(id_)
     if registered.get(id_) not in party or (peer is not None and peer.key not in node):
@@ -141,9 +147,11 @@ def _check_blocks(definition: Definition, folder: Folder) -> None:
     assert last
     # Find the highest block that this folder alone can prove.
     proven = Salvage(folder.spec, {folder.id: read_disk_image(folder)})
-    if proven.chain.height > last.height or (
-        proven.chain.height == last.height and proven.predecessor != last
-    ):
+    if isinstance(definition, PartyCopy):  # It lacks the state.
+        differs = proven.predecessor.block != last.block
+    else:
+        differs = proven.predecessor != last
+    if proven.chain.height > last.height or (proven.chain.height == last.height and differs):
         raise Unusable(
             f"{folder.path} proves block {proven.chain.height}, which the successor network lacks. "
             "Don't start it: repeat --recover with this folder among the survivors"

@@ -15,14 +15,12 @@ from chainsim.processes.deployed.intents import FORGOTTEN, LEFT_OUT, Intent, Int
 from chainsim.processes.deployed.outcomes import final_result
 from chainsim.processes.recovery.definition import Definition
 from chainsim.trace import records
-from nodes.ledger.store.kinds import NUMBERS
-from nodes.ledger.succession import first_state
 from nodes.ledger.values.replies import ReplyTable
 from nodes.state_tree import StateTree
 from scenarios.values.client_ids import client_id
 
 
-def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[str]:
+def settle(folder: Folder, definition: Definition) -> list[str]:
     """Records the outcome of each request that had no result or whose block was lost, and returns a
     sentence for each. If a request had no effect, its reference (idempotency key) can be used
     again."""
@@ -31,9 +29,7 @@ def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[s
     chain = genesis.predecessor.chain.hex()
     _adopt_last_request(folder, intents, chain)
     table = ReplyTable(genesis.policies.request_window)
-    table.install(replies)
-    # The party's results are normally stored under its id, but the ledger may assign another key.
-    table_key = first_state(genesis).values.get((NUMBERS, folder.id)) or folder.id
+    table.install(StateTree().update(definition.replies_of(folder.id)))
     answers = []
     # First withdraw the results that came from blocks which the recovery has lost.
     intents.void_lost(genesis.predecessor)
@@ -45,10 +41,10 @@ def settle(folder: Folder, definition: Definition, replies: StateTree) -> list[s
         # ending.
         if before.is_left_out and (lost := before.detail.partition(": it ")[2]):
             result, fate = before, f"{lost}. Submit it again"
-        elif outcome := outcome_of(table.cached(table_key, number) or b""):
+        elif outcome := outcome_of(table.cached(folder.id, number) or b""):
             result = final_result(intent, number, outcome)
             fate = f"is final with {result.code} in block {result.height} of the retired chain"
-        elif table.has_passed(table_key, number):
+        elif table.has_passed(folder.id, number):
             result = Result(number=number, detail=before.detail or FORGOTTEN)
             fate = "is too old to look up, and may have taken effect"
         else:

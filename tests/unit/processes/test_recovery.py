@@ -15,7 +15,7 @@ from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.intents import Intents, Order, Result
 from chainsim.processes.deployed.orders import operation_of
-from chainsim.processes.recovery.definition import recover
+from chainsim.processes.recovery.definition import copy_name, read_definition, recover
 from chainsim.processes.recovery.move import apply
 from chainsim.processes.recovery.rehearsal import rehearse
 from chainsim.processes.recovery.salvage import Salvage
@@ -23,6 +23,7 @@ from chainsim.results.tables.settlements.rows.register import Register
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import record
 from chainsim.trace.recorder import Recorder
+from consensus.declaring.lookup import without_users_code
 from nodes.ledger.execution import Ledger
 from nodes.ledger.genesis import Predecessor
 from nodes.ledger.succession import opening_balances, successor_of
@@ -107,6 +108,55 @@ async def test_recovery_from_a_stale_copy_is_refused_or_reports_the_lost_payment
     assert "got OK in block 2, which is LOST" in acknowledged
 
 
+async def test_a_partys_copy_has_only_its_own_business_and_moves_only_its_own_folder(
+    network, nursery, autojump_clock, monkeypatch, tmp_path
+) -> None:
+    root = network.root
+    await network.start()
+    assert (await network.submit("dealer-a", payment(1, "paid"))).ok
+    await trio.sleep(1)
+    await network.kill("v2", "v3")
+    assert (await network.submit("dealer-a", payment(8, "open"), wait_s=3)).is_open
+    await network.kill("v0", "v1")
+    whole = recover(destroy(root), tmp_path)
+    own, other = (read_definition(tmp_path / copy_name(id_)) for id_ in ("dealer-a", "dealer-b"))
+    assert not (tmp_path / copy_name("v0")).exists()
+    for copy in (own, other):
+        assert copy.genesis.predecessor.entries == copy.genesis.balances == ()
+        assert copy.load_scenario().genesis.accounts == ()
+    assert (own.replies, own.in_doubt) == (whole.replies, whole.in_doubt)
+    assert (other.replies, [block.transactions for block in other.in_doubt]) == ((), [()])
+
+    for name in ("dealer-a", "v0", "v2"):
+        with pytest.raises(Unusable, match="the copy for dealer-b"):
+            apply(other, root / name)
+    with pytest.raises(Unusable, match="was changed"):
+        apply(replace(own, replies=()), root / "dealer-a")
+    intents = Intents(root / "dealer-a")
+    ticket, first = next(iter(intents.results.items()))
+    intents.update(ticket, Result(number=first.number))  # as if the replies had never arrived
+    twin = shutil.copytree(root / "dealer-a", tmp_path / "twin")
+    answers = apply(own, root / "dealer-a")
+    assert (len(answers), answers) == (2, apply(whole, twin))
+    assert Folder(root / "dealer-a").scenario == Folder(twin).scenario
+
+    for path in root.iterdir():
+        apply(whole, path)
+    new = Network(root, nursery, autojump_clock, monkeypatch)
+    await new.start()
+    assert (await new.submit("dealer-a", payment(1, "paid"))).repeated
+    assert (await new.submit("dealer-a", payment(8, "open"))).ok
+
+
+def test_a_definition_that_names_code_is_refused_before_a_folder_changes(tmp_path) -> None:
+    unpack(Path(__file__).parents[2] / "stored/225bf6b/deployment-recovery.tar.xz", tmp_path)
+    whole = read_definition(tmp_path / "successor.json")
+    edited = replace(whole, scenario=whole.scenario.replace('"pbft"', '"stranger:Code"'))
+    with without_users_code(), pytest.raises(Unusable, match="--exec stranger:Code"):
+        apply(edited, tmp_path / "net/bank-a")
+    assert not list(tmp_path.glob("net/bank-a/retired-*"))
+
+
 @pytest.mark.parametrize("sample", SAMPLES)
 def test_deployment_of_an_earlier_release_can_be_recovered(tmp_path, sample) -> None:
     unpack(Path(__file__).parents[2] / f"stored/f4a4dff/deployment-{sample}.tar.xz", tmp_path)
@@ -114,7 +164,8 @@ def test_deployment_of_an_earlier_release_can_be_recovered(tmp_path, sample) -> 
     definition = recover(destroy(root), tmp_path)
     assert definition.genesis.predecessor.block.hex() in (tmp_path / "expected.json").read_text()
     for path in root.iterdir():
-        apply(definition, path)
+        copy = tmp_path / copy_name(path.name)
+        apply(read_definition(copy) if copy.exists() else definition, path)
         assert Folder(path).spec.genesis.hash.hex() == definition.chain
     assert Ledger(definition.genesis).audit() == []
 
