@@ -51,6 +51,8 @@ MEETS_ORDER: Final = (
 )
 """The reason shown for skipping an estimate. Screening can't tell whether a delayed payment would
 come before or after such an event."""
+MISSES_DEADLINE: Final = "the wait for a new leader could make a settlement miss its deadline"
+"""The other reason for skipping an estimate. Screening leaves out those waits."""
 
 
 def confirmation_notice(count: int) -> str:
@@ -115,15 +117,17 @@ class ScreenedRuns(Runs):
             # Group the tasks that can't be screened by the reason, to print each reason only once.
             unscreened: dict[str, list[int]] = {}
             for market in self._by_market(indexes):
-                obstacle = MEETS_ORDER
+                obstacle = ""
                 try:
                     require_screenable(self._variants.figure, (self._tasks[n][0] for n in market))
                     if missing := self._restore(market, is_screened=True):
                         screen_rows(missing)
                 except self._tolerated as error:
                     obstacle = error.obstacle
-                if rest := [index for index in market if index not in self._finished]:
-                    unscreened.setdefault(obstacle, []).extend(rest)
+                for index in market:
+                    if index not in self._finished:
+                        reason = obstacle or self._why_racing(index)
+                        unscreened.setdefault(reason, []).append(index)
             for obstacle, rest in unscreened.items():
                 share = f"{len(rest):,} of {self._describe_round(indexes)}"
                 self._say(f"{share} will run in full, without screening, because {obstacle}.")
@@ -136,6 +140,12 @@ class ScreenedRuns(Runs):
         while wanted := self._unconfirmed_tasks():
             self._planned += len(wanted)
             run_in_full(self._restore(wanted, is_screened=False))
+
+    def _why_racing(self, index: int) -> str:
+        """The reason why screening has discarded the estimate of a task."""
+        scenario, (settings, _) = self._tasks[index][0], self._market_of(index)
+        screening = self._screenings.of(scenario, settings)
+        return MISSES_DEADLINE if screening.may_miss_deadline(scenario) else MEETS_ORDER
 
     def _describe_round(self, indexes: Sequence[int]) -> str:
         """Words the size of a round, such as "the next 40 outages (30 regular, 10 added by the

@@ -12,6 +12,7 @@ sent, and the ledger. A stress test screens many outages, and simulates only the
 - ``estimates`` runs only the part of the day that an outage changes, and sums up the cost.
 - ``refusals`` rejects the scenarios that a schedule can't express.
 - ``races`` finds the outages that could coincide with an authority's order, such as a freeze.
+- ``close_deadlines`` finds those in which the wait for a new leader could miss a deadline.
 
 If ``plain_plan`` finds that all payments are simple enough, ``fast_market`` and ``fast_estimates``
 give the same results without a transaction or a table row for each payment. They keep sums in

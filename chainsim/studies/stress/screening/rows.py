@@ -7,8 +7,9 @@ through the day without faults. At each outage's start, the OS process forks, an
 simulates the rest of the day with that outage.
 
 If an outage coincides with an authority's order, such as a freeze, the outcome depends on whether
-the order or a payment gets through first. Screening can't tell, so the estimate is unreliable. The
-code calls such a run *racing*, or says that it *meets an order*.
+the order or a payment gets through first. Screening can't tell, so the estimate is unreliable. So
+it is if the wait for a new leader could make a settlement miss its deadline. The code calls both
+kinds of run *racing*.
 """
 
 import gc
@@ -25,6 +26,7 @@ from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.studies.planning.money import Money, ScreeningPath
 from chainsim.studies.planning.variation import Point, RunRow, screened_row
+from chainsim.studies.stress.screening.close_deadlines import CloseDeadlines
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.screening.fast_estimates import FastEstimates
 from chainsim.studies.stress.screening.fast_market import FastMarket
@@ -99,6 +101,14 @@ class Screening:
     def races(self) -> Races:
         return Races(self.setup, self.baseline.requests, self.baseline.table)
 
+    @cached_property
+    def _deadlines(self) -> CloseDeadlines:
+        return CloseDeadlines(self.setup, self.baseline.requests, self.baseline.table)
+
+    def may_miss_deadline(self, scenario: Scenario) -> bool:
+        """Whether the scenario's outage is racing because of the waits for a new leader."""
+        return self._deadlines.may_be_missed(self.probe.schedule(scenario.faults))
+
     @property
     def obstacle(self) -> NotScreenable | None:
         """The reason why this market's rows can't be screened, if there is one."""
@@ -124,12 +134,14 @@ class Screening:
             raise obstacle
 
         def keep_all(rows: Mapping[int, tuple[RunRow, bool]]) -> None:
-            for index, (row, meets_order) in rows.items():
-                if not meets_order:
+            for index, (row, is_racing) in rows.items():
+                if not is_racing:
                     keep(index, row)
                 elif keep_racing:
                     keep_racing(index, row)
 
+        # Find the slack before forking, so that the children share it.
+        deadlines = self._deadlines
         ordered = sorted(tasks, key=lambda index: _start_us(tasks[index][0]))
         size = self._batch_size(len(ordered), forks.jobs)
         with gc_disabled():
@@ -140,7 +152,7 @@ class Screening:
                 route.advance(_start_us(tasks[ordered[first]][0]))
                 # Compute these before forking, so that the probe's cache stays in this process.
                 schedules = {index: self.probe.schedule(tasks[index][0].faults) for index in batch}
-                forks.start(partial(self._rows, route, batch, schedules), keep_all)
+                forks.start(partial(self._rows, route, batch, schedules, deadlines), keep_all)
                 if not system.can_fork():  # the outage ran on this process's copy of the market
                     route = next(self._fresh_markets)
                     gc.collect()
@@ -154,7 +166,11 @@ class Screening:
         return max(1, min(ROWS_PER_FORK, rows // jobs))
 
     def _rows(
-        self, route: Route, batch: Tasks, schedules: Mapping[int, OutageSchedule]
+        self,
+        route: Route,
+        batch: Tasks,
+        schedules: Mapping[int, OutageSchedule],
+        deadlines: CloseDeadlines,
     ) -> dict[int, tuple[RunRow, bool]]:
         """Computes (row, whether the run is racing) for each run of a batch. The market of
         ``route`` must have advanced to the start of the first outage."""
@@ -168,7 +184,8 @@ class Screening:
             meets_order = bool(scenario.faults) and self.races.meets_order(
                 _start_us(scenario), schedules[index], route.market
             )
-            rows[index] = screened_row(point, scenario.seed, money, halt_us), meets_order
+            is_racing = meets_order or deadlines.may_be_missed(schedules[index])
+            rows[index] = screened_row(point, scenario.seed, money, halt_us), is_racing
         return rows
 
     def close(self) -> None:

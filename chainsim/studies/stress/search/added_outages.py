@@ -9,7 +9,8 @@ A stress test takes down each *target* (a bank, a city, ...) at the same regular
 
 A ``Pick`` is a (target, start). A *remedy* is one of the settings that the test compares, and each
 is searched separately. A start is *racing* if its outage could coincide with an authority's order,
-such as a freeze, which makes the screened estimate unreliable.
+such as a freeze, or if the wait for a new leader could miss a deadline. Either makes the screened
+estimate unreliable.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -129,7 +130,8 @@ class OutageSearch:
             for rows in filter(None, (reliable, racing)):
                 picks.update(dict.fromkeys(self._winning_picks(rows, shortlist)))
             # Near an order, an estimate rules no start out, and even a full run says little about
-            # the starts beside it, whose backlog meets the order at another moment.
+            # the starts beside it, whose backlog meets the order at another moment. Near a
+            # deadline, they meet another leader's turn.
             beyond_budget |= {shortlist.to_screen[number][0]: None for number in sorted(racing)}
         return Searched(
             first.settings,
