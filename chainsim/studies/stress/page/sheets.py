@@ -78,7 +78,7 @@ def stress_page(
         verdicts=list(preamble.remedy_verdicts(findings, money)),
         losses=lambda harm: _harm_cell(harm, money),
         notes=list(notes(ranking)),
-        gaps=gaps,
+        gaps=list(gaps),
         auctions=method.auctions(analysis),
         design=Design(analysis.scenario, ranking.settings),
         sentences=sentences,
