@@ -160,9 +160,11 @@ def _browse(
 def _show_scenario(scenario: str, overrides: tuple[str, ...], *, toml: bool) -> None:
     loaded = load(scenario, overrides, files=output.note if toml else output.line)
     if toml:
-        from scenarios.loader import resolved_toml
+        from scenarios.loader import resolved_toml, shipped
+        from scenarios.loading.stage1_read.saved_by import COPY_HEADER
 
-        output.write_utf8_to_stdout(resolved_toml(loaded))
+        header = COPY_HEADER if scenario in shipped() and not overrides else ""
+        output.write_utf8_to_stdout(header + resolved_toml(loaded))
         return
     from chainsim.processes.local.feasibility import simulated_only
     from chainsim.report.terminal.scenario import ScenarioView

@@ -32,9 +32,9 @@ def added_id_slips(valid: Valid) -> Iterator[Slip]:
 def owner_slips(valid: Valid) -> Iterator[Slip]:
     """Find the owners that count as several although they are probably one."""
     paths: dict[str, str] = {}
-    for path, node in _node_tables(valid.read.document):
-        if node.get("owner"):
-            paths.setdefault(node["owner"], f"{path}.owner")
+    for path, table in _node_tables(valid.read.document):
+        if table.get("owner"):
+            paths.setdefault(table["owner"], f"{path}.owner")
     if not paths:
         return
     nodes = ledger_nodes(valid.scenario)

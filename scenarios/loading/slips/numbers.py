@@ -6,7 +6,7 @@ Writing the unit, such as a percent sign, confirms a number.
 from collections.abc import Iterator
 from typing import Final
 
-from scenarios.loading.slips.slip import Slip, is_users
+from scenarios.loading.slips.slip import Slip
 from scenarios.loading.stage3_check.stage import Valid
 
 MAX_USUAL_LOSS_PPM: Final = 200_000
@@ -27,6 +27,8 @@ def loss_slips(valid: Valid) -> Iterator[Slip]:
             ("network.loss",),
             f'{loss} loses {percent} % of the traffic; write "{loss}%" if you meant percent, or '
             f'"{percent}%" to confirm it',
+            # Overrides are how ``--vary`` and searches step through high losses on purpose.
+            may_refuse=origin is not None,
         )
 
 
@@ -43,7 +45,9 @@ def percentage_slips(valid: Valid) -> Iterator[Slip]:
 def bare_amount_slips(valid: Valid) -> Iterator[Slip]:
     """Find the amounts without a unit, which count minor units such as thousandths of an ounce."""
     for path, doubt in valid.notation.amounts.bare_integers.items():
-        # chainsim saves amounts in this form, and older schemas allow it without a warning.
+        # chainsim writes amounts in this form, and older schemas allow it without a warning.
         written = valid.expanded.short.written_path(path)
-        if is_users(valid, path) and valid.read.meanings_at(written).refuses_slips:
+        source = valid.read.origin(written)
+        is_typed = source is None or source.is_by_user or written.startswith("steps[")
+        if is_typed and valid.read.meanings_at(written).refuses_slips:
             yield Slip((path,), doubt)

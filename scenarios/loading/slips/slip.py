@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from scenarios.loading.stage1_read.saved_by import COPY_HEADER
 from scenarios.loading.stage3_check.stage import Valid
 
 
@@ -15,6 +16,8 @@ class Slip(NamedTuple):
     """What the value means as it is, and the edit that corrects it."""
     names: tuple[str, ...] = ()
     """The doubted names. Any of them in the scenario's list ``confirmed`` settles the doubt."""
+    may_refuse: bool = True
+    """False if the value gets only a warning, whoever wrote it."""
 
 
 def is_users(valid: Valid, path: str) -> bool:
@@ -23,9 +26,7 @@ def is_users(valid: Valid, path: str) -> bool:
     if path.partition(".")[0] in read.by_hand.lines:
         return True
     source = read.origin(valid.expanded.short.written_path(path))
+    if source is None or source.is_by_user or source.text.startswith(COPY_HEADER):
+        return True
     # chainsim never saves a top-level ``steps``, so a user has edited a saved file that has one.
-    return (
-        source is None
-        or source.is_by_user
-        or ("steps" in source.top_level and not source.is_shipped)
-    )
+    return "steps" in source.top_level and not source.is_shipped

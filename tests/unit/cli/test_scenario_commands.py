@@ -1,6 +1,7 @@
 """Scenario commands that run nothing: list, show, validate, schema and new."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ from click.testing import CliRunner
 from chainsim.cli.group import cli
 from chainsim.results.figures.validators.coalitions import Coalition, smallest, to_fork, to_halt
 from scenarios import loader
+from tests.unit.cli.conftest import Chainsim
 from tests.unit.cli.printed import invoke
 
 
@@ -135,3 +137,13 @@ def test_validate_prints_the_settings_of_the_migration(chainsim, tmp_path):
         "    genesis.rules_version = 4",
     ]
     assert len(chainsim("validate", "programme").stdout.splitlines()) == 1
+
+
+def test_slip_in_an_edited_copy_of_a_shipped_scenario_is_refused(
+    chainsim: Chainsim, tmp_path: Path
+) -> None:
+    copy = chainsim("show", "programme", "--toml").stdout
+    edited = re.sub(r"(?m)^coupon = .*", "coupon = 0.05", copy, count=1)
+    (tmp_path / "copy.toml").write_text(edited, encoding="utf-8")
+    done = chainsim("validate", "copy.toml")
+    assert (done.returncode, '"0.05%"' in done.stderr) == (2, True)

@@ -5,7 +5,8 @@ from decimal import Decimal
 
 import pytest
 
-from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
+from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml, shipped
+from scenarios.loading.stage1_read.saved_by import COPY_HEADER
 from scenarios.syntax.similar_names import similar_pairs
 
 MARKET = """
@@ -178,3 +179,13 @@ def test_names_that_differ_by_a_label_are_not_similar(names):
 @pytest.mark.parametrize("typo", ["frankfurth", "frankfurd", "FRANKFRUT", "Frankfürt", "frankfur"])
 def test_name_with_one_mistake_is_similar(typo):
     assert any(similar_pairs(["Frankfurt", typo]))
+
+
+def test_search_may_try_a_high_loss():
+    assert load_text(MARKET, overrides=["network.loss=0.5"]).network.loss == 500_000
+
+
+@pytest.mark.slow
+def test_copy_of_each_shipped_scenario_has_no_slip():
+    for name in shipped():
+        load_text(COPY_HEADER + resolved_toml(load(name)))
