@@ -80,6 +80,12 @@ class Submit(Event, frozen=True):
     via: str = ""
 
 
+class KeyLost(Event, frozen=True):
+    """Tells a client that its party's key was replaced, so request ``number`` gets no answer."""
+
+    number: int
+
+
 class Installed(Event, frozen=True):
     """Tells a replica that its validator has installed the fetched state (answers ``Install``)."""
 

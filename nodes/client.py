@@ -28,7 +28,7 @@ import msgspec
 
 from consensus.crypto import Signer
 from consensus.effects import Broadcast, Compute, Effect, Send
-from consensus.events import Boot, Event, Receive, Submit, TimerFired
+from consensus.events import Boot, Event, KeyLost, Receive, Submit, TimerFired
 from consensus.idle import Idle, Skip
 from consensus.messages import (
     CertifiedState,
@@ -55,6 +55,8 @@ committee tolerates no failure, one is enough: the chain can then have gone on o
 QUEUE_FULL: Final = "queue-full"
 WINDOW_PASSED: Final = "window-passed"
 """The ``SubmissionRefused`` reason for a request number that fell below the client's window."""
+KEY_REPLACED: Final = "key-replaced"
+"""The reason for a request that validators ignore, because its party has another key by now."""
 LATER_REPLIES: Final = 512
 """Replies of a later epoch kept for one request: as many as the largest committee has members."""
 
@@ -192,7 +194,7 @@ class Client:
         return self._retries.repeat_until(self._elapsed.peek(now_us))
 
     def handle(self, event: Event) -> list[Effect]:
-        """Handle Boot, Submit, Receive or TimerFired, and return the effects in order."""
+        """Handle Boot, Submit, Receive, TimerFired or KeyLost, and return the effects in order."""
         now_us = self._elapsed.at(event.now_us)
         if self._claimed:
             self._claimed = False
@@ -214,6 +216,8 @@ class Client:
             return self._retransmit(now_us)
         elif isinstance(event, Boot) and event.log:
             return self._recover(event, now_us)
+        elif isinstance(event, KeyLost) and event.number in self._outstanding:
+            return self._give_up(event.number, now_us)
         return []
 
     def _recover(self, boot: Boot, now_us: int) -> list[Effect]:
@@ -228,6 +232,16 @@ class Client:
             self._outstanding[number] = Outstanding(opened.request, now_us)
             effects.append(RequestSigned(opened.request, opened.ticket, self._via(number)))
         return [*effects, *self._retransmit(now_us)]
+
+    def _give_up(self, number: int, now_us: int) -> list[Effect]:
+        """Close a request that was signed with a replaced key, so that it is never sent again."""
+        self._close(number)
+        refused = SubmissionRefused(self._log.open[number].ticket, number, KEY_REPLACED)
+        return [refused, self._log.settled(number), *self._send_next(now_us)]
+
+    def _close(self, number: int) -> Outstanding:
+        """Stop waiting for the result of a request."""
+        return self._outstanding.pop(number)
 
     def _enqueue(self, submit: Submit, now_us: int) -> list[Effect]:
         """Queue a submission. A gap in tickets reveals a lost disk, so skip request numbers."""
@@ -349,7 +363,7 @@ class Client:
     def _accept(self, reply: Reply, now_us: int, via: NodeId = "") -> list[Effect]:
         """Close a request with the result in ``reply``; ``via`` is the entry node that gave it."""
         effects: list[Effect] = []
-        open_ = self._outstanding.pop(reply.number)
+        open_ = self._close(reply.number)
         self._retries.on_result(reply.number, now_us)
         # The ledger's window has moved past this number, so its result can't be learnt any more.
         if reply.result == PASSED:

@@ -42,8 +42,8 @@ class RequestSigned(Effect, frozen=True):
 class SubmissionRefused(Effect, frozen=True):
     """The submission ``ticket`` will never get a result.
 
-    ``reason`` is queue-full (``number`` is 0), or window-passed: the ledger no longer has the
-    result of request ``number``.
+    ``reason`` is queue-full (``number`` is 0), window-passed (the ledger no longer has the result
+    of request ``number``) or key-replaced (validators ignore that request).
     """
 
     ticket: int

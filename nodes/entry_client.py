@@ -21,7 +21,7 @@ from consensus.messages import Reply, Request
 from consensus.types import NodeId
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client
-from nodes.client_retries import RETRANSMIT
+from nodes.client_retries import RETRANSMIT, Outstanding
 from nodes.effects import EntryChosen
 from nodes.entry import EntryRequest
 
@@ -95,7 +95,7 @@ class EntryClient(Client):
     def _on_reply(self, reply: Reply, now_us: int) -> list[Effect]:
         return self._on_entry_reply(reply, now_us, self._sent_through.get(reply.number, ()))
 
-    def _accept(self, reply: Reply, now_us: int, via: NodeId = "") -> list[Effect]:
-        self._sent_through.pop(reply.number, None)
-        self._tried_here.discard(reply.number)
-        return super()._accept(reply, now_us, via)
+    def _close(self, number: int) -> Outstanding:
+        self._sent_through.pop(number, None)
+        self._tried_here.discard(number)
+        return super()._close(number)

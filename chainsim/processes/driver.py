@@ -34,7 +34,7 @@ from chainsim.trace.records import Certified, NodeChanged, Persisted, Reached, R
 from consensus.crypto import Signer
 from consensus.effects import Broadcast, Claim, Compact, Effect, Milestone, Persist, Send, TimerKey
 from consensus.encoding import encode
-from consensus.events import Boot, Event, Receive, Submit, TimerFired
+from consensus.events import Boot, Event, KeyLost, Receive, Submit, TimerFired
 from consensus.limits import MAX_MESSAGE_BYTES
 from consensus.messages import Message, Reply, Request, read
 from consensus.types import NodeId
@@ -202,7 +202,14 @@ class Driver:
 
     async def submit(self, operation: bytes, cosigners: tuple[str, ...], ticket: int = 0) -> None:
         """Queues a transaction for this client to sign and send."""
-        while not self._ingress.push(OWN, 0, (Submit, 0, (operation, cosigners, ticket))):
+        await self._queue_own(Submit, operation, cosigners, ticket)
+
+    async def give_up(self, number: int) -> None:
+        """Tells this client to give up a request, which has its party's former key."""
+        await self._queue_own(KeyLost, number)
+
+    async def _queue_own(self, kind: type[Event], *fields: object) -> None:
+        while not self._ingress.push(OWN, 0, (kind, 0, fields)):
             await self._queue_space.park()
         self.wake()
 
@@ -234,6 +241,8 @@ class Driver:
         self._queue_space.unpark_all()
         if kind is Submit:
             return Submit(self.clock_us(now_us), *item)
+        if kind is KeyLost:
+            return KeyLost(self.clock_us(now_us), *item)
         sender, message = item
         self._buffered[sender] -= size
         return Receive(self.clock_us(now_us), message)

@@ -26,7 +26,7 @@ from consensus.accountability.rejections import DAMAGED, Refusal, Rejection
 from consensus.causes import Cause
 from consensus.common.replica import Replica
 from consensus.effects import TimerKey
-from consensus.events import Boot, Event, Receive, Submit
+from consensus.events import Boot, Event, KeyLost, Receive, Submit
 from consensus.messages import Message
 from nodes.durable import Found
 from nodes.effects import SubmissionRefused
@@ -298,6 +298,13 @@ class SimHost(Processor):
         """Submit a client's transaction; it waits while the process is down."""
         ticket = self.user.wants(order)
         self._offer(now_us, event_id, order, ticket)
+
+    def give_up(self, now_us: int, event_id: int, number: int) -> None:
+        """Tell a client that is up to give up a request, which has its party's former key."""
+        if self.busy_until_us <= now_us:
+            self._work(now_us, KeyLost(self.local(now_us), number))
+        elif self.node is not None:
+            self._queue_own(now_us, (KeyLost, event_id, (number,)))
 
     def _offer(self, now_us: int, event_id: int, order: Order, ticket: int) -> None:
         """Hand a transaction to the client now, or queue it if the client is busy. ``ticket`` is

@@ -31,7 +31,7 @@ from chainsim.simulation.timers import Timers
 from chainsim.trace.records import VIEW_CHANGE_REQUESTED, Arrived, Inconsistent, Worked
 from consensus import effects as do
 from consensus.effects import Compute, TimerKey
-from consensus.events import Event, LeaveView, LinkChanged, Receive, Submit, TimerFired
+from consensus.events import Event, KeyLost, LeaveView, LinkChanged, Receive, Submit, TimerFired
 from consensus.messages import Message, Request
 from nodes.entry import AddressedRequest, EntryRequest
 from nodes.node import Node
@@ -383,8 +383,8 @@ class Processor(HostBase):
 
     def handle_local(self, now_us: int, action: Any, event_id: int, payload: Any) -> None:
         """Handle a queued local event, such as a timer or a submission."""
-        if action is Submit:
-            self._work(now_us, Submit(self.local(now_us), *payload))
+        if action is Submit or action is KeyLost:
+            self._work(now_us, action(self.local(now_us), *payload))
         elif action is LinkChanged:
             self.link_changed(now_us, *payload)
         elif action is LeaveView:

@@ -91,7 +91,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
 
     A KEY_ROTATE step needs no body, and must be the party's last transaction. A KEY_RECOVER without
     ``public_key`` locks out the party's client, or restores its original key if an earlier step
-    replaced that.
+    replaced that. The steps of a locked-out client fail with the reason ``key-replaced``.
 
     Expectations and other workloads may name a series from an earlier SERIES_DEFINE, unless that
     step expects a refusal. The ``coupons`` workload can pay such a series from the next business
@@ -290,7 +290,7 @@ def _body_problems(step: Step, base: str, context: Context) -> list[ScenarioErro
     return errors
 
 
-def derives_key(step: Step, workloads: Iterable[Workload]) -> bool:
+def _derives_key(step: Step, workloads: Iterable[Workload]) -> bool:
     """Whether the simulator must derive a new key for a step: a KEY_RECOVER that states no key.
 
     The exception is a party whose key an earlier step has replaced. Its KEY_RECOVER restores the
@@ -304,7 +304,7 @@ def derives_key(step: Step, workloads: Iterable[Workload]) -> bool:
 
 def _with_recovered_key(step: Step, context: Context) -> Step:
     """Fills in the new public key of a KEY_RECOVER that needs one."""
-    if not derives_key(step, context.workloads):
+    if not _derives_key(step, context.workloads):
         return step
     key = context.keys.recovered(step.body["party"], step.at).public_key
     return msgspec.structs.replace(step, body={**step.body, "public_key": key.hex()})

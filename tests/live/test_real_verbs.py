@@ -9,8 +9,10 @@ from chainsim.runs.folder_writing.recorded import summarise
 from chainsim.simulation.dispatch import candidates
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed
+from nodes.client import KEY_REPLACED
 from scenarios.loader import load_text
 from tests.simulation.membership.governed_market import MARKET
+from tests.simulation.steps import replaced_key
 from tests.simulation.steps.verb_market import market
 
 pytestmark = pytest.mark.slow
@@ -99,3 +101,11 @@ def test_a_candidate_that_is_not_current_in_time_gets_no_seat_and_no_later_block
     paid = [it.height for it in receipts if it.type == "TRANSFER"]
     assert result.end.nodes["bank"].executed < paid[0]
     assert result.end.at_us < 90_000_000, "the run waited for the node"
+
+
+def test_a_real_client_gives_up_a_request_under_its_replaced_key():
+    text = replaced_key.market(replaced_key.recovery(), replaced_key.payment("4s"))
+    with started(possible(load_text(text), skip_faults=False), Recorder()) as run:
+        result = run.finish()
+    failed = [line.step.code for line in result.expectations if line.step and not line.ok]
+    assert (result.ended, failed) == ("settled", [KEY_REPLACED])

@@ -98,7 +98,7 @@ class OpenRequests:
             del self.sent[client]
         if isinstance(record, Finality):
             self.finals += 1
-        elif record.reason == "window-passed":  # it can never be executed
+        elif record.reason in ("window-passed", "key-replaced"):  # it can never be executed
             self._unordered.pop((self._parties[client], record.number), None)
 
     @property

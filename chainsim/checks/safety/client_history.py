@@ -42,7 +42,7 @@ from chainsim.trace.records import (
 from consensus.messages import Request
 from consensus.types import Digest, NodeId, Sequence
 from nodes.block import Block
-from nodes.client import QUEUE_FULL
+from nodes.client import KEY_REPLACED, QUEUE_FULL
 from nodes.ledger.values.receipts import Receipt
 
 _Position = tuple[Sequence, int]
@@ -128,7 +128,7 @@ class ClientHistory(BlockProperty):
             if context.lossless and queued < limit:
                 what = Text("refused a transaction with {} queued, and room for {}", queued, limit)
                 self.fail(record.at_us, record.node, 0, what, "forgotten")
-        elif self._is_abandoned(record):
+        elif record.reason != KEY_REPLACED and self._is_abandoned(record):
             what = Text("request {}: given up ({})", record.number, record.reason)
             self.fail(record.at_us, record.node, 0, what + ", but its disk is intact", "forgotten")
 

@@ -28,6 +28,7 @@ from chainsim.processes.local.commands import (
     REPORT_US,
     Command,
     Faults,
+    GiveUpRequest,
     Open,
     Orders,
     Prepare,
@@ -155,6 +156,8 @@ class ChildMain:
                     # The empty string means that no particular node must receive it.
                     unsigned[order.ticket] = order.operation, order.cosigners, ""
                 nursery.start_soon(self._submit_orders, orders)
+            case GiveUpRequest(client=client, number=number):
+                nursery.start_soon(self._drivers[client].give_up, number)
             case Faults(active=active):
                 self._conditions.follow(self._now_us(), active)
                 self._set_wake_up()

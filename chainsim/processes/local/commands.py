@@ -68,6 +68,13 @@ class Orders(NamedTuple):
     orders: tuple[TimedOrder, ...]
 
 
+class GiveUpRequest(NamedTuple):
+    """Command: a client gives up its request ``number``, which has its party's former key."""
+
+    client: NodeId
+    number: int
+
+
 class ActiveFault(NamedTuple):
     """A fault that is in effect in the parent's schedule, and that a child must apply too."""
 
@@ -95,4 +102,4 @@ class Read(NamedTuple):
     last: bool
 
 
-Command = Prepare | Open | Start | Orders | Faults | AccessChanged | Read
+Command = Prepare | Open | Start | Orders | GiveUpRequest | Faults | AccessChanged | Read

@@ -9,7 +9,7 @@ from typing import Final
 
 from chainsim.checks.context import NodeStatus
 from chainsim.processes.journal import NodeReport
-from chainsim.processes.local.commands import Orders, TimedOrder
+from chainsim.processes.local.commands import GiveUpRequest, Orders, TimedOrder
 from chainsim.processes.local.disk import RealDisk
 from chainsim.processes.local.supervisor import Supervisor
 from chainsim.simulation import user
@@ -129,6 +129,10 @@ class Machine(SimHost):
             child = self._processes.of(self.id)
             if child.started:
                 child.send(Orders((self.orders[ticket],)))
+
+    def give_up(self, now_us: int, event_id: int, number: int) -> None:
+        if self.up and (child := self._processes.of(self.id)).started:
+            child.send(GiveUpRequest(self.id, number))
 
     def follow(self, record: Record) -> None:
         """Updates pending requests and disk counters from a trace record of the child process."""

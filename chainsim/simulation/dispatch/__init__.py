@@ -18,6 +18,7 @@ The order of steps:
   again if ``planned_balances`` shows that steps planned before it have brought them.
 - ``censored`` finds the clients whose requests Byzantine nodes keep out.
 - ``newcomers`` keeps the steps whose signer is not registered yet.
+- ``lockouts`` ends the steps whose sender's key was replaced.
 
 *Verbs*, a scenario's actions of several steps, such as a sale:
 

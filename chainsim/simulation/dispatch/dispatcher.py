@@ -39,6 +39,7 @@ from chainsim.simulation.dispatch.interface import (
     Netted,
     Submit,
 )
+from chainsim.simulation.dispatch.lockouts import Lockouts
 from chainsim.simulation.dispatch.moves import Moves
 from chainsim.simulation.dispatch.newcomers import Newcomers
 from chainsim.simulation.dispatch.patience import Patience
@@ -120,6 +121,7 @@ class Dispatcher:
             permissions=self._permissions,
             times=self._times,
         )
+        self._lockouts: Final = Lockouts(genesis, self._verbs.clients, self._times, self._effects)
         self._attempts: Final = Attempts(
             senders=self._senders,
             waiting=self._waiting,
@@ -149,6 +151,8 @@ class Dispatcher:
             self._on_alarm(now_us, event)
         elif isinstance(event, Answer):
             self._verbs.on_answer(event)
+            if self._lockouts.parties and isinstance(event, Submitted):
+                self._lockouts.on_signed(now_us, event.node, event.number)
             if self._senders:
                 self._on_answer(now_us, event)
         elif isinstance(event, EpochEntered):
@@ -167,6 +171,7 @@ class Dispatcher:
             self._verbs.purchases.offline = event.offline if event.can_serve else ()
             for client in self._patience.on_conditions(event):
                 self._absences.on_return(now_us, client)
+                self._lockouts.review(now_us, client)
         # Any event may end the wait of these steps, and no alarm would wake them.
         if self._attempts.unfunded:
             self._attempts.decide_unfunded(now_us, self._queues)
@@ -200,6 +205,7 @@ class Dispatcher:
         self._counts.on_block(event.block)
         if self._senders:
             self._attempts.on_block(now_us, event.block)
+        self._lockouts.on_block(now_us, event.block)
         self._verbs.candidates.on_block(now_us, event.block.header.height)
         if self._permissions.on_block(now_us, event.block):
             self._times.follow(self._permissions.settings)
@@ -232,6 +238,8 @@ class Dispatcher:
             self._verbs.deadlines.on_alarm(now_us)
         elif alarm.timer == "probe" and alarm.step is not None:
             self._send(now_us, Probe(now_us, alarm.step))
+        elif alarm.timer == "lockout" and alarm.step is not None:
+            self._lockouts.on_alarm(alarm.step)
         elif alarm.timer == "catch-up":
             self._verbs.review_seats(now_us)
         elif alarm.step is not None:  # "reply": a block shows a success whose reply never came

@@ -23,6 +23,7 @@ from chainsim.simulation.dispatch.interface import (
     EpochEntered,
     Event,
     Followed,
+    GiveUp,
     Note,
     Submit,
     Withheld,
@@ -47,6 +48,8 @@ class Outlet(Protocol):
 
     def submit(self, order: Submit, now_us: int, event_id: int, /) -> None: ...
 
+    def give_up(self, order: GiveUp, now_us: int, event_id: int, /) -> None: ...
+
     def set_alarm(self, alarm: Alarm, /) -> None: ...
 
     def withhold(self, client: NodeId, now_us: int, /) -> None: ...
@@ -66,6 +69,8 @@ def drive(dispatcher: Dispatcher, outlet: Outlet, event: Event, event_id: int = 
             outlet.set_alarm(effect)
         elif isinstance(effect, Withheld):
             outlet.withhold(effect.client, event.at_us)
+        elif isinstance(effect, GiveUp):
+            outlet.give_up(effect, event.at_us, event_id)
         elif isinstance(effect, VerbRun):
             outlet.report(effect)
         else:
@@ -140,12 +145,15 @@ class DispatchDriver:
         if self._censored and isinstance(event, Answer) and self._censored.on_answer(event):
             self._report_conditions(event.at_us)
 
-    # The methods of ``Outlet``: send a step, wake the dispatcher later, report a step that an
-    # offline client can't send, report a verb's progress, and write a trace record.
+    # The methods of ``Outlet``: send a step or give it up, wake the dispatcher later, report a step
+    # that an offline client can't send, report a verb's progress, and write a trace record.
 
     def submit(self, order: Submit, now_us: int, event_id: int) -> None:
         host = self._world.network.hosts[order.client]
         host.submit(now_us, event_id, (order.operation, order.cosigners, order.via))
+
+    def give_up(self, order: GiveUp, now_us: int, event_id: int) -> None:
+        self._world.network.hosts[order.client].give_up(now_us, event_id, order.number)
 
     def set_alarm(self, alarm: Alarm) -> None:
         self._world.scheduler.push_far(alarm.at_us, self._on_alarm, alarm)

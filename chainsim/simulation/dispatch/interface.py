@@ -20,11 +20,12 @@ from nodes.ledger.plain_payments import PlainPayment
 
 Timer = Literal[
     "examine", "patience", "extension", "resume", "reply", "cut-off", "verb", "deadline",
-    "catch-up", "probe", "grace",
+    "catch-up", "probe", "grace", "lockout",
 ]  # fmt: skip
 """What the dispatcher does when an ``Alarm`` fires:
 
 - ``examine``: send the next step that no longer has to wait.
+- ``lockout``: give up a request that was signed with a replaced key.
 - ``patience``: look for clients that have had no result for too long.
 - ``extension``: decide whether a sale whose close was postponed for missing bids can close.
 - ``resume``: retry the steps that wait for an offline client to come back.
@@ -117,6 +118,13 @@ class Submit(msgspec.Struct, frozen=True, gc=False):
     via: NodeId = ""
 
 
+class GiveUp(msgspec.Struct, frozen=True):
+    """Tell a client to give up its request ``number``, because the party's key was replaced."""
+
+    client: NodeId
+    number: int
+
+
 class Withheld(msgspec.Struct, frozen=True):
     """A step is not sent, because its client is offline. The run notes that the fault had an
     effect, although it dropped no message."""
@@ -139,5 +147,5 @@ Note = (
 """A record for the trace. ``AccessChanged`` also tells validators to admit or drop a new node."""
 
 Event = Due | Answer | Conditions | Appended | EpochEntered | Followed | Netted | Alarm
-Effect = Submit | Alarm | Withheld | VerbRun | Note
+Effect = Submit | GiveUp | Alarm | Withheld | VerbRun | Note
 """A ``VerbRun`` reports the start or end of a verb, or of the clean-up after it."""

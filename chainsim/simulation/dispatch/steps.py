@@ -323,11 +323,11 @@ class Sender:
     __slots__ = (
         "_limit",
         "_ordered",
-        "_signed",
         "_unsigned",
         "backlog",
         "is_absent",
         "served_us",
+        "signed",
         "steps",
     )
 
@@ -345,17 +345,17 @@ class Sender:
         """The submissions that the client has not signed yet, by *ticket* (their serial number)."""
         self._ordered = 0
         """The number of those that are ordered steps."""
-        self._signed: Final[dict[int, DispatchStep]] = {}
+        self.signed: Final[dict[int, DispatchStep]] = {}
         """The signed submissions without a result, by request number."""
 
     @property
     def is_waiting(self) -> bool:
         """Whether the client has a submission without a result."""
-        return bool(self._signed or self._unsigned)
+        return bool(self.signed or self._unsigned)
 
     def unanswered(self) -> list[DispatchStep]:
         """The submissions without a result."""
-        return [*self._signed.values(), *self._unsigned.values()]
+        return [*self.signed.values(), *self._unsigned.values()]
 
     def _has_room(self) -> bool:
         """Whether the client's queue has room. Ordered steps may fill only half of it."""
@@ -384,7 +384,7 @@ class Sender:
         """Return the submission that the client has signed under this request number."""
         if not self._unsigned:
             return None
-        step = self._signed[number] = self._unsigned.popitem(last=False)[1]
+        step = self.signed[number] = self._unsigned.popitem(last=False)[1]
         if step.place is not None:
             self._ordered -= 1
         return step
@@ -397,4 +397,4 @@ class Sender:
             if step.place is not None:
                 self._ordered -= 1
             return step
-        return self._signed.pop(record.number, None)
+        return self.signed.pop(record.number, None)

@@ -79,10 +79,11 @@ class Verbs:
         self.candidates: Final = self._progress.candidates
         self.held: Final = self._holds.unordered
         """The unordered steps that are due and not yet sent."""
-        self._clients: Final[dict[NodeId, Sender]] = defaultdict(lambda: Sender(client_queue=0))
+        self.clients: Final[dict[NodeId, Sender]] = defaultdict(lambda: Sender(client_queue=0))
+        """The submissions of every client that has been handed a step, whether ordered or not."""
         self._reported: Final[set[tuple[NodeId, str]]] = set()
         """(vault, series) of each scripted report of a vault's stock that has been sent."""
-        self.purchases: Final = Purchases(self._clients, self._progress, resending, funds, effects)
+        self.purchases: Final = Purchases(self.clients, self._progress, resending, funds, effects)
 
     def on_due(self, now_us: int, step: DispatchStep) -> None:
         """Add a step that has become due to its verb's run; the first step starts the run."""
@@ -185,7 +186,7 @@ class Verbs:
     def on_offered(self, ticket: int, step: DispatchStep) -> None:
         """Note that a step was handed to its client. Steps outside verbs are noted too, because a
         client's answers are matched to its steps by their order."""
-        self._clients[step.client].offered(ticket, step)
+        self.clients[step.client].offered(ticket, step)
         self.purchases.on_offered(step)
         if step.plan.type == "VAULT_REPORT" and step.plan.is_scripted:
             report = body_of(step.plan)
@@ -194,7 +195,7 @@ class Verbs:
 
     def on_answer(self, answer: Answer) -> None:
         """Handle a client's answer. This must be called before ``attempts`` handles it."""
-        client = self._clients[answer.node]
+        client = self.clients[answer.node]
         if isinstance(answer, records.Submitted):
             client.on_signed(answer.number)
             return

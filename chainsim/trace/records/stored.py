@@ -213,8 +213,9 @@ class Refused(Record, frozen=True, tag="refused"):
 
     The ``reason`` is ``queue-full`` (the client's queue had no space), ``window-passed`` (the
     ledger no longer stores the result), ``disk-lost`` (the client lost its record of the request),
-    ``abandoned`` (an operator gave it up) or ``not-recorded`` (it was executed, but the client's
-    trace ends before a result). A lost or abandoned request may still have executed.
+    ``key-replaced`` (KEY_RECOVER gave its party another key), ``abandoned`` (an operator gave it
+    up) or ``not-recorded`` (it was executed, but the client's trace ends before a result). A
+    request that was lost or given up may still have executed.
     """
 
     ticket: int

@@ -218,13 +218,6 @@ def test_each_key_recovery_without_a_key_derives_a_new_one(market):
     assert (summary.exit_code, summary.transactions.failed) == (0, 0)
 
 
-def test_a_party_that_sends_under_its_replaced_key_gets_a_warning(market):
-    path = market(RECOVER, PAY)
-    path.write_text(path.read_text().replace('expect.liveness = "ignore"', ""))
-    with pytest.warns(UserWarning, match="birch sends TRANSFER after KEY_RECOVER"):
-        api.run(path)
-
-
 def test_a_key_recovery_without_a_key_undoes_a_rotation(market):
     theft = step("2s", "birch", "KEY_ROTATE", "", ', cosigners=["birch"], expect_code="OK"')
     summary = api.run(market(theft, RECOVER, PAY)).summary

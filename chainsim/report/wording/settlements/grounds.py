@@ -14,6 +14,7 @@ from chainsim.support.text.prose import join_with_and
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.refusals import refusal
 from chainsim.support.text.scales import spoken
+from nodes.client import KEY_REPLACED
 from nodes.ledger.values.codes import E_CAP, E_FREE_BAL, E_FROZEN, E_FUNDS, E_NOT_DUE
 
 GROUNDS: Final[dict[Ground, str]] = {
@@ -46,6 +47,8 @@ def ledger_reason(money: Settlements, *group: Setback) -> str:
         return f'{GROUNDS["no-step"]}, which is the job of a "coupons" workload'
     if (setback.ground, setback.code) == ("overruled", "REDEEM"):
         return "the series was redeemed before the trade could settle"
+    if setback.code == KEY_REPLACED:
+        return "the sender's key had been replaced"
     if not setback.code.startswith("E_"):
         return GROUNDS.get(setback.ground, "")
     why = refusal(setback.code)

@@ -26,6 +26,7 @@ from chainsim.support.text.moments import clock_of
 from chainsim.support.text.quantities import plural
 from chainsim.support.text.receipts import Refusals
 from consensus.declaring.lookup import is_external
+from nodes.client import KEY_REPLACED
 from nodes.ledger.transactions import TYPES
 from nodes.ledger.values.codes import E_CALENDAR, OK
 from scenarios.errors import did_you_mean
@@ -213,14 +214,17 @@ def _unfinished_scripts(scenario: Scenario, facts: Facts) -> Iterator[Expectatio
     if facts.requests is None:
         return
     reported: set[int | None] = set()
-    for row in facts.requests.open:
+    for row in facts.requests.rows:
+        if not (row.open or row.reason == KEY_REPLACED):
+            continue
         step = row.plan
         if step is None or row.code or row.workload in reported or not _is_scripted(scenario, row):
             continue
         if step.verb or step.expect_code or step.may_be_refused or facts.is_under_way(row):
             continue
         reported.add(row.workload)
-        verdict = line(f"{step.path} {step.type} of {step.party}", False, OK, "no receipt", "")
+        got = "no receipt" if row.open else f"no receipt ({row.reason})"
+        verdict = line(f"{step.path} {step.type} of {step.party}", False, OK, got, "")
         yield msgspec.structs.replace(verdict, root_cause=facts.roots.of(row))
 
 

@@ -36,6 +36,7 @@ from chainsim.support.text.verbs import (
     verb_remarks,
     with_unit,
 )
+from nodes.client import KEY_REPLACED
 from nodes.ledger.compliance.limits import limit_lapses
 from nodes.ledger.conventions.currencies import Units
 from nodes.ledger.values.codes import E_DEADLINE, OK
@@ -213,6 +214,8 @@ def _code_and_reason(
         return OK, ""
     if outcome.fate:
         code, reason = code or "no result", unsettled_reason(outcome.fate)
+    elif outcome.receipt is None and row.reason == KEY_REPLACED:
+        code, reason = KEY_REPLACED, f"the key of {step.party} had been replaced"
     elif outcome.receipt is None and code:
         reason = stop_reason(outcome, verb, step)
     elif outcome.receipt is None and step.type in EPOCH_CHANGES:

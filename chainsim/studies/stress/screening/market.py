@@ -35,7 +35,7 @@ from chainsim.runs.assembly.dispatching import new_dispatcher, new_steps
 from chainsim.runs.bare_chain import BareChain
 from chainsim.runs.build import Simulation
 from chainsim.simulation.dispatch.driver import drive
-from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, Note, Submit
+from chainsim.simulation.dispatch.interface import Alarm, Appended, Due, Event, GiveUp, Note, Submit
 from chainsim.simulation.dispatch.verb_run import VerbRun
 from chainsim.studies.stress.screening.schedule import OutageSchedule, Pace
 from chainsim.trace import records
@@ -199,6 +199,9 @@ class Market:
 
     def set_alarm(self, alarm: Alarm) -> None:
         self._post(alarm)
+
+    def give_up(self, _order: GiveUp, _now_us: int, _event_id: int) -> None:
+        """Do nothing. Here the ledger executes every request, and refuses a replaced key."""
 
     def withhold(self, _client: NodeId, _now_us: int) -> None:
         """Do nothing. A full run would count the step as affected by the client's fault."""
