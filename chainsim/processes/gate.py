@@ -5,7 +5,8 @@ A peer is admitted if it has proved, in TLS, that it holds the key that is known
 - A member of the *committee* (the validator set) needs its key in the newest committee.
 - An *observer*, which follows the ledger without voting, must be *listed* in the node's
   configuration. It needs the listed key or, if it was a member, its last key as a member.
-- The client of a *party*, such as a bank, needs the party's key in the ledger.
+- The client of a *party*, such as a bank, needs the party's key in the ledger, and a release
+  that can read its results.
 
 An *epoch* is the period of one committee. In the handshake, each side first sends the proofs of the
 epochs that the other lacks (PBFT rule 29). So a member that was offline while all keys changed
@@ -28,8 +29,9 @@ from consensus.replica_state.configurations import Configurations
 from consensus.types import Committee, NodeId
 from nodes.chain_spec import ChainSpec
 from nodes.client import Client
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.store.kinds import PARTY
-from nodes.ledger.versions import LATEST_RULES
+from nodes.ledger.versions import LATEST_RULES, RULES_V1
 from nodes.observer import Observer
 from nodes.validator import Validator
 from scenarios.values.client_ids import client_id
@@ -61,6 +63,9 @@ class Release(msgspec.Struct, frozen=True):
 
 
 RELEASE: Final = Release(__version__, LATEST_RULES)
+_CLIENT_RULES: Final = RuleSet.leader_stays.since
+"""From this rules version on, an epoch's proof may have settings. A client that doesn't know them
+can't verify the proof, and so accepts no result, although its requests execute."""
 
 
 class Follower(msgspec.Struct, frozen=True):
@@ -188,6 +193,17 @@ class Gate:
         # Anybody can prove in TLS that it holds a weak key.
         return peer.id != node.id and key in peer.keys and not is_weak_key(key)
 
+    def refuses_release_of(self, peer: NodeId) -> bool:
+        """Whether the peer is a client whose release is too old to read its results; logs it."""
+        node = self._node
+        if peer not in self.releases or self.has_right(peer) or not isinstance(node, Validator):
+            return False
+        release = self.releases[peer] or Release("0.4.0 or earlier", RULES_V1)
+        if not release.rules < _CLIENT_RULES <= node.ledger.rules_version:
+            return False
+        log.warning("client-outdated", peer=peer, release=release.name)
+        return True
+
     def client_of(self, party: str) -> NodeId:
         """The node id of a party's client."""
         nodes = self._committee.ids if party in self._committee else self._ledger_nodes
@@ -204,7 +220,7 @@ class Gate:
 
     def greeting(self, peer: ProvenPeer, heard: Greeting | None) -> Greeting:
         """Builds the next handshake message, with proofs of the epochs that the peer lacks."""
-        admits = self.admits(peer)
+        admits = self.admits(peer) and not self.refuses_release_of(peer.id)
         ends = () if heard is None else self._ends(heard.epoch)
         epoch, notes = self._proven.newest.epoch, self.notes_for(peer.id) if admits else b""
         addresses = tuple(self.announced.values()) if admits else ()

@@ -11,6 +11,7 @@ rest. Lines are also dropped if standard error is a full pipe.
 - ``failed``: An error of the disk or the system has ended the process.
 - ``view-change-started``: The validator has left its view or round.
 - ``connection-refused``: The validator has closed a connection, for the given cause.
+- ``client-outdated``: A party is refused, because its release could not read its results.
 - ``clock-set``: The system clock has jumped.
 - ``clocks-differ``: A peer's clock is further ahead than the protocol allows.
 - ``disk-repaired``: A damaged file was truncated at the start.

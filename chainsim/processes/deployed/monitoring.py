@@ -1,12 +1,13 @@
 """The HTTP server with which operators monitor a deployed validator.
 
-``/health`` answers 200 if the validator can take part in consensus, and else 503 with the reasons.
-Its last line names the chainsim release, and the versions of the ledger's rules that are supported
-and in force. ``/metrics`` has gauges and counters in the OpenMetrics text format.
+``/health`` answers 200 if the validator can take part in consensus and no request is overdue, and
+else 503 with the reasons. Its last line names the chainsim release, and the versions of the
+ledger's rules that are supported and in force.
+``/metrics`` has gauges and counters in the OpenMetrics text format.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from http import HTTPStatus
 from typing import Final
@@ -18,8 +19,10 @@ from chainsim.processes.deployed import routine
 from chainsim.processes.deployed.archiving import ArchivingDriver
 from chainsim.processes.gate import RELEASE
 from chainsim.support import event_loop
+from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.settings import describe_settings
 from consensus.types import NodeId
+from nodes.validator import Validator
 
 REQUEST_TIMEOUT_S: Final = 5
 """Deadline for reading a request and sending its response."""
@@ -27,6 +30,33 @@ MAX_CONNECTIONS: Final = 16
 """Beyond this limit, the oldest connection is closed."""
 MAX_REQUEST_BYTES: Final = 1 << 13
 OPENMETRICS: Final = "application/openmetrics-text; version=1.0.0; charset=utf-8"
+OVERDUE_TIMEOUTS: Final = 4
+"""A request is overdue after this many time-outs. Replacing one failed leader takes about two."""
+MAX_WAIT_US: Final = 600_000_000
+"""A request is also overdue after ten minutes, however long the time-outs are."""
+SAMPLE_S: Final = 1.0
+
+
+class RequestWaits:
+    """Measures how long requests wait in a validator's mempool, which keeps no times. It samples
+    each client's oldest request, so that handling a request costs nothing more."""
+
+    def __init__(self, node: Validator, now_us: Callable[[], int]) -> None:
+        self._node: Final = node
+        self._now_us: Final = now_us
+        self._since_us: dict[tuple[NodeId, int], int] = {}
+        """(client, request number) -> when the request was first seen."""
+
+    async def run(self) -> None:
+        while True:
+            self.longest_us()
+            await trio.sleep(SAMPLE_S)
+
+    def longest_us(self) -> int:
+        """Takes a sample, and returns the longest wait so far; 0 if no request waits."""
+        now_us, oldest = self._now_us(), self._node.mempool.oldest()
+        self._since_us = {key: self._since_us.get(key, now_us) for key in oldest.items()}
+        return now_us - min(self._since_us.values(), default=now_us)
 
 
 class Monitored(ArchivingDriver):
@@ -38,10 +68,11 @@ class Monitored(ArchivingDriver):
     """The numbers of executed transactions and of protocol events since the start, by name."""
     blocked: int
     """Number of writes that wait for disk space."""
+    waits: RequestWaits
 
 
 def health_problems(service: Monitored) -> list[str]:
-    """Lists the reasons why the validator can't take part in consensus; empty if it is healthy."""
+    """Lists the reasons why the validator doesn't serve requests; empty if it is healthy."""
     node = service.validator
     committee = node.committee
     reached = sum(id_ == node.id or id_ in service.endpoint.connected for id_ in committee.ids)
@@ -56,6 +87,9 @@ def health_problems(service: Monitored) -> list[str]:
             return [f"it is not in the validator set of epoch {newest.epoch}, and gets no blocks"]
         if not any(newest.holds(node.id, key.public_key) for key in own_keys):
             return [f"its key is not in force in epoch {newest.epoch}, so it gets no blocks"]
+    parameters = committee.settings.over(service.role.spec.parameters)
+    timeout_us = max(parameters.request_timeout_us, parameters.view_change_timeout_us)
+    waited_us = service.waits.longest_us() if node.id in committee else 0
     # Each possible reason, and whether it applies.
     reasons = {
         f"halted: {node.halted}": bool(node.halted),
@@ -71,6 +105,9 @@ def health_problems(service: Monitored) -> list[str]:
         ),
         "it fetches the state from others": node.full.fetching,
         "it waits for a new leader": not node.replica.active,
+        f"a request has waited for {long_duration(waited_us)}": (
+            waited_us >= min(OVERDUE_TIMEOUTS * timeout_us, MAX_WAIT_US)
+        ),
     }
     return [reason for reason, holds in reasons.items() if holds]
 

@@ -33,7 +33,7 @@ from chainsim.trace.records import Accused, Executed, Installed, NodeChanged, Re
 from consensus.effects import Broadcast, Effect, Send
 from consensus.encoding import encode
 from consensus.events import Event
-from consensus.messages import Message, Status
+from consensus.messages import Message, Request, Status
 from consensus.records import MutedRecord
 from consensus.replica_state.observers import Observers
 from consensus.types import NodeId
@@ -101,6 +101,7 @@ class Service(monitoring.Monitored):
         self.gate.notes_for, self.gate.on_notes = self._notes_for, self._on_notes
         self.counts = Counter()
         self.blocked = 0
+        self.waits = monitoring.RequestWaits(self.validator, self.now_us)
         self._followers: Final = Followers(self, self.validator)
         """Tracks the height that each observer has reached."""
         self.gate.own_followers = self._followers.report
@@ -108,6 +109,7 @@ class Service(monitoring.Monitored):
     def start(self, nursery: trio.Nursery) -> None:
         super().start(nursery)
         nursery.start_soon(self._followers.run)
+        nursery.start_soon(self.waits.run)
         nursery.start_soon(self._reread_observers)
 
     async def _reread_observers(self) -> None:
@@ -234,6 +236,10 @@ class Service(monitoring.Monitored):
             self._on_evidence(self._votes.evidence(peer, [vote]))
 
     def _received(self, sender: NodeId, message: Message, size: int) -> None:
+        # A client that connected before the rules were upgraded stays connected, so that it gets
+        # the results of its earlier requests.
+        if type(message) is Request and self.gate.refuses_release_of(sender):
+            return
         self._on_evidence(self._votes.on_received(sender, message))
         if type(message) is Status:
             self._followers.on_status(sender, message.executed)

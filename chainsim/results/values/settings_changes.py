@@ -50,6 +50,8 @@ class SettingsChange(msgspec.Struct, frozen=True, kw_only=True):
     at_us: int | None = None
     """When the first honest validator entered the epoch that has the new settings."""
     before: SettingsPeriod | None = None
+    """For a deployed network, this and the later fields are None unless the collected parties sent
+    requests both before and after the change."""
     after: SettingsPeriod | None = None
     spanning: Waits | None = None
     """The requests that were waiting at ``at_us``, and so count on neither side; None if there was

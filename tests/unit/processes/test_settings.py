@@ -8,10 +8,11 @@ import trio
 from chainsim.processes.deployed.diagnosis import checked_records
 from chainsim.processes.deployed.folder import Folder, Unusable
 from chainsim.processes.deployed.join import join
-from chainsim.processes.deployed.monitoring import Monitor
+from chainsim.processes.deployed.monitoring import Monitor, health_problems
 from chainsim.processes.deployed.orders import operation_of, order_of
 from chainsim.processes.recovery.definition import recover
 from chainsim.processes.recovery.move import apply
+from chainsim.results.figures.highlights.collect import highlights_of
 from consensus.settings import EpochSettings, Settings
 from nodes.ledger.transactions import decode
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
@@ -67,6 +68,80 @@ async def test_a_wrong_or_locking_value_is_refused_before_it_is_sent(
     network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, scenario_with(limits))
     with pytest.raises(Unusable, match=place):
         order_of(network.folders["v0"], "SETTINGS_UPDATE", body)
+
+
+@pytest.mark.parametrize(
+    ("name", "limit_s"),
+    [("block_interval", 60), ("request_timeout", 600), ("view_change_timeout", 600)],
+)
+async def test_raising_a_duration_above_its_limit_must_be_confirmed(
+    network, autojump_clock, name, limit_s
+):
+    def sent_s(body: str) -> int:
+        order = order_of(Folder(network.root / "v0"), "SETTINGS_UPDATE", body)
+        return getattr(decode(order.operation).body.settings, f"{name}_us") // 10**6
+
+    assert sent_s(f'{name} = "{limit_s}s"') == limit_s
+    exported = json.dumps({"settings": {f"{name}_us": limit_s * 10**6 + 1}})
+    for body in (f'{name} = "{limit_s + 1}s"', f'{name} = "10y", confirmed = false', exported):
+        with pytest.raises(Unusable, match=f"{name}: .* add confirmed = true"):
+            sent_s(body)
+    await network.start()
+    await configure(network, f'{name} = "1h", confirmed = true')
+    await trio.sleep(3)
+    assert sent_s(f'{name} = "30m"') == 1800, "lowering needs no confirmation"
+
+
+@pytest.mark.parametrize(
+    ("body", "overdue_s"), [('block_interval = "10y"', 600), ('block_interval = "50s"', None)]
+)
+async def test_health_fails_only_once_a_request_is_overdue(
+    tmp_path, nursery, autojump_clock, monkeypatch, body, overdue_s
+):
+    alone = SCENARIO.replace("validators = 4", "validators = 1")
+    network = Network(tmp_path / "net", nursery, autojump_clock, monkeypatch, alone)
+    await network.start("v0")
+    order = order_of(network.folders["v0"], "SETTINGS_UPDATE", f"{body}, confirmed = true")
+    assert (await network.submit("v0", order.operation)).ok
+    await trio.sleep(3)
+    while (await network.pay(wait_s=1)).ok:
+        pass
+    await trio.sleep((overdue_s or 45) - 5)
+    assert health_problems(network.services["v0"]) == []
+    await trio.sleep(10)
+    overdue = ["a request has waited for 10 min"] if overdue_s else []
+    assert health_problems(network.services["v0"]) == overdue
+
+
+async def test_health_fails_after_several_time_outs_and_recovers(network, autojump_clock):
+    await network.start()
+    await network.kill("v2", "v3")
+    await network.pay(wait_s=5)
+
+    def is_overdue() -> bool:
+        return any("has waited" in problem for problem in health_problems(network.services["v0"]))
+
+    assert not is_overdue()
+    await trio.sleep(5)
+    assert is_overdue()
+    await network.start("v2", "v3")
+    assert ((await network.submit("dealer-a", None)).ok, await network.heights()) == (True, [1] * 4)
+    assert not is_overdue()
+
+
+async def test_collect_counts_the_requests_around_a_change_if_it_has_them(network, autojump_clock):
+    await network.start()
+    await network.pay()
+    await configure(network, 'request_timeout = "5s"')
+    await trio.sleep(3)
+    for _ in range(3):
+        await network.pay()
+    await network.stop(*VALIDATORS)
+    [change] = highlights_of(judged(network.root)).settings_changes
+    assert (change.before.waits.requests, change.after.waits.requests) == (2, 3)
+    nodes = (network.root / name for name in VALIDATORS)
+    [change] = highlights_of(judged(*nodes)).settings_changes
+    assert (change.at_us > 0, change.after) == (True, None)
 
 
 async def test_cosigners_see_durations_and_the_change_shows_in_health(

@@ -10,6 +10,7 @@ from chainsim.processes.deployed.collect import Collection
 from chainsim.processes.deployed.folder import Unusable
 from chainsim.processes.deployed.intents import Order
 from chainsim.processes.deployed.service import Service, validator_role
+from chainsim.processes.deployed.shared_client import connected
 from chainsim.processes.deployed.submit import OperatorClient, client_role, operation_of
 from chainsim.processes.gate import Release
 from chainsim.report.wording.outcome.verdict import headline
@@ -23,6 +24,7 @@ from nodes.ledger.versions import LATEST_RULES
 from tests.stored.deployment import http_get
 from tests.unit.cli.printed import told
 from tests.unit.processes.network import SCENARIO, VALIDATORS, Network
+from tests.unit.processes.operations import cash, payment
 
 pytestmark = pytest.mark.slow
 
@@ -226,3 +228,42 @@ async def test_stored_block_that_differs_without_an_upgrade_stops_the_node_with_
         pytest.raises(Unusable, match=r"block 1 on the disk differs .* --new-key"),
     ):
         service.boot(0)
+
+
+def claim_release(client: OperatorClient, release: Release | None) -> None:
+    greeting = client.gate.greeting
+    client.gate.greeting = lambda *given: replace(greeting(*given), release=release)
+
+
+@pytest.mark.parametrize(
+    ("release", "code"),
+    [(Release("0.19.0", 12), "OK"), (Release("0.18.0", 11), None), (None, None)],
+)
+async def test_client_that_could_not_read_its_result_is_refused_before_it_sends(
+    network: Network, autojump_clock, logged, release: Release | None, code: str | None
+) -> None:
+    await network.start()
+    folder = network.folders["dealer-a"]
+    with OperatorClient.opened(folder, client_role(folder, ())) as client:
+        claim_release(client, release)
+        await client.serve([payment(network, "r")], (), 3_000_000)
+    assert (client.result.code, client.result.number is None) == (code, code is None)
+    assert ("client-outdated" in logged.getvalue()) == (code is None)
+    assert (await network.pay()).ok, "the party is admitted once it has upgraded"
+
+
+async def test_old_client_that_is_connected_during_the_upgrade_pays_only_once_it_is_upgraded(
+    tmp_path: Path, nursery, autojump_clock, monkeypatch
+) -> None:
+    scenario = SCENARIO.replace('"cash"', '"cash", rules_version = 11')
+    network = Network(tmp_path / "other", nursery, autojump_clock, monkeypatch, scenario)
+    await network.start()
+    opening = cash(network)
+    async with connected(network.folders["dealer-a"]) as client:
+        claim_release(client, Release("0.18.0", 11))
+        [before] = await client.send([payment(network, "before")], (), 3_000_000)
+        assert await send(network, [Order(UPGRADE)]) == ["OK"]
+        [after] = await client.send([payment(network, "after")], (), 10_000_000)
+    assert (before.code, after.code, opening - cash(network)) == ("OK", None, 100)
+    assert (await network.submit("dealer-a", None)).ok
+    assert opening - cash(network) == 200

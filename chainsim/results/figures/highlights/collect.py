@@ -93,7 +93,7 @@ def highlights_of(result: RunResult) -> Highlights:
     fates = (order_fate(escape, steps, table) for escape in result.money.escapes or ())
     completion, omits_blocked = _judge_completion(result)
     licence_changes = _licence_changes(result)
-    changes = measured_settings_changes(result.measures.tables.of_workload.requests)
+    changes = measured_settings_changes(result.measures.tables)
     return Highlights(
         receipts=tuple(Tally(*key, count) for key, count in results.items()),
         licences=_firms_by_licence_state(steps),

@@ -14,6 +14,7 @@ from chainsim.results.figures.measures import wait_of
 from chainsim.results.history.request_log import RequestRow
 from chainsim.results.history.run_history import History
 from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.settings_changes import (
     ChangedSetting,
     SettingsChange,
@@ -32,17 +33,23 @@ def settings_changes(history: History) -> Iterator[SettingsChange]:
         yield SettingsChange(accepted_us=accepted_us, settings=tuple(changed), at_us=at_us)
 
 
-def measured_settings_changes(requests: Requests) -> Iterator[SettingsChange]:
+def measured_settings_changes(tables: Tables) -> Iterator[SettingsChange]:
     """Yield each change. One that took effect has the waits and stops before and after it."""
+    # A deployed network has no plan, and so no workloads: all of its requests count.
+    is_deployed = not tables.requests.planned
+    requests = tables.requests if is_deployed else tables.of_workload.requests
     changes = list(settings_changes(requests.history))
     times_us = sorted(change.at_us for change in changes if change.at_us is not None)
     periods, spanning = _measure(requests, times_us) if times_us else ([], [])
     for change in changes:
         if change.at_us is None:
             yield change
+            continue
+        index = times_us.index(change.at_us)
+        before, after = periods[index : index + 2]
+        if is_deployed and not (before.waits and after.waits):
+            yield change  # The requests may be those of a party whose folder wasn't collected.
         else:
-            index = times_us.index(change.at_us)
-            before, after = periods[index : index + 2]
             yield replace(change, before=before, after=after, spanning=spanning[index])
 
 
