@@ -36,7 +36,7 @@ from consensus.encoding import digest_of
 from consensus.limits import MAX_OPERATION_BYTES
 from consensus.types import Committee
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.request_checks.weak_keys import WEAK_KEY
+from nodes.ledger.governance.weak_keys import WEAK_KEY
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.transactions import BODIES, SettingsUpdate, Transaction
 from nodes.ledger.versions import RULES_V1

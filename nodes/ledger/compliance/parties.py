@@ -19,7 +19,7 @@ from nodes.ledger.compliance.claims import SUPERVISORS, is_verified, known_party
 from nodes.ledger.context import BlockScope, TxContext
 from nodes.ledger.conventions.identifiers import is_valid_lei
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.request_checks.weak_keys import check_new_key
+from nodes.ledger.governance.weak_keys import check_new_key
 from nodes.ledger.store.kinds import ACCOUNT, BARRED, KEY, LEI, NUMBERS, OLD_KEY, PARTY
 from nodes.ledger.values.bodies import Body, Name, NewName, PublicKey, Restraint, Text
 from nodes.ledger.values.codes import (

@@ -8,7 +8,7 @@ succeeded, so none succeeds twice.
 
 from consensus.encoding import digest_of
 from nodes.ledger.context import TxContext
-from nodes.ledger.request_checks import weak_keys
+from nodes.ledger.governance import weak_keys
 from nodes.ledger.store.kinds import APPROVED
 from nodes.ledger.transactions import KeyRotate, Transaction
 from nodes.ledger.values.codes import E_DUP, E_KEY, E_LATE, Refused
