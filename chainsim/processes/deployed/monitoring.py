@@ -23,6 +23,7 @@ from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.settings import describe_settings
 from consensus.types import NodeId
 from nodes.validator import Validator
+from scenarios.values.units import MINUTE_US
 
 REQUEST_TIMEOUT_S: Final = 5
 """Deadline for reading a request and sending its response."""
@@ -32,7 +33,7 @@ MAX_REQUEST_BYTES: Final = 1 << 13
 OPENMETRICS: Final = "application/openmetrics-text; version=1.0.0; charset=utf-8"
 OVERDUE_TIMEOUTS: Final = 4
 """A request is overdue after this many time-outs. Replacing one failed leader takes about two."""
-MAX_WAIT_US: Final = 600_000_000
+MAX_WAIT_US: Final = 10 * MINUTE_US
 """A request is also overdue after ten minutes, however long the time-outs are."""
 SAMPLE_S: Final = 1.0
 

@@ -18,14 +18,14 @@ from scenarios.plan.retuning import with_changes
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.tables.configure_spec import ALL, Configure
+from scenarios.values.units import MINUTE_US
 
 CONFIRMED: Final = "confirmed"
 """The field with which a body confirms a long duration. It isn't sent."""
-_MINUTE_US: Final = 60_000_000
 LONGEST_UNCONFIRMED_US: Final = {
-    "block_interval": _MINUTE_US,
-    "request_timeout": 10 * _MINUTE_US,
-    "view_change_timeout": 10 * _MINUTE_US,
+    "block_interval": MINUTE_US,
+    "request_timeout": 10 * MINUTE_US,
+    "view_change_timeout": 10 * MINUTE_US,
 }
 
 
