@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from chainsim.api.party_methods import PARTY_GROUPS
 from chainsim.processes.deployed import outcomes, reading
 from chainsim.processes.deployed.folder import Folder
-from chainsim.processes.deployed.intents import Order, Result
+from chainsim.processes.deployed.intents import Order, Result, Results
 from chainsim.processes.deployed.orders import order_of, orders_of, read_orders
 from chainsim.processes.deployed.result_wording import reworded
 from chainsim.processes.deployed.shared_client import SharedClient, connected
@@ -118,8 +118,8 @@ class _DeployedParty(GivesHints):
         except VerbError:
             raise Refused(f'balance: name the account, like "{self.id}/cash"') from None
 
-    def _reworded(self, results: Iterable[Result]) -> list[Result]:
-        return [reworded(self._folder.spec.genesis, result) for result in results]
+    def _reworded(self, results: Iterable[Result]) -> Results:
+        return Results(reworded(self._folder.spec.genesis, result) for result in results)
 
     def _reworded_lookup(self, lookup: reading.Lookup) -> reading.Lookup:
         if lookup.receipt is None:
@@ -171,15 +171,13 @@ class Party(_DeployedParty):
         """Sends one transaction. After a time-out, the result's ``code`` is None."""
         return self._send([order_of(self._folder, type_name, body, reference)], cosigners)[0]
 
-    def submit_all(
-        self, transactions: Transactions, *, cosigners: Iterable[Place] = ()
-    ) -> list[Result]:
+    def submit_all(self, transactions: Transactions, *, cosigners: Iterable[Place] = ()) -> Results:
         """Sends a file's transactions, or dicts of ``reference``, ``type`` and ``body``. Repeat an
         interrupted call to resume it."""
         orders = self._orders(transactions)
-        return self._send(orders, cosigners) if orders else []
+        return self._send(orders, cosigners) if orders else Results()
 
-    def wait(self) -> list[Result]:
+    def wait(self) -> Results:
         """Waits for all pending requests, and returns the results of the last submission that no
         other thread made. Raises ``Refused`` if only other threads have submitted, and
         ``TimeoutError`` if their calls leave it no turn."""
@@ -206,7 +204,7 @@ class Party(_DeployedParty):
             turns.count_answer()
         return answer
 
-    def _send(self, orders: Sequence[Order] | None, cosigners: Iterable[Place]) -> list[Result]:
+    def _send(self, orders: Sequence[Order] | None, cosigners: Iterable[Place]) -> Results:
         """Sends ``orders``, or with None only waits for pending requests. Threads that share the
         folder take turns, so this first waits for the folder to be free."""
         _refuse_inside_trio()
@@ -226,7 +224,7 @@ class Party(_DeployedParty):
             if orders is None:
                 raise
             this_thread.unsent = [outcomes.unsent_result(order) for order in orders]
-            return this_thread.unsent
+            return Results(this_thread.unsent)
         if client.failure is not None:
             raise client.failure
         results = this_thread.unsent or client.results
@@ -288,12 +286,12 @@ class AsyncParty(_DeployedParty):
 
     async def submit_all(
         self, transactions: Transactions, *, cosigners: Iterable[Place] = ()
-    ) -> list[Result]:
+    ) -> Results:
         """See ``Party.submit_all``."""
         orders = self._orders(transactions)
-        return await self._send(orders, cosigners) if orders else []
+        return await self._send(orders, cosigners) if orders else Results()
 
-    async def wait(self) -> list[Result]:
+    async def wait(self) -> Results:
         """See ``Party.wait``."""
         return self._reworded(await self._connected().wait(self._timeout_us))
 
@@ -307,7 +305,7 @@ class AsyncParty(_DeployedParty):
             await reading.receipt(self._connected(), key, self._timeout_us)
         )
 
-    async def _send(self, orders: Sequence[Order], cosigners: Iterable[Place]) -> list[Result]:
+    async def _send(self, orders: Sequence[Order], cosigners: Iterable[Place]) -> Results:
         _issue_order_warnings(orders)
         cosigner_folders = [self._open(other) for other in cosigners]
         results = await self._connected().send(orders, cosigner_folders, self._timeout_us)

@@ -152,6 +152,18 @@ class Chain:
         return frozenset(node for node, tip in self._tips.items() if tip in self.branch.rivals)
 
 
+class ReportedReceipt(Receipt, frozen=True, dict=True):
+    """A receipt as users get it, which is true only if the ledger accepted the transaction."""
+
+    def __bool__(self) -> bool:
+        return self.code == "OK"
+
+
+def reported(receipts: Iterable[Receipt]) -> tuple[Receipt, ...]:
+    """Prepares receipts for a user's check or test."""
+    return tuple(ReportedReceipt(*msgspec.structs.astuple(receipt)) for receipt in receipts)
+
+
 def all_receipts(block: Block) -> tuple[Receipt, ...]:
     """Returns all receipts of a block in the order of execution. Those of the ledger's own actions
     precede those of the requests, except for the settlement of queues at the block's end."""

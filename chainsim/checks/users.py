@@ -14,7 +14,7 @@ from typing import Final
 from chainsim.checks.base import AtHeight, Text
 from chainsim.checks.context import CheckContext
 from chainsim.checks.money.audit import Audit
-from chainsim.checks.results import ChainProperty, all_receipts
+from chainsim.checks.results import ChainProperty, all_receipts, reported
 from chainsim.support.guard import Guard
 from chainsim.support.text.quantities import plural
 from chainsim.trace.recorder import Recorder
@@ -115,7 +115,7 @@ class UsersCheck(ChainProperty):
             at_us=record.at_us,
             height=record.sequence,
             digest=record.batch_digest.hex(),
-            receipts=all_receipts(block),
+            receipts=reported(all_receipts(block)),
             series=tuple(books.securities),
             _holdings=holdings,
         )

@@ -128,7 +128,7 @@ class Search:
             return self._holdings.account(rest, is_party=False), []
         # The kind goes first, so that a sender's reference "block 5" can't hide that block.
         if has_kind and (found := self._find_first_of_kind(rest, _KINDS[word])) is not None:
-            others = [f"party {name}"] if self._find_party(name) else []
+            others = [] if self._find_party(name) is None else [f"party {name}"]
             return _narrow_to_kind(found, word, self._entries), others
         kind = kind if name else "block"
         # Without a kind, try every meaning, and open the best.

@@ -19,6 +19,7 @@ import msgspec
 from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
 from chainsim.chain.browse.statement_values import Amount, Statement
 from chainsim.results.values.reserves import Backing
+from chainsim.support.text.hints import HasNoTruthValue
 from nodes.ledger.limit_use import HolderLimit
 from nodes.ledger.outcomes.custody import Custody
 
@@ -80,7 +81,12 @@ class Shown(msgspec.Struct, frozen=True, dict=True, tag_field="kind", tag=str.lo
         return notebook_html(self.screen(), _REMEDY)
 
 
-class ShownEntry(msgspec.Struct, frozen=True, kw_only=True):
+class _HasOutcome(HasNoTruthValue):
+    __slots__ = ()
+    _WHAT_TO_TEST = "`.outcome`, or `.code` for whether the ledger accepted it"
+
+
+class ShownEntry(msgspec.Struct, _HasOutcome, frozen=True, kw_only=True):
     """A transaction, an action of the ledger itself, or a request that reached no block."""
 
     id: str
@@ -130,7 +136,7 @@ class Event(msgspec.Struct, frozen=True):
     """The name of the block or transaction in which it happened, if any."""
 
 
-class Transaction(Shown, frozen=True, kw_only=True):
+class Transaction(Shown, _HasOutcome, frozen=True, kw_only=True):
     """A transaction in full: the fields of its ``ShownEntry``, its postings and its life."""
 
     id: str

@@ -108,6 +108,20 @@ class Result(msgspec.Struct, GivesHints, kw_only=True, omit_defaults=True):
         return self.ok and self.type == "PAYMENT_QUEUE"
 
 
+class Results(list[Result]):
+    """The results of several transactions. A plain list would be true even if all were refused."""
+
+    __slots__ = ()
+
+    @property
+    def ok(self) -> bool:
+        """Whether there is a result, and each one is ``ok``."""
+        return len(self) > 0 and all(self)
+
+    def __bool__(self) -> bool:
+        return self.ok
+
+
 class Intent(msgspec.Struct, frozen=True):
     """A transaction that the party asked to send."""
 

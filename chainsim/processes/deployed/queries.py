@@ -28,6 +28,7 @@ from chainsim.processes.deployed.archiving import ArchivingDriver
 from chainsim.processes.driver import Driver, Role
 from chainsim.processes.frames import InvalidFrame
 from chainsim.processes.gate import Release
+from chainsim.support.text.hints import HasNoTruthValue
 from consensus.encoding import digest_of, encode
 from consensus.types import NodeId
 from nodes.ledger.request_checks import references
@@ -95,11 +96,13 @@ class Answer(msgspec.Struct, frozen=True):
     stock: Stock | msgspec.UnsetType = msgspec.UNSET
 
 
-class PaymentState(msgspec.Struct, frozen=True):
+class PaymentState(msgspec.Struct, HasNoTruthValue, frozen=True):
     """The id of a queued payment, and whether it still waits."""
 
     id: str
     status: Literal["QUEUED", "SETTLED", "CANCELLED", "EXPIRED"]
+
+    _WHAT_TO_TEST = '`is not None`, or `.status == "SETTLED"`'
 
 
 class _Signed(msgspec.Struct, frozen=True):
@@ -318,7 +321,8 @@ class Inquiry:
         """Returns the state of the queued payment in ``answer``, if enough validators agree."""
         needed = self._driver.role.spec.clients.replies_needed(self._driver.gate.committee)
         signers = (id_ for id_, given in self._answers.items() if answer in given.values())
-        votes = Counter(filter(None, map(self._payments.get, signers)))
+        states = map(self._payments.get, signers)
+        votes = Counter(state for state in states if state is not None)
         return next((state for state, count in votes.items() if count >= needed), None)
 
     def _ask(self, height: int | None) -> None:

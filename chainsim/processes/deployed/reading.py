@@ -31,7 +31,7 @@ from chainsim.processes.deployed.queries import (
 from chainsim.processes.deployed.submit import OperatorClient, client_role
 from chainsim.processes.deployed.vault_counts import with_count
 from chainsim.support import event_loop, wall_clock
-from chainsim.support.text.hints import GivesHints
+from chainsim.support.text.hints import GivesHints, HasNoTruthValue
 from nodes.ledger.request_checks import references
 from nodes.ledger.transactions import decode
 from nodes.ledger.versions import RULES_V1
@@ -63,7 +63,7 @@ class Balance(msgspec.Struct, GivesHints, frozen=True, omit_defaults=True):
         return sum(holding.free for holding in self.holdings if holding.asset == asset)
 
 
-class Lookup(msgspec.Struct, GivesHints, frozen=True):
+class Lookup(msgspec.Struct, GivesHints, HasNoTruthValue, frozen=True):
     """The receipt of a transaction as of block ``height``; None if none was found."""
 
     height: int
@@ -74,6 +74,11 @@ class Lookup(msgspec.Struct, GivesHints, frozen=True):
     """For a PAYMENT_QUEUE: the payment's id and status; None if validators didn't supply them."""
     found_by: FoundBy = ""
     """Whether the key was the receipt's reference or its request number; empty if none."""
+
+    _WHAT_TO_TEST = (
+        "`.receipt is not None` for a result, `.receipt` for a success, or `.payment.status` for a "
+        "queued payment"
+    )
 
 
 def once[T](

@@ -11,7 +11,7 @@ import datetime
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Annotated, Final, Literal
+from typing import Annotated, Any, Final, Literal
 from urllib.parse import quote
 
 import msgspec
@@ -138,7 +138,7 @@ def party_copies(definition: Definition) -> Iterator[PartyCopy]:
             continue
         replies = definition.replies_of(party.id)
         last = replace(extract.predecessor, reply_root=StateTree().update(replies).root)
-        fields = asdict(definition) | {
+        fields: dict[str, Any] = asdict(definition) | {
             "in_doubt": tuple(block.seen_by(party.id) for block in definition.in_doubt),
             "scenario": scenario.decode(),
             "genesis": replace(extract, predecessor=last),

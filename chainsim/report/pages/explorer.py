@@ -152,7 +152,8 @@ class Explorer:
         appear even if the budget runs out."""
         unsettled = [entry for entry in self._entries("unsettled") if entry.outcome != "refused"]
         turns = zip_longest(self._entries("refused"), self._entries("slowest"), unsettled)
-        return [entry for turn in islice(turns, MAX_FEATURED) for entry in turn if entry]
+        featured = (entry for turn in islice(turns, MAX_FEATURED) for entry in turn)
+        return [entry for entry in featured if entry is not None]
 
     def _add_transactions(
         self, featured: list[values.ShownEntry], blocks: list[values.Shown]

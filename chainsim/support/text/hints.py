@@ -1,4 +1,5 @@
-"""Adds the valid names to the error that a user gets for an unknown attribute or keyword argument.
+"""Adds the valid names to the error that a user gets for an unknown attribute or keyword argument,
+or for a truth value that an object lacks.
 
 Only the objects of the Python API and of the test kit (``chainsim.testing``) give such hints. The
 simulator's internal objects don't, because a ``__getattr__`` can slow every read of an attribute.
@@ -10,7 +11,7 @@ Nor do the classes that users subclass, since users choose their attributes.
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache, wraps
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from scenarios.errors import lines_by_group, typo_hint
 
@@ -38,6 +39,21 @@ class GivesHints:
             if of_mixin := getattr(super(), "__getattr__", None):
                 return of_mixin(name)
             return raise_unknown_attribute(self, name)
+
+
+class HasNoTruthValue:
+    """Base class of a report on a transaction, of which ``if`` could be asking either whether it
+    exists, or whether the transaction succeeded."""
+
+    __slots__ = ()
+    _WHAT_TO_TEST: ClassVar[str]
+
+    def __bool__(self) -> bool:
+        __tracebackhide__ = True
+        raise TypeError(
+            f"a {type(self).__name__} is neither true nor false, because it may report a "
+            f"transaction that failed. Test {self._WHAT_TO_TEST}"
+        )
 
 
 def raise_unknown_attribute(

@@ -11,6 +11,9 @@ from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, get_args
 
+from msgspec.structs import replace
+
+from chainsim.checks.results import reported
 from chainsim.results.history.receipts import receipts_of
 from chainsim.runs.build import Simulation
 from chainsim.simulation.host import SimHost
@@ -182,7 +185,8 @@ class Readings(GivesHints):
     def chain(self, node: str) -> tuple[Block, ...]:
         """The blocks that a validator executed since its last boot, including replayed ones.
         Compare blocks by their ``hash``, because their certificates differ."""
-        return self._stepper.history.chain(self._chain_host(node).id)
+        blocks = self._stepper.history.chain(self._chain_host(node).id)
+        return tuple(replace(block, receipts=reported(block.receipts)) for block in blocks)
 
     def history(self, node: str) -> tuple[str, ...]:
         """The labels of all requests that a validator's chain executed, in order, even if it has

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import trio
 
-from chainsim.processes.deployed.intents import Result
+from chainsim.processes.deployed.intents import Result, Results
 from chainsim.processes.deployed.reading import Balance, Lookup
 from chainsim.results.figures.run_result import RunResult
 from chainsim.testing.arguments.durations import Duration, duration_us
@@ -105,18 +105,18 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
 
     def submit_all(
         self, transactions: Transactions, *, cosigners: Iterable[str] = (), via: str | None = None
-    ) -> Awaitable[list[Result]]:
-        async def call() -> list[Result]:
+    ) -> Awaitable[Results]:
+        async def call() -> Results:
             requests, groups = self._session.submit_all(transactions, cosigners, via)
             for group in groups:
                 await self._results(group)
                 if not all(pending.done for pending in group):
                     break
-            return [pending.result for pending in requests]
+            return Results(pending.result for pending in requests)
 
         return self._driver.tracked(call)
 
-    def wait(self, *sent: Pending) -> Awaitable[list[Result]]:
+    def wait(self, *sent: Pending) -> Awaitable[Results]:
         return self._driver.tracked(lambda: self._results(sent or self._session.last))
 
     def balance(self, account: str | None = None) -> Awaitable[Balance]:
@@ -130,7 +130,7 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
     ) -> Awaitable[StatementPage]:
         return self._read(lambda: self._session.statement(after, account))
 
-    async def _results(self, sent: Sequence[Pending]) -> list[Result]:
+    async def _results(self, sent: Sequence[Pending]) -> Results:
         """Waits for each request in turn, until one times out, and returns all results so far."""
         for pending in sent:
             limit_s = math.inf
@@ -140,7 +140,7 @@ class AsyncSimulatedParty(Business[Awaitable[Result]]):
                 await self._driver.wait(self.id, pending)
             if not pending.done:
                 break
-        return [pending.result for pending in sent]
+        return Results(pending.result for pending in sent)
 
     def _read[T](self, query: Callable[[], T]) -> Awaitable[T]:
         return self._driver.tracked(lambda: self._driver.read(query))

@@ -155,6 +155,21 @@ async def test_calls_time_out_together_if_no_validator_answers(network, autojump
             await party.balance()
 
 
+async def test_the_results_of_a_batch_are_true_only_if_all_succeeded(
+    network, autojump_clock
+) -> None:
+    def transfer(amount: int) -> dict:
+        body = f'source = "dealer-a/cash", target = "dealer-b/cash", amount = "{amount}.00 PKR"'
+        return {"reference": f"r{amount}", "type": "TRANSFER", "body": body}
+
+    await network.start()
+    async with AsyncParty(network.root / "dealer-a") as party:
+        assert await party.submit_all([transfer(1), transfer(2)])
+        mixed = await party.submit_all([transfer(3), transfer(10**12)])
+        assert ([result.ok for result in mixed], bool(mixed)) == ([True, False], False)
+        assert not await party.wait()
+
+
 async def test_pay_reads_amounts_as_scenarios_do_and_submit_takes_cosigners(
     tmp_path, nursery, autojump_clock, monkeypatch
 ) -> None:
