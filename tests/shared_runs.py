@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.runs import build
+from chainsim.runs.follow_ups import baseline as baselines
 from chainsim.simulation.patching import code_is_unpatched
 from scenarios.schema import Scenario
 
@@ -25,7 +25,7 @@ def forget_shared_runs() -> None:
 @pytest.fixture
 def shared_runs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Reuses equal baselines. Not for tests that count, interrupt or patch them."""
-    run_undisturbed = build.run_undisturbed
+    run_undisturbed = baselines.run_undisturbed
 
     def baseline(scenario, progress, *, memoise=True):
         if not code_is_unpatched():  # a mutant changes the result
@@ -39,4 +39,4 @@ def shared_runs(monkeypatch: pytest.MonkeyPatch) -> None:
         _BASELINES.appendleft((scenario, result))
         return result
 
-    monkeypatch.setattr(build, "run_undisturbed", baseline)
+    monkeypatch.setattr(baselines, "run_undisturbed", baseline)

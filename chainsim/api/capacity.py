@@ -17,7 +17,6 @@ from typing import Final
 
 from chainsim.api.results import Variation
 from chainsim.explore.sweep.executors import OnFallback, require_importable, workers
-from chainsim.results.judging.expectations.bounds import OF_SERVICE
 from chainsim.studies.planning.capacity import Capacity as OneSeed
 from chainsim.studies.planning.capacity import CapacitySearch, Steps, Trial
 from chainsim.studies.planning.variation import Limit, Point, Search, parse_limit
@@ -25,7 +24,7 @@ from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
 from chainsim.support.text.quantities import format_rate, long_duration, rounded_us, seconds
-from scenarios.loading.stage1_read.by_hand import LIMIT, SEARCH
+from scenarios.loading.stage1_read.by_hand import SEARCH
 from scenarios.schema import Scenario
 from scenarios.support import shell
 from scenarios.syntax.overrides import parse_setting
@@ -64,9 +63,7 @@ def search_capacity(
         bound, number = parse_limit(limits[-1], *limits[:-1]), Search(*ends).number
     except ValueError as error:
         raise Refused(str(error)) from None
-    # Only the run's own verdict knows whether a fault that no request tested may break a limit.
-    of_service = (text for text in limits if parse_limit(text).metric in OF_SERVICE)
-    fixed = (f"{SEARCH}=", *(f"{LIMIT}={text}" for text in of_service))
+    fixed = (f"{SEARCH}=",)
     first, _ = (load(None, (f"{path}={end}", *fixed)) for end in ends)  # validates both ends
     jobs = min(jobs, seeds)
     require_importable([first], jobs)
@@ -250,7 +247,6 @@ class Capacity(Variation):
             is_clear = is_time and rounded_us(value) != rounded_us(limit.bound)
             text = seconds(value) if is_clear else show_figure_value(metric, value)
             reason = f"{metric} is {'over ' if metric in row.rising else ''}{text}"
-            reason += row.bound_note(metric)
         return reason + (f" in {long_duration(row.load_us)} of load" if row.load_us else "")
 
     def _spread(self) -> str:

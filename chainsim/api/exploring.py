@@ -31,8 +31,8 @@ from chainsim.explore.sweep.report import SweepReport, report
 from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.search import AttackSearch
 from chainsim.explore.sweep.strategies import scenario_of
-from chainsim.runs.baseline import SHARED
 from chainsim.runs.folder_writing.new_folder import require_room
+from chainsim.runs.follow_ups.baseline import SHARED
 from chainsim.support.exit_codes import ExitCode, decisive_exit_code
 from chainsim.support.stopping import (
     Abandoned,

@@ -221,24 +221,29 @@ class Run(Outcome):
 
     @cached_property
     def outages(self) -> Table:
-        """The times without service; the length of one that isn't over is a lower bound."""
+        """The times without service; the length of one that isn't over is a lower bound. Outages
+        that kept recurring share a row, whose length is their total."""
         summary = self.summary
         if not (summary.service.periods or summary.schedule) and summary.virtual_time_us:
             raise not_recorded_error("service periods")
-        table = Table.of(
-            ("from_us", "until_us", "length_us", "is_over", "state", "cause"),
+        service = summary.service.measured
+        rows = [
             (
-                (
-                    outage.from_us,
-                    outage.until_us,
-                    outage.length_us,
-                    outage.is_over,
-                    outage.origin.state,
-                    outage.origin.cause,
-                )
-                for outage in summary.service.outages()
-            ),
-        )
+                each.from_us,
+                each.until_us,
+                each.length_us,
+                each.is_over,
+                each.origin.state,
+                each.origin.cause,
+            )
+            for each in service.outages()
+        ]
+        for each in service.recurring or ():
+            period, cause = each.period, f"{each.count:,} times: {each.period.cause}"
+            down_us = each.down_us(period.length_us)
+            rows.append((period.from_us, period.until_us, down_us, True, period.state, cause))
+        columns = ("from_us", "until_us", "length_us", "is_over", "state", "cause")
+        table = Table.of(columns, sorted(rows))
         return self._with_no_ledger_note(table)
 
     @cached_property

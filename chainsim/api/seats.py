@@ -25,7 +25,7 @@ from chainsim.results.figures.validators.coalitions import (
     to_hold_lead,
 )
 from chainsim.results.wording.downtime import NO_LEADER, cause
-from chainsim.runs.failover import yearly_downtime
+from chainsim.runs.follow_ups.failover import yearly_downtime
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.hints import GivesHints
 from consensus.declaring.lookup import follows_own_leader_rule

@@ -25,7 +25,7 @@ from chainsim.explore.sweep.journal import resumable_job
 from chainsim.explore.sweep.outcome import judges, why_unspecified
 from chainsim.explore.sweep.strategies import DEFAULT, OFFERED, STRATEGIES, WORST
 from chainsim.results.values.money.valuation import Valuation
-from chainsim.runs.baseline import is_comparison
+from chainsim.runs.follow_ups.needs import for_figures
 from chainsim.runs.users_code.lost_checks import lost_checks_note
 from chainsim.studies.stress.outages.variants import require_figure
 from chainsim.support.exit_codes import Refused
@@ -155,7 +155,7 @@ def _with_goal(job: Job, goal: Goal, plan: Plan) -> Job:
         raise Refused(f'--worst: {name} is no figure of money; leave out ":{asset}"')
     if colon:
         _require_unit(asset, job.base)
-    if is_comparison(name) or plans_authority_orders(job.base):
+    if "baseline" in for_figures([name]) or plans_authority_orders(job.base):
         # The harm is measured against a run of the same scenario without faults.
         expect = msgspec.structs.replace(job.base.expect, beside="undisturbed")
         job = msgspec.structs.replace(job, base=msgspec.structs.replace(job.base, expect=expect))

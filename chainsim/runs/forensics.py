@@ -17,6 +17,7 @@ from chainsim.results.values.summary import from_json
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.chain_forks import stored_forks
 from chainsim.runs.folder_writing.recorded import run_timed
+from chainsim.runs.follow_ups.needs import NOTHING
 from chainsim.runs.replay import (
     CHANGED,
     REAL,
@@ -57,7 +58,7 @@ def investigate_run(
     # Drop the user's own checks: they don't affect the validators, so the replay doesn't need them.
     expect = msgspec.structs.replace(scenario.expect, checks=None)
     scenario = msgspec.structs.replace(scenario, expect=expect)
-    simulation = build(scenario, memoise=True, legacy=legacy_of(recorded), baseline="unread")
+    simulation = build(scenario, memoise=True, legacy=legacy_of(recorded), needs=NOTHING)
     # A run of real processes can't be replayed either. Without a replay, only the trace is used.
     obstacle = REAL if recorded is not None and recorded.real else lost_code
     if obstacle:

@@ -20,12 +20,11 @@ from chainsim.chain.database import Unreadable
 from chainsim.checks.suite import ON_REQUEST, RANKS
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.storage import run_folder
-from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import RunSummary
-from chainsim.runs.baseline import BaselineUse
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.folder_writing.recorded import run_timed, summarise
 from chainsim.runs.folder_writing.run_database import write_database
+from chainsim.runs.follow_ups.needs import NOTHING, Needs
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.summary_comparison import summary_difference
@@ -79,12 +78,6 @@ class RecordedCheck(msgspec.Struct, frozen=True):
     judged: bool = True
 
 
-class RecordedLoad(msgspec.Struct, frozen=True):
-    """The outcomes of a recorded run's steady loads."""
-
-    steady: tuple[ServedLoad, ...] = ()
-
-
 class Recorded(msgspec.Struct, frozen=True):
     """The fields of ``summary.json`` that a replay needs."""
 
@@ -103,18 +96,6 @@ class Recorded(msgspec.Struct, frozen=True):
     """Set if the protocol ran alone."""
     code: dict[str, str] = {}
     virtual_time_us: int | None = None
-    load: RecordedLoad | None = None
-
-    def probed_loads(
-        self, _scenario: Scenario, _requests: object, loads: Sequence[ServedLoad]
-    ) -> Sequence[ServedLoad]:
-        """Chooses the load-test results of a replay; a callback for ``revise_loads``.
-
-        A load test may get its verdict from an extra, longer simulation (a *probe*), which a replay
-        doesn't repeat. Then the recorded results are used, and otherwise the replay's ``loads``.
-        """
-        recorded = self.load.steady if self.load else ()
-        return recorded if any(load.probed_us for load in recorded) else loads
 
     @property
     def cut_us(self) -> int | None:
@@ -271,14 +252,14 @@ def replay(
     listen: Callable[[Recorder], None] | None = None,
     until_us: int | None = None,
     verify_own: bool = False,
-    baseline: BaselineUse = "own",
+    needs: Needs = NOTHING,
     compares_results: bool = False,
 ) -> Replayed:
     """Runs ``scenario`` and compares it with the recording in ``folder``; writes nothing.
     The replay of an interrupted run ends where that did.
 
     ``listen`` may subscribe before the run starts. ``until_us`` interrupts the run at that time.
-    ``verify_own`` and ``baseline`` go to ``build``. ``compares_results`` also compares the stored
+    ``verify_own`` and ``needs`` go to ``build``. ``compares_results`` also compares the stored
     chain, tables and verdicts, and what ``show`` reads in the summary.
     """
     scenario, recorded = with_recorded_settings(scenario, folder), read_recorded_summary(folder)
@@ -300,10 +281,9 @@ def replay(
             memoise=True,
             further=recorded.further if recorded else (),
             legacy=legacy_of(recorded),
-            baseline=baseline,
+            needs=needs,
             verify_own=verify_own,
         )
-        simulation.measurement.revise_loads = recorded.probed_loads if recorded else None
         comparison = subscribe_comparison(folder, recorded, recorder)
         cut_us, run_part = recorded.cut_us if recorded else None, None
         if cut_us is not None and cut_us < scenario.duration:

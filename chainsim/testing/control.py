@@ -22,6 +22,7 @@ from chainsim.report.wording.outcome.complaints import complaints
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.request_log import Ticket
 from chainsim.results.judging.named_checks import (
+    limits_among,
     named_complaints,
     require_known,
     unjudged_complaints,
@@ -30,6 +31,7 @@ from chainsim.results.judging.named_checks import (
 from chainsim.results.judging.outcome import name_selects_check
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.assembly.settings import world_settings
+from chainsim.runs.follow_ups.needs import NOTHING, Needs, for_figures
 from chainsim.runs.live_business.recording import Recording
 from chainsim.support.text.hints import raise_unknown_attribute
 from chainsim.support.text.prose import first_few, join_with_and
@@ -335,12 +337,12 @@ class Cluster(MessageRules):
         doesn't pass."""
         return self._oversights.watched(self._judge())
 
-    def _judge(self, *, is_concluded: bool = False) -> RunResult:
+    def _judge(self, also: Needs = NOTHING, *, is_concluded: bool = False) -> RunResult:
         used_clusters.note(self)
         self._simulation.world.emit_fault_outcomes()
         try:
             with provisionally(self._simulation):
-                result = self._simulation.finish("duration", is_concluded=is_concluded)
+                result = self._simulation.finish("duration", also=also, is_concluded=is_concluded)
         except Exception:  # of a user's check or protocol
             self._stepper.has_raised = True
             raise
@@ -364,7 +366,8 @@ class Cluster(MessageRules):
             while (until_us := wait.next_stop_us()) is not None:
                 self._run_on(until_us, wait)
         has_booted = self._stepper.now_us >= 0
-        result = self._judge(is_concluded=has_booted and wait.is_conclusive())
+        needs = for_figures(limit.name for limit in limits_among(names, base))
+        result = self._judge(needs, is_concluded=has_booted and wait.is_conclusive())
         for name in names or ("safety",):
             self._oversights.note_seen(
                 check for check in result.checks if name_selects_check(name, check.name, check.kind)

@@ -93,6 +93,10 @@ class When(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
             )
 
 
+NEVER: Final = When(event="height", sequence=10**9)
+"""A trigger that never fires. It takes a fault out of a run without renumbering the others."""
+
+
 class Fault(
     msgspec.Struct,
     frozen=True,

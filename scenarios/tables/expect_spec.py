@@ -5,6 +5,7 @@ The manual is generated from the docstrings of the fields.
 
 from typing import Final, Literal
 
+from scenarios.tables.metrics import METRICS
 from scenarios.tables.table import Count, Name, Role, Table
 from scenarios.values.units import Duration, Money
 
@@ -128,7 +129,7 @@ class Expect(Table, frozen=True, kw_only=True):
     beside: Literal["undisturbed"] | None = None
     """``undisturbed`` runs the scenario a second time, with the same seed and without its faults.
     The summary shows both and lists what the faults changed, and the ``beside_`` figures come from
-    the second run."""
+    the second run. A limit on a figure that needs that run implies it."""
     receipts: tuple[ExpectReceipts, ...] = ()
     """Expected numbers of receipts, by transaction type and result code."""
     balance: tuple[ExpectBalance, ...] = ()
@@ -158,3 +159,9 @@ class Expect(Table, frozen=True, kw_only=True):
     failed_invariants: tuple[str, ...] | None = None
     """Written by the test kit: each predicate of ``always`` that failed in the test that saved this
     run, with the time. Only that test can evaluate it, so a run names it with the verdict ``!``."""
+
+    @property
+    def compares(self) -> bool:
+        """Whether the run is compared with the same run without faults."""
+        metrics = (METRICS[limit.name] for limit in self.metric)
+        return self.beside is not None or any(metric.needs_baseline for metric in metrics)

@@ -4,6 +4,10 @@ The client has the party's id. If a validator has that id too, the client's ends
 """
 
 from collections.abc import Collection
+from typing import Final
+
+MONITOR: Final = "Monitor"
+"""The party and client that measure the uptime in a second run. No user's id has a capital."""
 
 
 def client_id(party: str, validators: Collection[str]) -> str:

@@ -13,6 +13,7 @@ from chainsim.results.history.validator_logs import Investigation
 from chainsim.results.values.fork import Fork
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import run_timed
+from chainsim.runs.follow_ups.needs import NOTHING
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Installed, NodeChanged
 from scenarios.schema import Scenario
@@ -147,7 +148,7 @@ def _culprits(
 
 def investigate_scenario(scenario: Scenario) -> Investigation:
     """Run ``scenario``, and analyse the logs of its honest validators as ``forensics`` does."""
-    simulation = build(scenario, Recorder(), baseline="unread")
+    simulation = build(scenario, Recorder(), needs=NOTHING)
     archive = simulation.measurement.forks.logs.keep()
     run_timed(simulation, None)
     return archive.investigate()

@@ -531,22 +531,12 @@ def long_waits_are_told(trial: Trial) -> Iterator[str]:
         yield _unless(summary.outcome.tone != "good", "the verdict is green")
 
 
-def untested_faults_met_nothing(trial: Trial) -> Iterator[str]:
-    """No request was under way during an untested fault, and service never stopped. A crash of
-    validators that comes near neither is untested."""
-    busy = Spans.merged((sent_us, end_us) for _, sent_us, end_us in trial.facts.waits(trial.end_us))
-    busy |= trial.summary.service.spans(*OUTAGE_STATES)
-    validators = {node.id for node in trial.summary.nodes}
-    periods = Counter(fault.index for fault in trial.summary.faults)
-    for fault in trial.summary.faults:
-        until_us = fault.until_us or NEVER_US
-        if fault.untested:
-            yield _unless(not busy.within(fault.from_us, until_us), f"{fault} met a request")
-        elif fault.kind == "crash" and validators >= set(fault.nodes) and periods[fault.index] == 1:
-            # Another fault may keep the nodes down for longer.
-            down = (span for node in fault.nodes for span in trial.facts.stopped(node))
-            back_us = max([until_us, *(end for start, end in down if start <= until_us < end)])
-            yield _unless(busy.within(fault.from_us, back_us), f"{fault} met nothing")
+def downtime_covers_what_requests_met(trial: Trial) -> Iterator[str]:
+    """The figures of service are never better than what the run's own requests met."""
+    service, figures = trial.summary.service, trial.summary.figures
+    longest_us = max((outage.length_us for outage in service.outages()), default=0)
+    yield _unless(figures["time_down"] >= service.time_us(*OUTAGE_STATES), "too little time down")
+    yield _unless(figures["longest_recovery"] >= longest_us, "the longest outage is too short")
 
 
 def only_forgeries_are_rejected(trial: Trial) -> Iterator[str]:
@@ -600,7 +590,7 @@ OF_ONE_RUN = (
     long_waits_are_told,
     shortfalls_are_told,
     halts_are_told,
-    untested_faults_met_nothing,
+    downtime_covers_what_requests_met,
     unserved_get_no_answer,
     served_get_an_answer,
     own_entry_node_answers,

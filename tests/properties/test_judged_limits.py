@@ -74,24 +74,24 @@ def test_a_limit_decides_the_exit_code_wherever_the_fault_comes_from(chainsim, s
 
 
 @pytest.mark.parametrize(
-    ("limit", "is_untested"),
+    ("limit", "code"),
     [
-        ("uptime >= 91%", True),
-        ("uptime >= 89%", False),
-        ("availability_ppm >= 91%", True),
-        ("longest outage <= 5s", True),
-        ("longest outage <= 6s", False),
-        ("time down < 6s", True),
-        ("time down < 7s", False),
-        ("time without a quorum <= 0s", False),
+        ("uptime >= 91%", 1),
+        ("uptime >= 70%", 0),
+        ("availability_ppm >= 91%", 1),
+        ("longest outage <= 5s", 1),
+        ("longest outage <= 18s", 0),
+        ("time down < 5s", 1),
+        ("time down < 18s", 0),
+        ("time without a quorum <= 0s", 0),
     ],
 )
-def test_a_limit_fails_only_if_a_fault_without_requests_may_hide_a_miss(limit, is_untested):
+def test_a_limit_covers_the_outage_of_a_fault_without_requests(limit, code):
     run = api.run(load_text(NETWORK + LOAD + IDLE_FAULT, overrides=[f"--limit={limit}"]))
-    assert run.exit_code == int(is_untested)
-    assert any(line.untested for line in run.summary.expectations) == is_untested
-    if is_untested:
-        with pytest.raises(AssertionError, match=r"untested: no request .* the fault link"):
+    assert run.exit_code == code
+    assert not any(line.untested for line in run.summary.expectations)
+    if code:
+        with pytest.raises(AssertionError, match="wanted"):
             run.check(limit)
 
 

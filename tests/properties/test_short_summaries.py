@@ -8,7 +8,6 @@ import chainsim
 from chainsim.report.wording.outcome.recovery import interruptions
 from chainsim.report.wording.settlements import money as wording
 from chainsim.report.wording.story.result_line import result_line
-from chainsim.results.judging.outcome import untested_faults
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
 from chainsim.support.text.quantities import long_duration
 from chainsim.support.text.scales import spoken
@@ -134,8 +133,6 @@ def check_claims(run, words):
     if len(dated) < len(settled):
         assert re.search("no deadline, (their )?longest delay", words)
         assert "were on time" not in words
-    if untested_faults(summary):
-        assert "met no request" in words or counted(words, "warning")
     if summary.outcome.tone != "good" and not summary.fork:
         assert re.search(
             r"(found, but|fails:|VIOLATED:|expects:|ignores:) \w", result_line(summary)

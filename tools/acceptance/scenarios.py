@@ -24,8 +24,8 @@ from rich.text import Text
 from chainsim.explore.sweep.pools import executor_for
 from chainsim.results.figures.formulas import percentile
 from chainsim.results.figures.run_result import RunResult
-from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.needs import for_expectations
 from chainsim.support import wall_clock
 from scenarios import loader
 from tools.acceptance.command import CORES, ROOT, Scale, Verdict
@@ -67,7 +67,7 @@ def play(name: str, seed: int, settings: tuple[str, ...] = ()) -> dict[str, Any]
     start_ns = wall_clock.now_ns()
     try:
         scenario = loader.load(name, settings, seed)
-        result = build(scenario, memoise=bool(settings), baseline=for_expectations(scenario)).run()
+        result = build(scenario, memoise=bool(settings), needs=for_expectations(scenario)).run()
     except Exception as error:  # an internal error fails this seed only
         reason = f"{type(error).__name__}: {error}"
         return msgspec.to_builtins(Outcome(70, "", _ms(start_ns), 0, 0, [reason], [], []))

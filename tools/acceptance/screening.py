@@ -15,8 +15,8 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.studies.planning.money import Money
 from chainsim.studies.stress.screening.estimates import Undisturbed

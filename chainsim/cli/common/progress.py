@@ -105,7 +105,9 @@ def estimating(watch: Callable[[Progress], None], run: Simulation) -> Callable[[
             meaning = f" ({check.phrase})" if check.phrase else ""
             output.note(f"{violated} violated at {when}{meaning}")
         watch(replace(progress, violated=violated))
-        if not warning and (warning := forecast.warning(progress.baseline)):
+        if not (warning or progress.is_follow_up) and (
+            warning := forecast.warning(progress.baseline)
+        ):
             output.note(warning)
 
     return on_progress

@@ -172,7 +172,7 @@ def _obtain(folder: Path, until_us: int | None) -> tuple[Timeline, RunSummary | 
     collector.has_enough = lambda at_us: at_us > enough_us
     try:
         scenario = load_recorded(folder, to_run=True)
-        replayed = replay(scenario, folder, listen=collector.listen, baseline="unread")
+        replayed = replay(scenario, folder, listen=collector.listen)
     except ChildFailure as failure:
         if not collector.timeline.steps:
             raise

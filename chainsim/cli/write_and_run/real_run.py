@@ -52,8 +52,8 @@ def length_note(scenario: Scenario, source: str, overrides: Sequence[str]) -> st
     """Says how long a real run will take and, if that is long, how to shorten it."""
     length_us = _length_us(scenario)
     note = f"This run follows the wall clock, and takes up to about {long_duration(length_us)}."
-    if scenario.expect.beside is not None:
-        note += " Half of that is a second run without faults, for expect.beside."
+    if scenario.expect.compares:
+        note += " Half of that is a second run without faults, to compare with."
     if length_us <= LONG_US:
         return note
     # Shorter days move only the times that are written as dates. So load the scenario with each
@@ -88,7 +88,7 @@ def _unscaled_fault_warning(shorter: Scenario) -> str:
 
 def _length_us(scenario: Scenario) -> int:
     """The duration of a run and of its baseline, which follows it."""
-    return scenario.duration if scenario.expect.beside is None else 2 * scenario.duration
+    return 2 * scenario.duration if scenario.expect.compares else scenario.duration
 
 
 def first_transaction_note(simulation: Simulation) -> str:

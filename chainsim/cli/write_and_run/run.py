@@ -374,31 +374,31 @@ def _run_and_record(request: Request, source: str, loaded: Scenario) -> RunSumma
         return run_recorded(loaded, out, level)
     checks = _spec_checks(request, loaded)
     cores = None
-    # ``expect.beside`` asks for a second run without faults, which may use another core.
-    if loaded.expect.beside is not None:  # other runs needn't import multiprocessing
+    # The second run without faults may use another core.
+    if loaded.expect.compares:  # other runs needn't import multiprocessing
         from chainsim.runs.paired_runs.paired_run import run_paired, usable_cores
 
         cores = usable_cores()  # must be called before the progress bar starts its thread
 
     def run(simulation: Simulation, _progress: object) -> RunResult:
-        progress = estimating(watch, simulation)
+        progress = estimating(announcing, simulation)
         if live:
             dashboard.print_events(simulation)
         if cores is None:
             return simulation.run(progress)
         return run_paired(simulation, progress, cores=cores)
 
-    def on_repetition(progress: Progress) -> None:
-        """Shows progress if the run is simulated a second time, to analyse a load test."""
+    def announcing(progress: Progress) -> None:
+        """Shows progress, and says once why it starts again after a long load."""
         nonlocal is_long
-        if is_long:
-            is_long = False  # say it once
-            output.note("The load is simulated again, for its verdict or its bottleneck.")
+        if is_long and progress.is_follow_up:
+            is_long = False
+            output.note("The network is simulated again, for its uptime, verdict or bottleneck.")
         watch(progress)
 
     # The idle time after a load takes no real time, so the bar leaves it out.
     busy_us = load_end_us(loaded) if request.tests_load else loaded.duration
     with run_progress_callback(loaded, busy_us) as watch:
-        summary, played = record(loaded, out, level, on_repetition, further=checks, run=run)
+        summary, played = record(loaded, out, level, further=checks, run=run)
     played.simulation.discard()
     return summary

@@ -225,13 +225,7 @@ def _table(settings: list[Column], figures: list[ResultColumn]) -> Table:
 
 
 def _median_cells(name: str, groups: Iterable[Sequence[RunRow]]) -> list[str]:
-    cells = []
-    for runs in groups:
-        # If the figure is only a bound in any seed, so is the median, which gets that note.
-        note = max(run.bound_note(name) for run in runs)
-        figure = median_figure(name, runs)
-        cells.append(f"{figure}{note}" if figure else "-")
-    return cells
+    return [str(median_figure(name, runs) or "-") for runs in groups]
 
 
 def _throughput_column(groups: Iterable[Sequence[RunRow]]) -> ResultColumn:

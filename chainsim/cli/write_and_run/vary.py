@@ -36,7 +36,7 @@ from chainsim.cli.write_and_run.variation_output import show_conclusion, show_ro
 from chainsim.cli.write_and_run.variation_table import (
     search_columns,
 )
-from chainsim.runs.load_tests.joint_load import MAX_REQUESTS
+from chainsim.runs.follow_ups.loads.joint_load import MAX_REQUESTS
 from chainsim.studies.planning.variation import Point, RunRow, setting_combinations
 from chainsim.studies.stress.confirmation import ScreenedRuns, confirmation_notice
 from chainsim.studies.stress.findings.analysis import Analysis

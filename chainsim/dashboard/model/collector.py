@@ -81,12 +81,9 @@ class Collector:
         """The periods in which faults were active, as the final summary would list them now."""
         if run.result is not None:
             return run.result.faults
-        # This reads all requests, so it is repeated only if a fault begins or ends. An active fault
-        # that has affected no request yet ("untested") is also reassessed as the run progresses.
+        # This reads all requests, so it is repeated only if a fault begins or ends.
         ends_us = [line.until_us for line in run.model.history.faults]
-        is_pending = any(line.untested and line.until_us is None for line in self._faults)
-        progress = (run.model.height, run.lanes.oldest_open_us) if is_pending else None
-        key = (run.executions, ends_us, progress)
+        key = (run.executions, ends_us)
         if key != self._faults_key:
             measurement = run.simulation.measurement
             self._faults = fault_periods(measurement.requests(run.now_us)) if ends_us else ()

@@ -23,6 +23,7 @@ from chainsim.dashboard.model.view_model import ViewModel
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.values.service.periods import Period, Service, append_uncovered
 from chainsim.runs.build import Simulation
+from chainsim.runs.follow_ups.needs import for_summary
 from chainsim.runs.legacy import CURRENT, Legacy
 from chainsim.runs.live_business.live_plan import extend_plan
 from chainsim.runs.live_business.recording import Recording
@@ -433,6 +434,7 @@ class LiveRun:
         self.simulation = Simulation(
             self.scenario, recorder, memo=ExecutionMemo(), legacy=self._legacy
         )
+        self.simulation.needs = for_summary(self.scenario)
         self.simulation.measurement.forks.logs.expect_faults()
         self._follow()
         self.recording.attach(self.simulation)

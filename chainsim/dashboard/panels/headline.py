@@ -20,7 +20,7 @@ from chainsim.report.wording.settlements import credit as credit_wording
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.service.periods import LABELS, OUTAGE_STATES
-from chainsim.results.values.window import bound_note, labelled_figure
+from chainsim.results.values.window import labelled_figure
 from chainsim.support.text.prose import first_few, join_with_and, sentences
 from chainsim.support.text.quantities import seconds
 from chainsim.support.text.rejections import rejected
@@ -160,10 +160,7 @@ def _figure_rows(scene: Scene, width: int) -> list[Row]:
 
 def _join_figures(scene: Scene, figures: list[Measured], width: int) -> str:
     """Joins as many figures as fit into ``width``, and at least the first."""
-    words = [
-        labelled_figure(figure, scene.service, scene.now_us) + bound_note(figure.name, scene.faults)
-        for figure in figures
-    ]
+    words = [labelled_figure(figure, scene.service, scene.now_us) for figure in figures]
     if figures and figures[0].name in MAIN_RATES:
         words = [f"{METRICS[figure.metric.repeats].label} {figure}" for figure in figures]
         words[0] = f"the largest has {words[0]}"

@@ -21,7 +21,6 @@ from chainsim.dashboard.sentences.health import causes, money_problems, result_r
 from chainsim.dashboard.sentences.situation import names_of, time_words, waited
 from chainsim.dashboard.sentences.wording import short_amount, short_wait, whole_amount
 from chainsim.results.values.money.totals import Sum
-from chainsim.results.values.window import may_hide_stop
 from chainsim.support.text.quantities import format_ppm_percent, plural
 
 TITLES: Final = ("network", "quorum", "money", "speed")
@@ -134,7 +133,7 @@ def _network_tile(scene: Scene) -> Tile:
     uptime = ""
     for figure in scene.figures["service"]:
         if figure.name == "uptime_ppm":
-            uptime = f"uptime {'at most ' if may_hide_stop(scene.faults) else ''}{figure}"
+            uptime = f"uptime {figure}"
     return Tile(health.name, HUES[health], figures, uptime)
 
 

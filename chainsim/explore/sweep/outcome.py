@@ -34,8 +34,9 @@ from chainsim.explore.sweep.reach import Reach
 from chainsim.explore.sweep.watchdog import watchdog
 from chainsim.results.judging.expectations import tolerated
 from chainsim.results.judging.outcome import is_undecided, name_selects_check
-from chainsim.runs.baseline import BaselineUse, is_comparison
 from chainsim.runs.build import Simulation, build
+from chainsim.runs.follow_ups.baseline import shared_baseline
+from chainsim.runs.follow_ups.needs import for_figures
 from chainsim.runs.long_runs.progress_limit import NoProgress, with_progress_limit
 from chainsim.runs.users_code.digest_guard import ForeignDigest
 from chainsim.runs.users_code.lost_checks import lost_checks_note
@@ -255,22 +256,19 @@ def run_scenario(
         honest = simulation.suite.cluster.context.honest if simulation else set()
         return unexpected_violations(scenario, verdicts, partial(background.of, honest=honest))
 
-    # The baseline is the same run without faults. It is needed for a metric that compares the two,
-    # and to report payments that slipped past an authority's order, such as a freeze, due to a
-    # fault.
-    baseline: BaselineUse = "unread"
-    if metric and (is_comparison(metric.partition(":")[0]) or plans_authority_orders(scenario)):
-        baseline = "shared"
+    # A sweep judges no limit, so only its metric needs follow-ups. The run without faults also
+    # shows the payments that slipped past an authority's order, such as a freeze, due to a fault.
+    needs = for_figures([metric.partition(":")[0]])
+    if metric and plans_authority_orders(scenario):
+        needs |= {"baseline"}
     try:
         with watchdog(lambda: simulation and simulation.world.now_us):
-            simulation = build(
-                scenario, recorder, memoise=memoise, further=further, baseline=baseline
-            )
+            simulation = build(scenario, recorder, memoise=memoise, further=further, needs=needs)
             coverage = Coverage(scenario, recorder)
             if begin is not None:
                 begin(simulation)
             watched = with_progress_limit(simulation, progress) if gives_up else progress
-            result = simulation.run(watched, until_failed=until_failed)
+            result = simulation.run(watched, until_failed=until_failed, baseline=shared_baseline)
     except (Exception, Abandoned) as error:
         # The run ended early. Stop an external protocol's process, and keep what is known so far.
         if simulation is not None:

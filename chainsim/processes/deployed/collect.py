@@ -251,7 +251,7 @@ class Collection:
         for violation in () if self.cut else ordered.violations():
             judge.recorder.note(violation)
         ended: Ending = "duration" if judge.suite.is_waiting() else "settled"
-        result = judge.measurement.judge(ended, last, last, instead=overrides)
+        result = judge.judge(ended, last, last, instead=overrides)
         self.real_calendar = judge.measurement.settlements.real_calendar()
         return Played(scenario, judge, result)
 

@@ -34,8 +34,8 @@ from chainsim.results.figures.reference import baseline_reference
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.measurement import Reading
 from chainsim.results.values.summary import Ending
-from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
+from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.simulation.status import BaselineProgress, Progress
 from chainsim.support import wall_clock
 from chainsim.support.exit_codes import Interrupted
@@ -137,7 +137,9 @@ class RealRun:
         baseline = None if self._interrupted else (yield from self._run_baseline())
         ended = "interrupted" if self._interrupted else ended
         reference = baseline_reference(baseline) if baseline is not None else None
-        self.result = simulation.measurement.judge(ended, at_end or last, last, reference)
+        self.result = simulation.judge(
+            ended, at_end or last, last, baseline=lambda _play, _progress: reference
+        )
 
     def _is_time_up(self) -> bool:
         """Whether the scenario's duration is over, and the run waits for no open step."""
@@ -231,10 +233,10 @@ class RealRun:
         return Reading(now_us, end, world.messages())
 
     def _run_baseline(self) -> Steps[RunResult | None]:
-        """Runs the scenario again without faults, if it has expectations (``expect.beside``) that
+        """Runs the scenario again without faults, if it has expectations that
         compare the two runs."""
         scenario = self.simulation.scenario
-        if scenario.expect.beside is None:
+        if not scenario.expect.compares:
             return None
         with started(undisturbed(scenario), Recorder()) as other:
             self._baseline_run = other

@@ -18,6 +18,7 @@ from chainsim.processes.recovery.definition import SUCCESSOR, Definition, Peer, 
 from chainsim.processes.recovery.move import install
 from chainsim.processes.recovery.salvage import Salvage
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.needs import NOTHING
 from chainsim.runs.replay import read_recorded_summary
 from chainsim.support import wall_clock
 from chainsim.support.stopping import signals_postponed
@@ -41,7 +42,7 @@ def rehearse(
         )
     require_empty(out)
     # The repetition must have the same settings as the stored run, or its digest would differ.
-    simulation = build(scenario, Recorder(), further=recorded.further, baseline="unread")
+    simulation = build(scenario, Recorder(), further=recorded.further, needs=NOTHING)
     if simulation.run().digest != recorded.digest:
         raise Unusable(f"{run} can't be repeated exactly: run its scenario again")
     disks = {host.id: host.disk.image() for host in simulation.world.validators if host.up}

@@ -32,7 +32,6 @@ from chainsim.results.storage import run_folder
 from chainsim.results.values.measured import FORMATS
 from chainsim.results.values.money.totals import Line, TotalHarm
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.values.window import bound_note
 from chainsim.runs.replay import Difference, milestones, record_text
 from chainsim.support.text.amounts import Units
 from chainsim.support.text.quantities import long_duration, seconds
@@ -257,7 +256,7 @@ def _figure_rows(summaries: Sequence[RunSummary]) -> Iterator[ComparedRow]:
         figures = [by_name.get(name) for by_name in measured]
         if metric.is_listed and not metric.per_asset and any(figures):
             texts = tuple(
-                ABSENT if figure is None else f"{figure}{bound_note(name, summary.faults)}"
+                ABSENT if figure is None else f"{figure}{summary.service_note(name)}"
                 for figure, summary in zip(figures, summaries, strict=True)
             )
             # No change is computed from a figure that is only a lower bound.

@@ -157,7 +157,7 @@ def page(observed: Observed) -> str:
             stages={name: seconds(us) for name, us in summary.finality_stages_us.items()},
             checks=check_table(summary),
             expectations=expectation_table(summary),
-            strip=_availability_segments(summary.service),
+            strip=_availability_segments(summary.service.measured),
             states=LABELS,
             colours=STATES,
             shown_node=node_display_name,

@@ -20,7 +20,6 @@ from chainsim.report.wording.summary.queues import queue_rows
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.market import Auction
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.values.window import bound_note
 from chainsim.support.text.names import node_display_name
 from chainsim.support.text.parties import with_party_labels
 from chainsim.support.text.quantities import format_ppm_percent
@@ -61,7 +60,7 @@ def figures(summary: RunSummary) -> list[Number]:
     """Returns the rows of the report's general table of figures."""
     say = known(summary.protocol).say  # translates PBFT's terms into those of the run's protocol
     return [
-        _figure(say(figure.metric.label) + bound_note(figure.name, summary.faults), figure)
+        _figure(say(figure.metric.label) + summary.service_note(figure.name), figure)
         for figure in summary.shown("is_listed")
         if figure.name not in PARTIAL_FIGURES or summary.money.source == "obligations"
     ]
@@ -92,7 +91,7 @@ def _uptime(summary: RunSummary, day: Day) -> Number:
         label += f", within the opening hours ({hours.text})"
     if not day.is_complete:
         label += f", up to the run's end at {summary.clock.time(summary.service.length_us)}"
-    label += bound_note("uptime_ppm", summary.faults)
+    label += summary.service_note("uptime_ppm")
     return Number(label, format_ppm_percent(day.uptime_ppm), day.uptime_ppm, "")
 
 

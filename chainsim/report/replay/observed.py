@@ -217,7 +217,6 @@ def observe(
         forward,
         listen=lambda recorder: _subscribe_collectors(recorder, observed),
         until_us=summary.virtual_time_us if cut_short else None,
-        baseline="unread",  # the stored summary has the comparison
     )
     if replayed.equal:
         return msgspec.structs.replace(observed, plan=replayed.plan)
@@ -253,7 +252,6 @@ def _abridged(
         progress,
         listen=lambda recorder: _subscribe_collectors(recorder, start),
         until_us=recording.diverges_us,
-        baseline="unread",
     )
     if replayed.difference is not None and replayed.difference.replayed:
         return None

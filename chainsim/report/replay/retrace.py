@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from chainsim.checks.liveness.progress import Liveness
-from chainsim.runs.build import build
+from chainsim.runs.play import Play
 from chainsim.runs.replay import (
     legacy_of,
     read_recorded_summary,
@@ -19,6 +19,7 @@ from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import Progress
 from chainsim.trace.recorder import Recorder
 from consensus.types import NodeId
+from nodes.ledger.memo import ExecutionMemo
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
 
@@ -40,10 +41,10 @@ def retrace(
         return None
     if scenario.schedule is not None or not all(check.ok for check in recorded.checks):
         return None
-    simulation = build(
+    simulation = Play(
         with_recorded_settings(scenario, folder),
         recorder,
-        memoise=True,
+        memo=ExecutionMemo(),
         legacy=legacy_of(recorded),
         has_checks=False,
         further=(Liveness.name,),  # This check prolongs a run while requests are unanswered.

@@ -175,7 +175,7 @@ def _expectation_phrases(scenario: Scenario) -> Iterable[str]:
             yield f"{who} {verb} it alone"
     if expect.max_downtime_per_year is not None:
         yield f"downtime per year at most {show_duration(expect.max_downtime_per_year)}"
-    if expect.beside is not None:
+    if expect.compares:
         yield "shown beside the same run without its faults"
     if expect.min_height is not None:
         yield f"at least height {expect.min_height:,}"

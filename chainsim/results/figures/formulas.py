@@ -211,27 +211,24 @@ def _service_formula(formula: Callable[[Service], Value]) -> Formula:
 
 def _time_share_formula(*states: State) -> Formula:
     """Build a formula for the share of time spent in the given service states."""
-    return _service_formula(
-        lambda service: service.share_ppm(*states) if service.window_us(*states) else None
-    )
+
+    def share(service: Service) -> Value:
+        measured = service.measured
+        return measured.share_ppm(*states) if measured.window_us(*states) else None
+
+    return _service_formula(share)
 
 
 def _time_down(service: Service) -> Value:
-    """The total time without service. It is only bounded if an outage outlasts the run, or if some
-    downtime is presumed but was not observed."""
-    down_us = service.time_us(*OUTAGE_STATES)
-    rest_us = service.presumed_us or 0
-    if service.periods[-1].state in OUTAGE_STATES:
-        last = service.outages()[-1]
-        if not last.is_over:
-            return AtLeast(down_us)
-        rest_us += service.counted_us(service.length_us, last.until_us)
-    return AtLeast(down_us, down_us + rest_us) if rest_us else down_us
+    """The total time without service; a lower bound if an outage is still under way at the end."""
+    measured = service.measured
+    down_us = measured.time_us(*OUTAGE_STATES)
+    return down_us if all(outage.is_over for outage in measured.outages()) else AtLeast(down_us)
 
 
 def _longest_outage(service: Service) -> Value:
-    """The longest outage; a lower bound if an outage is still under way at the end."""
-    outages = service.outages()
+    """The longest outage of the run or of its probe; a lower bound if one is still under way."""
+    outages = [*service.outages(), *(service.probe.outages() if service.probe else ())]
     longest_us = max((outage.length_us for outage in outages), default=0)
     return longest_us if all(outage.is_over for outage in outages) else AtLeast(longest_us)
 

@@ -12,8 +12,7 @@ from typing import Any, Final
 import msgspec
 
 from chainsim.results.figures.formulas import measure, measure_all, percentile
-from chainsim.results.figures.highlights.fault_lines import fault_periods
-from chainsim.results.figures.highlights.observations import Observations
+from chainsim.results.figures.highlights.fault_lines import fault_periods, with_untested
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
 from chainsim.results.values.summary import (
@@ -42,7 +41,9 @@ REASONS: Final = {
 class Measures:
     """Derives the parts of a run's summary from its tables and figures."""
 
-    def __init__(self, tables: Tables) -> None:
+    def __init__(self, tables: Tables, *, is_real: bool = False) -> None:
+        """``is_real`` says that the run had real processes."""
+        self._is_real: Final = is_real
         self.tables: Final = tables
         self.figures: Final = measure_all(tables)
         self.values: Final = {name: figure.value for name, figure in self.figures.items()}
@@ -65,7 +66,8 @@ class Measures:
     @cached_property
     def faults(self) -> tuple[FaultLine, ...]:
         requests = self.tables.requests
-        return tuple(map(Observations(requests).with_unobserved, fault_periods(requests)))
+        periods = fault_periods(requests)
+        return with_untested(periods, requests) if self._is_real else periods
 
     @property
     def transactions(self) -> Transactions:

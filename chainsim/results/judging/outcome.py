@@ -59,7 +59,7 @@ def _derive_outcome(run: RunResult | RunSummary) -> Outcome:
     }
     violated = tuple(kind for kind in get_args(Failure) if kind in failed)
     ignored = {line.subject for line in run.expectations if not line.asked}
-    outage = run.service.longest_outage()
+    service, outage = run.service.measured, run.service.of_longest_outage.longest_outage()
     is_long = outage is not None and outage.length_us >= LONG_OUTAGE_US
     money = run.money.details
     # Some scenarios compress a day into seconds, so that even a healthy network finishes some
@@ -81,7 +81,7 @@ def _derive_outcome(run: RunResult | RunSummary) -> Outcome:
         "missed-bids": run.money.missed_bids > 0,
         "extended": bool(run.money.extension and run.money.extension.used_us),
         "outage": is_long,
-        "short-outages": not is_long and run.service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
+        "short-outages": not is_long and service.time_us(*OUTAGE_STATES) >= LONG_OUTAGE_US,
         "unserved": bool(run.unserved),
         "unmet": any(line.missed for line in run.expectations),
         "doubt": any(check.doubt for check in checks)
@@ -175,7 +175,7 @@ def time_lost_alone_us(summary: RunSummary) -> dict[str, int]:
 
 
 def untested_faults(run: RunResult | RunSummary) -> list[FaultLine]:
-    """Return the faults that took effect but tested nothing: they affected no request and caused no
+    """Return the faults of real nodes that took effect, but affected no request and caused no
     outage. A repeating fault counts if no period of it was tested; its first one is returned.
 
     The list is empty if the run was cut short, or if a check failed, perhaps because of them.

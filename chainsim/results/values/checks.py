@@ -182,8 +182,6 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
     ``unfinished`` and ``caveat``. Up to release 0.14.0, it is unset."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
     """Set for a limit or check that fails because the run didn't test it."""
-    is_upper_bound: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set for a limit on the uptime, if a fault that no request met may hide a stop."""
 
     @property
     def warnings(self) -> list[Remark]:
@@ -210,10 +208,7 @@ class ExpectationLine(msgspec.Struct, frozen=True, kw_only=True):
         if self.missed_keys is not msgspec.UNSET:
             got = self.got if self.missed_keys else "all met anyway"
             return Shown(f"your changes made {self.wanted} optional", got)
-        shown = self.readable or Shown(self.wanted, self.got)
-        if self.is_upper_bound:
-            return Shown(shown.wanted, f"an upper bound of {shown.got}")
-        return shown
+        return self.readable or Shown(self.wanted, self.got)
 
     @property
     def asked(self) -> bool:

@@ -10,7 +10,6 @@ from collections.abc import Iterable
 import msgspec
 from msgspec.structs import replace
 
-from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.support.text.moments import Clock
 from chainsim.support.text.names import names, node_display_name
 from chainsim.support.text.quantities import plural
@@ -176,20 +175,9 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     """The members of a coalition that refused to sign a member's removal in this period. The
     entry of the removal itself has them only if it failed for lack of signatures."""
     untested: bool | msgspec.UnsetType = msgspec.UNSET
-    """Set if this period of the fault met no request or outage, and made no validator stop voting.
-    A client's attack, or a change of seats or keys, is a request itself. Up to release 0.15.0, it
-    is unset."""
-    unobserved: tuple[tuple[int, int], ...] | msgspec.UnsetType = msgspec.UNSET
-    """The intervals in which the fault may have stopped the service unnoticed. If it is unset, they
-    are the whole period of an ``untested`` fault, and otherwise none."""
-
-    @property
-    def unobserved_spans(self) -> Spans:
-        """The times that ``unobserved`` stands for."""
-        if self.unobserved is not msgspec.UNSET:
-            return Spans(self.unobserved)
-        until_us = NEVER_US if self.until_us is None else self.until_us
-        return Spans([(self.from_us, until_us)] if self.began and self.untested else [])
+    """On real nodes: set if this period of the fault met no request or outage, and made no
+    validator stop voting. A client's attack, or a change of seats or keys, is a request itself.
+    Releases 0.16.0 to 0.19.0 also set it in simulated runs."""
 
     @property
     def no_effect(self) -> str:

@@ -66,7 +66,7 @@ Concern = Literal[
   blocked step waited for the order, or there is no run without faults to compare with.
 - ``liveness-not-judged``: The run allows no verdict on liveness.
 - ``idle-faults``: A fault had no effect.
-- ``untested-faults``: A fault had an effect, but hit no request and caused no outage.
+- ``untested-faults``: On real nodes, a fault took effect, but met no request and no outage.
 - ``stuck``: After a replayed list of events, some honest validator decided nothing new.
 """
 Failure = Literal["safety", "liveness"]

@@ -64,7 +64,7 @@ from chainsim.support.text.quantities import percent, seconds
 from chainsim.trace.unsafe_quorum import UnsafeQuorum
 from consensus.accountability.rejections import Rejection
 from consensus.declaring.lookup import DEFAULT
-from scenarios.tables.metrics import LOAD_PERCENTILES, METRICS
+from scenarios.tables.metrics import LOAD_PERCENTILES, METRICS, OF_SERVICE
 from scenarios.values.units import PPM
 
 __all__ = [
@@ -420,6 +420,12 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def effective_faults(self) -> list[FaultLine]:
         """The faults that had an effect, as they were carried out."""
         return [fault.as_carried_out() for fault in self.faults if not fault.no_effect]
+
+    def service_note(self, figure: str) -> str:
+        """The words to append to a ``figure`` of the service that no probe has measured, so that
+        it has only the outages that the run's requests met; else empty."""
+        is_unprobed = not self.service.probe and any(fault.began for fault in self.faults)
+        return " (as met by requests)" if is_unprobed and figure in OF_SERVICE else ""
 
     @property
     def ends_stalled(self) -> bool:

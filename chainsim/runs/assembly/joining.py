@@ -8,7 +8,6 @@ A verb comes from the scenario file, or is typed by a user during the run. Newco
 in both cases, so that a run with a typed verb has the same trace as a replay of its saved scenario.
 """
 
-from collections.abc import Callable
 from typing import Final
 
 from chainsim.checks.context import CheckContext
@@ -23,14 +22,9 @@ from scenarios.plan.order import body_of
 class Joining:
     """Adds the nodes that a step needs to a running world, and tells the checks about them."""
 
-    def __init__(
-        self, setup: Setup, context: CheckContext, add_user: Callable[[NodeId], None]
-    ) -> None:
-        """``add_user`` registers a client as a user of the service, so that its downtime counts as
-        an outage in the run's results."""
+    def __init__(self, setup: Setup, context: CheckContext) -> None:
         self._setup: Final = setup
         self._context: Final = context
-        self._add_user: Final = add_user
 
     def on_due(self, now_us: int, step: DispatchStep) -> None:
         """Start any client or node that ``step`` needs, before the dispatcher sends the step."""
@@ -40,8 +34,6 @@ class Joining:
         party = (plan.verb.spec.onboard or plan.verb.spec.admit) if plan.verb else None
         if party in world.latecomers:  # faults can target the new party from this step on
             self._start_client(now_us, party)
-        if plan.is_typed or step.client in world.joined:
-            self._add_user(step.client)
         # Only a verb or a fault gets a node started. A raw transaction from a script has keys of
         # its own choosing, which no simulated node holds.
         if plan.type == "VALIDATOR_UPDATE" and (plan.verb or plan.fault is not None):

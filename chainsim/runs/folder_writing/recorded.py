@@ -11,9 +11,8 @@ leaves something useful, and nothing misleading:
 5. Write the summary last, because it contains the folder's final path.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import closing, suppress
-from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -28,15 +27,14 @@ from chainsim.results.figures.validators import seats
 from chainsim.results.history.evidence import write_evidence
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.storage import run_folder
-from chainsim.results.tables.requests.table import Requests
-from chainsim.results.values.steady_load import ServedLoad
-from chainsim.results.values.summary import Load, Messages, MisbehaviourLine, RunSummary, to_json
+from chainsim.results.values.summary import Messages, MisbehaviourLine, RunSummary, to_json
 from chainsim.runs.assembly.memory_limit import require_memory
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.folder_writing import new_folder
 from chainsim.runs.folder_writing.chain_forks import store_forks
 from chainsim.runs.folder_writing.check_lines import check_line, first_violation
 from chainsim.runs.folder_writing.run_database import write_database
+from chainsim.runs.follow_ups.needs import for_summary
 from chainsim.runs.users_code.digest_guard import ForeignDigest
 from chainsim.runs.users_code.recorded_code import code_fingerprints
 from chainsim.simulation.scheduler import gc_disabled
@@ -144,8 +142,7 @@ def record(
 
     ``player``, if given, drives the run. Otherwise the run goes to its end with the optional checks
     in ``further``, reporting to ``progress``. ``run``, if given, replaces ``Simulation.run``, and
-    may subscribe to the simulation first. A workload with a constant rate may be simulated again,
-    to see whether the network keeps up or what limits it; that also reports to ``progress``.
+    may subscribe to the simulation first.
 
     Raises ``new_folder.Unwritable``, or ``RunFailed`` for any unexpected error. A run that is
     ``Abandoned``, or that a signal cuts off without a result, leaves no folder.
@@ -181,11 +178,10 @@ def record(
                 played = player(scenario, new_recorder)
                 wall_s = wall_clock.seconds_since(start_ns)
             else:
-                simulation = build(scenario, recorder, memoise=True, further=further)
+                needs = for_summary(scenario)
+                simulation = build(scenario, recorder, memoise=True, further=further, needs=needs)
                 # A full timeline drops its older half, which must not lose the first violation.
                 collector.has_enough = lambda _at_us: bool(simulation.suite.violations())
-                # A load test may be too short for a verdict; a longer probe then supplies one.
-                simulation.measurement.revise_loads = partial(_with_probe, progress)
                 result, wall_s = run_timed(simulation, progress, run=run)
                 played = Played(scenario, simulation, result)
             # Flush the trace. Windows also can't rename a folder that has an open file.
@@ -195,9 +191,8 @@ def record(
             # The player may have added faults, without which a replay would be a different run.
             if played.scenario is not scenario:
                 _write_scenario(folder, played.scenario)
-            load = _with_bottlenecks(played, progress)
             with gc_disabled():
-                summary = _save(folder, played, wall_s, code, load)
+                summary = _save(folder, played, wall_s, code)
         except RunFailed, new_folder.Unwritable:
             raise  # The handler below would rename a folder that is renamed already, or can't be.
         except BaseException as error:
@@ -243,41 +238,7 @@ def run_timed(
     return result, wall_clock.seconds_since(start_ns)
 
 
-def _with_probe(
-    progress: Callable[[Progress], None] | None,
-    scenario: Scenario,
-    requests: Requests,
-    loads: Sequence[ServedLoad],
-) -> Sequence[ServedLoad]:
-    """The ``loads`` of a load test, with the verdict of a longer simulation if one is needed."""
-    from chainsim.runs.load_tests.load_probe import with_probe  # only load tests need it
-
-    with suppress(Interrupted):  # the run itself is complete, and worth saving
-        return with_probe(scenario, requests, loads, progress)
-    return loads
-
-
-def _with_bottlenecks(played: Played, progress: Callable[[Progress], None] | None) -> Load:
-    """The run's load figures, with the bottleneck of each constant-rate load that fell behind."""
-    scenario, _, result = played
-    load = result.measures.load
-    # Finding a bottleneck repeats the run with meters. Real processes wouldn't behave the same
-    # again, and a user who has interrupted doesn't want to wait.
-    can_repeat = result.world == "simulated" and result.ended != "interrupted"
-    if not (can_repeat and any(steady.behind_us for steady in load.steady)):
-        return load
-    from chainsim.runs.load_tests.bottleneck import with_bottlenecks  # most runs keep up
-
-    with suppress(Interrupted):  # the run itself is complete, and worth saving
-        return msgspec.structs.replace(
-            load, steady=with_bottlenecks(scenario, load.steady, {}, progress)
-        )
-    return load
-
-
-def _save(
-    folder: Path, played: Played, wall_s: float, code: dict[str, str], load: Load
-) -> RunSummary:
+def _save(folder: Path, played: Played, wall_s: float, code: dict[str, str]) -> RunSummary:
     """Writes evidence, chain and summary, and gives the run folder its final name."""
     scenario, simulation, result = played
     logs = simulation.measurement.forks.logs
@@ -290,7 +251,7 @@ def _save(
         # The folder is visible now, so a signal must not leave it there without a summary.
         with new_folder.remove_if_interrupted(final):
             summary = summarise(scenario, result, wall_s, final.as_posix(), misbehaviour, code)
-            summary = msgspec.structs.replace(summary, fork=fork, load=load)
+            summary = msgspec.structs.replace(summary, fork=fork)
             _write_summary(final, summary)
     except Exception as error:
         raise RunFailed(final) from error
@@ -360,7 +321,7 @@ def summarise(
         ),
         run_dir=run_dir,
         nodes=validators,
-        faults=fault_lines(scenario, measures.tables.requests),
+        faults=fault_lines(scenario, measures.tables.requests, measures.faults),
         first_violation=first_violation(result.checks),
         watchers=result.watchers,
         beside=result.beside,

@@ -15,7 +15,8 @@ from chainsim.runs.assembly.setup import Setup
 from chainsim.runs.live_business.live_verbs import LiveVerbs, NeedsNewPlan, SentVerb
 from nodes.ledger.transactions import Transaction
 from scenarios.derived_facts import is_long_run, last_planned_us
-from scenarios.faults import Fault, When
+from scenarios.faults import Fault
+from scenarios.faults.base import NEVER
 from scenarios.faults.clock import ClockFault
 from scenarios.loading.cross_field_rules.fault_budget import relax_safety_if_over_f
 from scenarios.loading.cross_field_rules.retuning import retuning_problems
@@ -30,9 +31,6 @@ from scenarios.workload import Submission
 from scenarios.workload.script import Script, Step, step
 from scenarios.workload.verbs import Verbs
 
-NEVER: Final = When(event="height", sequence=10**9)
-"""A trigger that never fires. It replaces the start of a fault that would begin after the run's
-end, because removing the fault would renumber the others."""
 PLANNED_AROUND: Final = (
     "DAY_OPEN",
     "FX_FIX",

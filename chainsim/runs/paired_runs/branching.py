@@ -20,8 +20,9 @@ from typing import Any, Final
 
 from chainsim.results.figures.reference import Reference, baseline_reference
 from chainsim.results.figures.run_result import RunResult
-from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
+from chainsim.runs.follow_ups.baseline import undisturbed
+from chainsim.runs.follow_ups.needs import NOTHING
 from chainsim.runs.paired_runs.child_processes import dump
 from chainsim.simulation.status import Progress
 from consensus.declaring.external import command_of
@@ -80,6 +81,7 @@ def has_baseline_clients(scenario: Scenario, plan: Collection[Submission]) -> bo
 def end_as_baseline(simulation: Simulation, progress: Callable[[Progress], None]) -> RunResult:
     """Run the rest of a simulation that has had no faults so far, and gets none."""
     simulation.adopt(undisturbed(simulation.scenario))
+    simulation.needs = NOTHING
     return simulation.run(progress)
 
 

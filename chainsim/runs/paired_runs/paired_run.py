@@ -25,8 +25,8 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.reference import Reference
 from chainsim.results.figures.run_result import RunResult
-from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation, build
+from chainsim.runs.follow_ups.baseline import BaselineSource, run_baseline, undisturbed
 from chainsim.runs.paired_runs.branching import (
     BaselineFile,
     end_as_baseline,
@@ -36,8 +36,9 @@ from chainsim.runs.paired_runs.branching import (
     start_us,
 )
 from chainsim.runs.paired_runs.child_processes import Children, await_readable, exit_if_orphaned
+from chainsim.runs.play import Play
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.simulation.status import BaselineProgress, BaselineTurn, Progress
+from chainsim.simulation.status import BaselineProgress, BaselineTurn, OnProgress, Progress
 from chainsim.support import system
 from chainsim.support.stopping import POLL_S
 from chainsim.support.system.cores import available_cores
@@ -62,7 +63,7 @@ def run_paired(
 
     ``cores`` comes from ``usable_cores``. No process outlives the call.
     """
-    if simulation.scenario.expect.beside is None:
+    if not simulation.scenario.expect.compares:
         return simulation.run(progress)
     # A garbage collection would write to, and so copy, every page that the fork shares.
     with gc_disabled(), ExitStack() as resources:
@@ -123,12 +124,11 @@ class _Pair:
         finally:  # an interrupted run reports its faults too
             if self._from_us:
                 simulation.adopt(simulation.scenario)
-        simulation.given_baseline = baseline
         if baseline is None:
             self._from_us, self._turn = 0, "later"
-        return simulation.run(self._report)
+        return simulation.run(self._report, baseline=baseline or run_baseline)
 
-    def _fork_baseline(self) -> Callable[[], Reference | None]:
+    def _fork_baseline(self) -> BaselineSource:
         """Start the baseline's process, and return a function that waits for its result."""
         protocol = self._simulation.scenario.consensus.protocol
         file = self._resources.enter_context(closing(BaselineFile(protocol)))
@@ -143,18 +143,21 @@ class _Pair:
         self._children.fork(in_fork)
         return partial(self._collect_baseline, file, partial(waker.send, None))
 
-    def _collect_baseline(self, file: BaselineFile, wake: Callable[[], None]) -> Reference | None:
-        """Wait for the baseline; None if its process has ended without one."""
+    def _collect_baseline(
+        self, file: BaselineFile, wake: Callable[[], None], play: Play, progress: OnProgress
+    ) -> Reference:
+        """Wait for the baseline, or simulate it if its process has ended without one."""
         wake()
         self._turn = "last"
         while not file.written.poll(POLL_S) and self._children.are_running():
             self._report(Progress(*_COUNTERS.unpack(self._counters)))
         self._children.end_all()  # frees its memory before this process needs more
-        return file.read()
+        return file.read() or run_baseline(play, progress)
 
     def _report(self, progress: Progress) -> None:
         """Pass on the progress of either run, together with the baseline's time."""
-        if progress.baseline is None:  # else this process is simulating the baseline itself
+        # This process may be simulating the baseline itself, or be past it.
+        if progress.baseline is None and not progress.is_follow_up:
             now_us = max(self._from_us, _COUNTERS.unpack(self._counters)[0])
             baseline = BaselineProgress(self._from_us, now_us, self._turn)
             progress = replace(progress, baseline=baseline)

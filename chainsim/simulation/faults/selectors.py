@@ -20,7 +20,7 @@ from scenarios.faults import Fault
 from scenarios.faults.primitives import EVERYBODY, Primitive
 from scenarios.faults.windows import is_over_by
 from scenarios.support.rng import Stream
-from scenarios.values.client_ids import client_id
+from scenarios.values.client_ids import MONITOR, client_id
 
 
 def _clients_named_by(world: Cluster, fault: Fault) -> dict[str, NodeId]:
@@ -131,7 +131,9 @@ class Selection:
         if kind == "role" and value:
             return tuple(host for host in world.validators if host.role == value)
         if kind == "city" and value:
-            return tuple(host for host in world.hosts[1:] if host.city == value)
+            # The monitor stands for any user, so no city's trouble is its own.
+            in_city = (host for host in world.hosts[1:] if host.city == value)
+            return tuple(host for host in in_city if host.id != MONITOR)
         newcomer = self.newcomer(selector)
         if newcomer is not None and newcomer not in world.joined:
             return ()

@@ -19,7 +19,7 @@ The search has two steps:
 The result is a safe value, not a measured maximum; ``_confirm_lower_bound`` explains its margins.
 
 The search also reports the bottleneck, such as the CPU, at the lowest value that fails. If the
-network fell behind there, further runs verify the bottleneck (``runs/load_tests/relief.py``).
+network fell behind there, further runs verify the bottleneck (``runs/follow_ups/loads/relief.py``).
 
 The search runs no simulation itself. Its methods are generators, which yield each run as a function
 and are sent its result. So the caller can make the runs in any process.
@@ -35,13 +35,13 @@ import msgspec
 from msgspec.structs import replace
 
 from chainsim.results.values.steady_load import Bottleneck
-from chainsim.runs.load_tests.joint_load import (
+from chainsim.runs.follow_ups.loads.joint_load import (
     SteadyLoad,
     as_pure_load,
     steady_load,
     without_totals,
 )
-from chainsim.runs.load_tests.load_probe import estimate_hourly_rate
+from chainsim.runs.follow_ups.loads.longer_load import estimate_hourly_rate
 from chainsim.studies.planning.variation import (
     TOLERANCE,
     Limit,

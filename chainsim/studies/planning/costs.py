@@ -22,9 +22,10 @@ from chainsim.results.history.request_log import count_refusals
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.window import has_real_days
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
-from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
-from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.follow_ups.loads.bottleneck import bottleneck_without_trial
+from chainsim.runs.follow_ups.loads.joint_load import SteadyLoad, steady_load
+from chainsim.runs.follow_ups.loads.utilisation import Utilisation
+from chainsim.runs.follow_ups.needs import NOTHING
 from chainsim.runs.long_runs.forecast import Watch
 from chainsim.studies.planning.cost_figures import Costs, Idle, with_yearly_projection
 from chainsim.studies.planning.disk_use import NEVER_COMPACT, State, peak_disk_use, stored_size
@@ -139,9 +140,7 @@ class _Sample:
             consensus=replace(scenario.consensus, signatures="ed25519"),
             disk=replace(scenario.disk, rewrite_after=NEVER_COMPACT),
         )
-        self.simulation: Final = build(
-            adjusted, self.meter.recorder, memoise=True, baseline="unread"
-        )
+        self.simulation: Final = build(adjusted, self.meter.recorder, memoise=True, needs=NOTHING)
         period = (0, scenario.duration) if load is None else load.second_half
         self._utilisation: Final = Utilisation(self.simulation, *period) if explains else None
         self._blocks: Final[dict[int, Block]] = {}

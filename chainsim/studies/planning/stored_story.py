@@ -62,7 +62,8 @@ def stored_story(summary: RunSummary, scenario: Scenario) -> StoredStory:
     verbs = tuple(line for line in summary.expectations if line.subject == "verb")
     overview = overview_of(replace(summary, expectations=verbs), scenario, names)
     story, timeline = overview.story, overview.timeline
-    longest = max(interruptions(summary), key=lambda outage: outage.length_us, default=None)
+    outages = interruptions(summary, summary.service.of_longest_outage)
+    longest = max(outages, key=lambda outage: outage.length_us, default=None)
     rows = [*overview.figures, *overview.findings, *overview.details]
     return StoredStory(
         outcome=outcome_of(summary),

@@ -10,7 +10,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import asdict
 
-from chainsim.runs.load_tests.utilisation import is_withdrawn
+from chainsim.runs.follow_ups.loads.utilisation import is_withdrawn
 from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import MessageMoved, Repeated, Worked
 from consensus.types import NodeId

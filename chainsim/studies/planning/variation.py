@@ -12,7 +12,6 @@ rate that meets a limit. *Ledger nodes* are the validators and observers that ke
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from decimal import ROUND_HALF_EVEN, Context, Decimal
-from functools import partial
 from itertools import product
 from math import prod
 from typing import Final, Literal
@@ -20,7 +19,6 @@ from typing import Final, Literal
 import msgspec
 
 from chainsim.report.wording.outcome.complaints import complaints
-from chainsim.report.wording.outcome.concerns import concerns
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.measured import Measured
@@ -28,12 +26,16 @@ from chainsim.results.values.money.valuation import Valuation
 from chainsim.results.values.outcome import Outcome
 from chainsim.results.values.steady_load import Backlog, Bottleneck, ServedLoad
 from chainsim.results.values.summary import FaultLine
-from chainsim.results.values.window import UPPER_BOUND, may_hide_stop
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial, by_trial, with_bottlenecks
-from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
-from chainsim.runs.load_tests.load_probe import with_probe
-from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.follow_ups.baseline import shared_baseline
+from chainsim.runs.follow_ups.loads.bottleneck import (
+    bottleneck_without_trial,
+    by_trial,
+    with_bottlenecks,
+)
+from chainsim.runs.follow_ups.loads.joint_load import SteadyLoad, steady_load
+from chainsim.runs.follow_ups.loads.utilisation import Utilisation
+from chainsim.runs.follow_ups.needs import Needs, for_scenario
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.users_code.users_errors import attach_error_origin
 from chainsim.studies.planning.money import Money, money_totals
@@ -52,6 +54,8 @@ from scenarios.tables.metrics import METRICS, MONEY_FIGURES
 Point = tuple[str, ...]
 """One combination of overrides, such as ``("network.loss=0.05",)``."""
 
+OF_TABLES: Final[Needs] = frozenset(("service", "longer-load"))
+"""The follow-ups that a table of runs shows. A row finds its bottlenecks with its own meters."""
 MAX_GRID: Final = 100_000
 """The maximum number of runs in a table of combinations and seeds."""
 MAX_RUNS: Final = 16
@@ -128,9 +132,6 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     a replayed schedule names something that the protocol doesn't have."""
     loads: tuple[ServedLoad, ...] = ()
     """The outcome of each workload with a rate, including whether the network ``keeps_up``."""
-    may_hide_stop: bool = False
-    """Whether a fault began that no request put to the test. It may have stopped the service
-    unnoticed, so the uptime is an upper bound."""
 
     @property
     def load(self) -> ServedLoad | None:
@@ -152,10 +153,6 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
         if name not in self.metrics:
             return None
         return Measured(name, self.metrics[name], name in self.rising, self.at_most.get(name))
-
-    def bound_note(self, name: str) -> str:
-        """The words to append to the figure ``name`` if it is only an upper bound; else empty."""
-        return UPPER_BOUND if name == "uptime_ppm" and self.may_hide_stop else ""
 
     def value(self, name: str, asset: str = "") -> int | None:
         """The value of ``figure``; None if it is unknown."""
@@ -251,17 +248,19 @@ def measure(
     point: Point,
     steady: SteadyLoad | None = None,
     progress: Callable[[object], None] = checkpoint,
+    *,
+    needs: Needs = OF_TABLES,
 ) -> RunRow:
     """Runs and measures a scenario to which the overrides in ``point`` are already applied.
     ``steady`` is the load of a capacity search, whose backlog and rates are measured. Without it,
-    the backlog is that of the load that stops last, and rates cover the whole run. Raises
-    ``Abandoned`` after the deadline."""
+    the backlog is that of the load that stops last, and rates cover the whole run. ``needs`` has
+    the follow-ups beyond the scenario's own. Raises ``Abandoned`` after the deadline."""
     if scenario.schedule is not None:
         progress(None)
         return _row_of_schedule(scenario, point)
     with periodic_checkpoints(), attach_error_origin(scenario):
-        run = MeteredRun(scenario, steady)
-        result = run.simulation.run(progress)
+        run = MeteredRun(scenario, needs, steady)
+        result = run.simulation.run(progress, baseline=shared_baseline)
     row = run.row(point, result)
     run.simulation.discard()
     return row
@@ -303,19 +302,18 @@ class MeteredRun:
     """A simulation with the meters that its row needs. ``searched`` is the load under test, if the
     run is part of a capacity search."""
 
-    def __init__(self, scenario: Scenario, searched: SteadyLoad | None = None) -> None:
+    def __init__(
+        self, scenario: Scenario, needs: Needs, searched: SteadyLoad | None = None
+    ) -> None:
         self._searched: Final = searched
         self._steady: Final = searched or steady_load(scenario)
         self._meter: Final = Meter(scenario)
-        self.simulation: Final = build(
-            scenario, self._meter.recorder, memoise=True, baseline="shared"
-        )
+        needs |= for_scenario(scenario)
+        if searched is not None:  # A capacity search lengthens its loads itself.
+            needs -= {"longer-load"}
+        self.simulation: Final = build(scenario, self._meter.recorder, memoise=True, needs=needs)
         period = (0, scenario.duration) if self._steady is None else self._steady.second_half
         self._utilisation: Final = Utilisation(self.simulation, *period)
-        # A load that is too short to judge gets its verdict from an extra run. A capacity search
-        # doesn't need that, because it lengthens its loads itself.
-        if searched is None:
-            self.simulation.measurement.revise_loads = partial(with_probe, progress=checkpoint)
 
     def row(self, point: Point, result: RunResult) -> RunRow:
         """The row of the finished simulation."""
@@ -326,9 +324,6 @@ class MeteredRun:
         )
         ledger_links = list(product(meter.work, meter.work))
         halt = result.measures.tables.service.of_network.longest_outage()
-        warnings = [
-            concern.text for concern in concerns(result) if concern.topic == "untested-faults"
-        ]
         bottleneck = bottleneck_without_trial(self._utilisation)
         loads = result.measures.tables.loads
         # Pass on the bottleneck of the measured period, so that it isn't identified again.
@@ -361,8 +356,6 @@ class MeteredRun:
             },
             money=money_totals(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
-            warnings=tuple(warnings),
-            may_hide_stop=may_hide_stop(result.measures.faults),
             loads=with_bottlenecks(scenario, loads, known, checkpoint, may_try=not self._searched),
         )
         # If an extra, longer run judged the load, report the bottleneck of that run too.

@@ -16,11 +16,10 @@ from math import ceil
 from typing import Final
 
 from chainsim.explore.sweep.executors import LOCAL, OnFallback, workers
-from chainsim.runs.baseline import SHARED, undisturbed
-from chainsim.runs.build import run_undisturbed
+from chainsim.runs.follow_ups.baseline import SHARED, run_undisturbed, undisturbed
 from chainsim.runs.paired_runs.branching import start_us
 from chainsim.runs.paired_runs.child_processes import Forks, exit_if_orphaned
-from chainsim.studies.planning.variation import Point, RunRow, measure
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.outages.grid import OutageGrid
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.ranking import Ranking
@@ -221,7 +220,9 @@ class ScreenedRuns(Runs):
             if len(self._shared) == _room_for_shared_runs(forks):
                 unused = [other for other in self._shared if other not in markets]
                 self._shared.pop(unused[-1]).close()
-            self._shared[market] = SharedRun(self._tasks_like(market_tasks[0]), forks, market_tasks)
+            self._shared[market] = SharedRun(
+                self._tasks_like(market_tasks[0]), forks, self._needs, market_tasks
+            )
             forks.wait_for_room()
 
     def _run_from_start(self, forks: Forks[RunRow], indexes: Sequence[int]) -> None:
@@ -229,7 +230,7 @@ class ScreenedRuns(Runs):
             scenario, point = self._tasks[index]
             # The forks inherit the run without faults, instead of each repeating it.
             SHARED.result_of(undisturbed(scenario), partial(run_undisturbed, progress=self._report))
-            run = partial(measure, scenario, point, progress=exit_if_orphaned)
+            run = partial(self._measure, scenario, point, progress=exit_if_orphaned)
             forks.start(run, partial(self._save, index))
 
     def _screen_on_executor(self, executor: Executor, count: int, indexes: Sequence[int]) -> None:

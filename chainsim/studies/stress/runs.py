@@ -24,8 +24,15 @@ from msgspec.structs import replace
 
 from chainsim.explore.sweep.executors import LOCAL, OnFallback, workers
 from chainsim.report.wording.variants.settings import Settings
-from chainsim.runs.baseline import SHARED
-from chainsim.studies.planning.variation import Point, RunRow, measure, require_small_grid
+from chainsim.runs.follow_ups.baseline import SHARED
+from chainsim.runs.follow_ups.needs import for_figures
+from chainsim.studies.planning.variation import (
+    OF_TABLES,
+    Point,
+    RunRow,
+    measure,
+    require_small_grid,
+)
 from chainsim.studies.stress.journal import Journal
 from chainsim.studies.stress.outages.grid import OutageGrid
 from chainsim.studies.stress.outages.planned import PlannedOutage, read_outage
@@ -72,6 +79,11 @@ class Runs:
         require_small_grid((len(variants.points), seeds))
         self._variants: Final = variants
         self._seeds: Final = seeds
+        # A stress test has hundreds of runs, and shows only the figure that ranks them.
+        self._needs: Final = (
+            for_figures([variants.figure or ""]) if variants.is_stress_test else OF_TABLES
+        )
+        self._measure: Final = partial(measure, needs=self._needs)
         self._say: Final = say
         self._grid: Final = grid
         self._journal: Journal | None = None
@@ -181,7 +193,8 @@ class Runs:
                 if count == 1 and where == LOCAL:
                     for market in self._by_market(indexes):
                         for index in self._restore(market, is_screened=False):
-                            self._save(index, measure(*self._tasks[index], progress=self._report))
+                            row = self._measure(*self._tasks[index], progress=self._report)
+                            self._save(index, row)
                 else:
                     for_workers = [index for market in self._by_market(indexes) for index in market]
                     self._run_on(executor, self._restore(for_workers, is_screened=False))
@@ -233,7 +246,7 @@ class Runs:
     def _run_on(self, executor: Executor, indexes: Iterable[int]) -> None:
         self._collect(
             {
-                executor.submit(measure, *self._tasks[index]): partial(self._save, index)
+                executor.submit(self._measure, *self._tasks[index]): partial(self._save, index)
                 for index in indexes
             }
         )

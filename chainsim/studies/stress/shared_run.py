@@ -26,6 +26,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.results.figures.reference import Reference
+from chainsim.runs.follow_ups.baseline import shared_baseline
+from chainsim.runs.follow_ups.needs import Needs
 from chainsim.runs.paired_runs.branching import (
     BaselineFile,
     end_as_baseline,
@@ -40,8 +42,10 @@ from chainsim.runs.paired_runs.child_processes import (
     exit_if_orphaned,
     send_result,
 )
+from chainsim.runs.play import Play
 from chainsim.runs.users_code.users_errors import attach_error_origin
 from chainsim.simulation.scheduler import gc_disabled
+from chainsim.simulation.status import OnProgress
 from chainsim.studies.planning.variation import MeteredRun, Point, RunRow, measure
 from chainsim.studies.stress.screening.refusals import screening_obstacle
 from scenarios.schema import Scenario
@@ -65,15 +69,18 @@ class SharedRun:
         self,
         tasks: Mapping[int, tuple[Scenario, Point]],
         forks: Forks[RunRow],
+        needs: Needs,
         likely: Iterable[int] = (),
     ) -> None:
         """Begin the shared run, as a job in the process pool ``forks``.
 
         ``tasks`` maps an index to a scenario and its settings, and ``can_branch`` must hold for
         all. Snapshots are timed for the tasks ``likely`` to be started, by default for all.
+        ``needs`` has each branch's follow-ups, as for ``measure``.
         """
         self._tasks: Final = tasks
         self._forks: Final = forks
+        self._needs: Final = needs
         first, _ = next(iter(tasks.values()))
         self._market: Final = _without_faults(first)
         self._baseline: Final = BaselineFile(first.consensus.protocol)
@@ -142,7 +149,7 @@ class SharedRun:
     def _begin(self) -> None:
         # A garbage collection would touch, and so copy, every page that a fork shares.
         with gc_disabled(), attach_error_origin(self._market):
-            self._snapshot_or_finish(MeteredRun(self._market))
+            self._snapshot_or_finish(MeteredRun(self._market, self._needs))
 
     def _snapshot_or_finish(self, run: MeteredRun) -> None:
         """Become the next snapshot, or finish the baseline after the last one."""
@@ -185,15 +192,14 @@ class SharedRun:
         simulation = run.simulation
         has_same_nodes = has_baseline_clients(scenario, simulation.plan)
         if not has_same_nodes or _without_faults(scenario) != self._market:
-            return measure(scenario, point, progress=exit_if_orphaned)
+            return measure(scenario, point, progress=exit_if_orphaned, needs=self._needs)
         simulation.adopt(scenario)
-        simulation.given_baseline = self._await_baseline
         with attach_error_origin(scenario):
-            return run.row(point, simulation.run(exit_if_orphaned))
+            return run.row(point, simulation.run(exit_if_orphaned, baseline=self._await_baseline))
 
-    def _await_baseline(self) -> Reference | None:
+    def _await_baseline(self, play: Play, progress: OnProgress) -> Reference:
         await_readable(self._baseline.written)
-        return self._baseline.read()
+        return self._baseline.read() or shared_baseline(play, progress)
 
 
 def _without_faults(scenario: Scenario) -> Scenario:

@@ -12,8 +12,8 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.history.evidence import evidence_file, judge
 from chainsim.results.storage import run_folder
 from chainsim.results.values.summary import RunSummary
-from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.needs import for_expectations
 from scenarios.loader import load
 from tests.cases import sized
 from tests.mutants.client_and_disk import one_reply
@@ -35,7 +35,7 @@ def run(name: str, *settings: str, fault_free: bool = False) -> RunResult:
     scenario = load(name, [FAST, *settings])
     if fault_free:
         scenario = replace(scenario, faults=())
-    return build(scenario, memoise=True, baseline=for_expectations(scenario)).run()
+    return build(scenario, memoise=True, needs=for_expectations(scenario)).run()
 
 
 def failures(result: RunResult) -> list[str]:

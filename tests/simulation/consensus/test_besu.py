@@ -7,7 +7,7 @@ import pytest
 from chainsim.explore.generate.budget import Usage
 from chainsim.report.wording.outcome.concerns import concerns
 from chainsim.runs.build import build
-from chainsim.runs.failover import yearly_downtime
+from chainsim.runs.follow_ups.failover import yearly_downtime
 from consensus.qbft.schedule import BlockSchedule
 from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
 from tests.cases import sized

@@ -9,8 +9,8 @@ handled before their PREPAREs. So a round needs B + E, and the import another E.
 import pytest
 
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
-from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.follow_ups.loads.bottleneck import bottleneck_without_trial
+from chainsim.runs.follow_ups.loads.utilisation import Utilisation
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow

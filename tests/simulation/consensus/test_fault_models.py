@@ -12,7 +12,7 @@ from chainsim.explore.sweep.outcome import run_scenario
 from chainsim.explore.sweep.strategies import drawn
 from chainsim.results.figures.validators.coalitions import to_halt
 from chainsim.runs.build import build
-from chainsim.runs.failover import yearly_downtime
+from chainsim.runs.follow_ups.failover import yearly_downtime
 from consensus.types import max_faulty, quorum_size, weak_quorum_size
 from scenarios.derived_facts import seats
 from scenarios.loader import ScenarioErrors, load, load_text

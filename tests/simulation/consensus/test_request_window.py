@@ -5,7 +5,7 @@ import pytest
 from chainsim.report.wording.outcome.remarks import full_window_notes, lag
 from chainsim.results.values.summary import FaultLine, NodeLine, Term
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import by_trial
+from chainsim.runs.follow_ups.loads.bottleneck import by_trial
 from scenarios.loader import load_text
 
 SLOW_MEMBER = """

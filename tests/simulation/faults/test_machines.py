@@ -5,8 +5,8 @@ from msgspec.structs import replace
 
 from chainsim.processes.local.feasibility import ignored_hardware_note
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
-from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.follow_ups.loads.bottleneck import bottleneck_without_trial
+from chainsim.runs.follow_ups.loads.utilisation import Utilisation
 from chainsim.trace import records
 from consensus.encoding import encode
 from consensus.limits import request_is_bounded

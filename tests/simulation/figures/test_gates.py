@@ -18,6 +18,7 @@ from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.expectations import Facts, evaluate
 from chainsim.results.values.summary import ExpectationLine
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.baseline import shared_baseline
 from scenarios.loader import load, load_text
 from scenarios.tables.expect_spec import Expect
 from scenarios.tables.metrics import METRICS
@@ -288,7 +289,7 @@ SCENARIO: Final = f"{MARKET}metric = [{', '.join(map(bound, BOUNDS))}]\n"
 def run(mishap: str) -> RunResult:
     scenario = load_text(SCENARIO, overrides=MISHAPS[mishap])
     expect = replace(scenario.expect, safety="holds")
-    return build(replace(scenario, expect=expect), memoise=True, baseline="shared").run()
+    return build(replace(scenario, expect=expect), memoise=True).run(baseline=shared_baseline)
 
 
 def of_broken_ledger() -> tuple[ExpectationLine, ...]:

@@ -4,8 +4,8 @@ import pytest
 
 from chainsim.cli import main
 from chainsim.dashboard.app import App
-from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.studies.stress.screening.probe import Probe
 from scenarios.loader import load_text
 from tests.simulation.figures.service_runs import SECOND, run
@@ -92,7 +92,7 @@ def test_a_prompt_recovery_blames_no_time_out():
 
 def test_the_summary_gives_both_causes_and_the_cap(printed):
     text = printed("run")
-    assert "no quorum 2 of 4 could vote, 3 needed (north, east down)" in text
+    assert "in the longest stop, 2 of 4 could vote, 3 needed (north, east down)" in text
     assert (
         "time-out doubled to 64 s, which prolonged a stop by 56.2 s; "
         "consensus.qbft.max_round_timeout would cap it"

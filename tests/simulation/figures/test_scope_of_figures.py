@@ -63,9 +63,9 @@ def run(tmp_path):
 def test_uptime_names_its_window_if_the_simulation_stopped_earlier(run):
     text = market(pay("20s", "1.00 USD"))
     early, whole = run(text).summary, run(text, "stop_early=false").summary
-    assert early.figures["uptime_ppm"] == whole.figures["uptime_ppm"] == 950_000
-    assert figure_rows(whole)["service"].startswith("uptime 95.00 % · time down 5 s")
-    expected = "uptime 95.00 % of 100 s (the last 79.95 s idle), time down 5 s"
+    assert early.figures["uptime_ppm"] == whole.figures["uptime_ppm"] == 929_467
+    assert figure_rows(whole)["service"].startswith("uptime 92.94 % · time down 7.05 s")
+    expected = "uptime 92.94 % of 100 s (the last 79.95 s idle), time down 7.05 s"
     assert figure_rows(early)["service"].startswith(expected.replace(", ", GAP))
     app = App(live(load_text(text)), 1_000)
     finish(app.run)
@@ -145,7 +145,7 @@ def test_under_schema_6_a_run_that_stops_early_ends_at_its_duration(run):
     text = market(pay("20s", "1.00 USD"))
     summary = run(text, "schema=6", "calendar.day=200s").summary
     assert summary.virtual_time_us == summary.figures["virtual_time"] == 100_000_000
-    assert figure_rows(summary)["service"].startswith("uptime 95.00 % · time down 5 s")
+    assert figure_rows(summary)["service"].startswith("uptime 92.94 % · time down 7.05 s")
 
 
 def test_an_outage_that_outlasts_the_run_does_not_meet_the_recovery_objective(run):

@@ -194,8 +194,9 @@ def test_a_failover_under_a_longer_time_out_is_not_blamed_on_doubling(protocol):
     assert not any(outage.doubled for outage in summary.service.outages())
 
 
-@pytest.mark.parametrize("kind", ["transfers", "requests"])
-@pytest.mark.parametrize("is_changed", [True, False])
+@pytest.mark.parametrize(
+    ("kind", "is_changed"), [("transfers", True), ("transfers", False), ("requests", True)]
+)
 def test_requests_that_still_wait_for_a_rare_block_are_the_first_concern(kind, is_changed):
     rare = {"block_interval": "1h", "request_timeout": "3h", "view_change_timeout": "3h"}
     changes, first = ({5: rare}, {}) if is_changed else ({}, rare)
@@ -203,6 +204,12 @@ def test_requests_that_still_wait_for_a_rare_block_are_the_first_concern(kind, i
     assert summary.transactions.long_open == summary.transactions.open > 0
     assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("unanswered",))
     assert f"{summary.transactions.open} requests still had no result" in verdict(summary)
+
+
+def test_a_longer_load_shows_that_rare_blocks_can_not_serve_the_requests():
+    rare = {"block_interval": "1h", "request_timeout": "3h", "view_change_timeout": "3h"}
+    summary = summary_of({}, load=PAYMENTS | {"kind": "requests"}, consensus=rare)
+    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("behind",))
 
 
 def test_requests_that_are_merely_under_way_at_the_end_are_no_concern():

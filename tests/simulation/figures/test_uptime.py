@@ -36,7 +36,7 @@ def fault(kind, at, length, *nodes, more=""):
     return f'{{ kind = "{kind}", at = "{at}", for = "{length}"{named}{more} }}'
 
 
-def run(*faults, protocol="pbft", payments=(("a", "10h"), ("b", "15h")), settings=()):
+def run(*faults, protocol="pbft", payments=(("a", "10h"), ("b", "15h")), settings=(), needs=None):
     """Two days of eight opening hours, with a payment by each (party, time)."""
     body = '{{ source = "{}/cash", target = "{}/cash", amount = "1.00 KES" }}'.format
     steps = ", ".join(
@@ -46,7 +46,7 @@ def run(*faults, protocol="pbft", payments=(("a", "10h"), ("b", "15h")), setting
     workload = f'[{{ kind = "days", start = "0s" }}, {{ kind = "script", steps = [{steps}] }}]'
     text = f"{TEXT}workload = {workload}\nfaults = [{', '.join(faults)}]"
     scenario = load_text(text, overrides=[f"consensus.protocol={protocol}", *settings])
-    return build(scenario, memoise=True).run()
+    return build(scenario, memoise=True, needs=needs).run()
 
 
 def down_s(result):
@@ -74,12 +74,13 @@ def test_a_day_that_opens_late_but_before_its_opening_hours_costs_nothing():
 @pytest.mark.parametrize(
     ("kind", "nodes", "seconds"),
     [
-        ("isolate", ("cb", "a", "b"), 600),
+        ("isolate", ("idle", "cb", "a", "b"), 600),
+        ("isolate", ("cb", "a", "b"), 0),
         ("isolate", ("a", "b"), 0),
         ("crash", ("cb", "a", "b"), 0),
     ],
 )
-def test_the_service_is_down_if_no_party_with_business_could_reach_it(kind, nodes, seconds):
+def test_the_service_is_down_if_no_party_could_reach_it(kind, nodes, seconds):
     assert down_s(run(fault(kind, "11h", "10m", *nodes))) == seconds
 
 
@@ -92,7 +93,8 @@ def test_a_stall_lasts_as_long_as_its_fault_although_the_waiting_client_crashes(
     protocol, action, crash_at
 ):
     stall = fault("mangle", "9h59m30s", "150s", more=f', type = "{LAST_VOTE[protocol]}", {action}')
-    result = run(stall, fault("crash", crash_at, "1h", "a"), protocol=protocol)
+    crash = fault("crash", crash_at, "1h", "a")
+    result = run(stall, crash, protocol=protocol, needs=frozenset({"service"}))
     assert down_s(result) == pytest.approx(150, abs=10)
 
 

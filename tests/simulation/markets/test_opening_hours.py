@@ -13,9 +13,9 @@ from chainsim.dashboard.app import App
 from chainsim.report.wording.outcome.verdict import verdict
 from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import build
-from chainsim.runs.failover import yearly_downtime
 from chainsim.runs.folder_writing.recorded import run_recorded, summarise
-from chainsim.runs.load_tests.joint_load import steady_load
+from chainsim.runs.follow_ups.failover import yearly_downtime
+from chainsim.runs.follow_ups.loads.joint_load import steady_load
 from chainsim.studies.planning.cost_figures import Idle
 from chainsim.studies.planning.costs import Costs, measure
 from chainsim.studies.planning.horizon import horizon_of

@@ -212,17 +212,6 @@ def test_a_typed_coalition_does_not_sign_a_typed_expulsion() -> None:
     assert network.reproduces()
 
 
-@pytest.mark.parametrize(("mark", "is_user"), [("", True), (", typed = true", False)])
-def test_only_a_marked_verb_makes_its_sender_a_user_late(mark: str, is_user: bool) -> None:
-    freeze = f'{{ at = "2s", freeze = "south", by = "regulator", wait = false{mark} }}'
-    load = 'workload = [{ kind = "transfers", rate = "10/s", stop = "3s" }]'
-    run = build(market(f"steps = [{freeze}]", load))
-    users = run.measurement.service.absences.users
-    assert ("regulator" in users) == is_user
-    run.world.run(2_000_000)
-    assert "regulator" in users
-
-
 def test_a_stress_test_can_take_down_newcomers() -> None:
     scenario = market('steps = [{ onboard = "east", as = "bank" }, { admit = "east" }]')
     assert {"east", "east.desk"} <= set(target_selectors(scenario, ["validator", "party"]))

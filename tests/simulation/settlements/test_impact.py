@@ -7,7 +7,7 @@ import pytest
 import chainsim
 from chainsim.report.wording.outcome.verdict import full_verdict
 from chainsim.report.wording.settlements import money as wording
-from chainsim.runs.baseline import WITH_BASELINE
+from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from tests.cases import sized
 from tests.simulation.markets import euro_market
 from tests.unit.cli.stress_market import MARKET, RATE

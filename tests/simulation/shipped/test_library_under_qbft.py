@@ -2,8 +2,8 @@
 
 import pytest
 
-from chainsim.runs.baseline import for_expectations
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.needs import for_expectations
 from scenarios import loader
 from tests.cases import sized
 from tests.simulation.shipped.by_nature import EVERYWHERE, SOMEWHERE
@@ -37,6 +37,6 @@ def test_shipped_scenarios_miss_only_the_listed_expectations_under_qbft(name: st
     scenario = loader.load(name, FAST)
     if scenario.consensus.protocol != "qbft":  # the preset besu is QBFT already
         scenario = loader.load(name, (*FAST, "consensus.protocol=qbft"))
-    rows = build(scenario, memoise=True, baseline=for_expectations(scenario)).run().expectations
+    rows = build(scenario, memoise=True, needs=for_expectations(scenario)).run().expectations
     missed = {row.name for row in rows if not row.ok}
     assert missed - set(EVERYWHERE) == set(SOMEWHERE.get(name, {}))

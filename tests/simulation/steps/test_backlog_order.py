@@ -3,7 +3,7 @@
 import pytest
 
 import chainsim
-from chainsim.runs.load_tests.joint_load import steady_load
+from chainsim.runs.follow_ups.loads.joint_load import steady_load
 from chainsim.studies.planning.capacity import CapacitySearch
 from chainsim.studies.planning.variation import Search, measure, parse_limit
 from scenarios.loader import load_text

@@ -5,7 +5,7 @@ import pytest
 import chainsim as api
 from chainsim.report.comparison.compared_money import effect_of
 from chainsim.report.wording.outcome.verdict import verdict
-from tests.unit.cli.printed import brief_words, told
+from tests.unit.cli.printed import brief_words
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
@@ -93,10 +93,10 @@ def test_a_leader_change_that_returning_validators_force_begins_at_the_repair(ru
     assert all(outage.from_us >= 40 * SECOND_US for outage in summary.service.outages())
 
 
-def test_downtime_under_a_users_attack_is_a_lower_bound(run):
+def test_downtime_under_a_users_attack_is_measured(run):
     summary = with_crash(run, f'kind="byzantine", behaviour="{__name__}:Mute", node="v2"')
-    assert summary.measured["time_down"].at_least
-    assert "service stopped for at least " in told(summary)
+    assert not summary.measured["time_down"].at_least
+    assert summary.measured["time_down"].value >= summary.service.down_us > 0
 
 
 def test_the_closing_lines_name_a_request_that_a_users_attack_kept_out(run):

@@ -98,79 +98,18 @@ def test_run_that_recorded_no_deadlines_is_not_called_on_time():
         "pause node=primary at=11:00 for=10m",
     ],
 )
-def test_fault_between_two_requests_is_untested_and_so_is_the_limit(fault):
+def test_fault_between_two_requests_is_judged_by_the_stop_that_it_would_cause(fault):
     summary, words = run(fault, steps=[pay("10:00"), pay("12:00")], settings=LIMIT)
-    assert (summary.exit_code, summary.faults[0].nothing) == (1, "")
-    assert summary.outcome.concerns == ("untested-faults",)
-    assert f"untested {fault.split()[0]} of" in words
-    assert [line.title for line in summary.expectations if line.untested] == ["longest outage"]
+    assert (summary.exit_code, summary.outcome.concerns) == (1, ())
+    assert 4_000_000 <= summary.figures["longest_recovery"] < 4_200_000
     assert "kept serving" not in words
-    assert "so send requests while it lasts" in words
-    assert "untested" in full_verdict(summary)
 
 
-def test_idle_client_that_crashes_is_untested_but_hides_no_outage():
-    fault = "crash node=west at=11:00 for=10m"
+@pytest.mark.parametrize("node", ["west", "v3"])
+def test_idle_fault_that_would_stop_nothing_passes_a_limit(node):
+    fault = f"crash node={node} at=11:00 for=10m"
     summary, _ = run(fault, steps=[pay("10:00"), pay("12:00")], settings=LIMIT)
-    assert (summary.exit_code, summary.outcome.concerns) == (0, ("untested-faults",))
-    assert summary.faults[0].unobserved == ()
-
-
-@pytest.mark.parametrize(
-    "faults",
-    [
-        ["crash node=primary at=09:50 for=600200ms"],  # The payment meets only its last moments.
-        ["crash node=primary at=36000010ms for=10m"],  # It begins while the payment is under way.
-        [IDLE_CRASH, "crash node=v3 at=11:05 for=100ms"],  # Together they cause a short outage.
-    ],
-)
-def test_limit_is_untested_if_no_request_is_sent_and_served_during_a_fault(faults):
-    limit = 'expect.metric = ["longest outage <= 5m"]'
-    summary, _ = run(*faults, steps=[pay("10:00"), pay("12:00")], settings=limit)
-    assert summary.exit_code == 1
-    assert [line.title for line in summary.expectations if line.untested] == ["longest outage"]
-    assert summary.faults[0].unobserved_spans.within(0, 86_400_000_000) > 590_000_000
-
-
-@pytest.mark.parametrize("fault", ["restart node=primary", "change-view node=all"])
-def test_untested_fault_that_is_too_short_to_miss_the_limit_only_warns(fault):
-    summary, words = run(f"{fault} at=11:00", steps=[pay("10:00"), pay("12:00")], settings=LIMIT)
-    assert (summary.exit_code, summary.outcome.concerns) == (0, ("untested-faults",))
-    assert "! no violation found, but 1 fault met no request (untested)" in words
-
-
-@pytest.mark.parametrize(
-    "fault",
-    [
-        "crash node=v3 at=09:59 for=10m",
-        "crash nodes=v2,v3 at=11:00 for=1s",  # an outage without requests
-        "crash node=east at=09:59 for=10m",  # a request that can't be sent
-        "rotate-key node=v3 at=11:00",  # it is a request itself
-    ],
-)
-def test_fault_that_meets_a_request_or_causes_an_outage_is_tested(fault):
-    summary, words = run(fault, settings=LIMIT)
-    assert not summary.faults[0].untested
-    assert "untested" not in words
-
-
-def test_limit_is_untested_if_one_of_several_faults_is():
-    summary, words = run("crash node=v3 at=09:59 for=10m", IDLE_CRASH, settings=LIMIT)
-    assert [bool(fault.untested) for fault in summary.faults] == [False, True]
-    assert any(line.untested for line in summary.expectations)
-    assert "untested crash of v0 at 11:00" in words
-
-
-def test_limit_is_untested_if_one_period_of_a_repeating_fault_is():
-    summary, _ = run("crash node=v3 at=09:59 for=10m every=1h until=11:30", settings=LIMIT)
-    assert [bool(fault.untested) for fault in summary.faults] == [False, True]
-    assert any(line.untested for line in summary.expectations)
-    assert "untested-faults" not in summary.outcome.concerns
-
-
-def test_request_that_waits_for_its_own_client_does_not_test_a_validator():
-    summary, _ = run("crash node=east at=09:59 for=3h", IDLE_CRASH)
-    assert [bool(fault.untested) for fault in summary.faults] == [False, True]
+    assert (summary.exit_code, summary.outcome.tone) == (0, "good")
 
 
 def test_every_concern_has_a_reason():
@@ -204,9 +143,9 @@ def test_closing_line_says_why_the_run_is_not_good(fault, parts, line):
     assert result_line(summary).startswith(line)
 
 
-def test_varied_runs_warn_of_an_untested_fault(tmp_path, monkeypatch):
+def test_varied_runs_have_the_downtime_of_a_fault_that_no_request_met(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "claims.toml").write_text(market(IDLE_CRASH))
     code, output = invoke("run", "claims.toml", "--vary", "validators=4")
     assert code == 0
-    assert "untested: 1 fault (crash) met no request" in " ".join(output.split())
+    assert "4.05 s" in output

@@ -8,9 +8,9 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.report.wording.summary.money_tables import objective_table
 from chainsim.report.wording.summary.overview import overview_of
-from chainsim.runs.baseline import WITH_BASELINE
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
+from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from scenarios.loader import load_text
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import told
@@ -87,7 +87,7 @@ def test_objectives_are_omitted_only_after_brief_and_harmless_outages():
     recovery = overview_of(summary).story.recovery
     assert [objective.is_met for objective in recovery.objectives] == [True, True]
     assert not objective_table(summary, recovery).rows
-    doubts = {"longest_us": 60_000_000, "is_extended": True, "is_presumed": True, "completed": None}
+    doubts = {"longest_us": 60_000_000, "is_extended": True, "completed": None}
     for field, value in doubts.items():
         assert len(objective_table(summary, replace(recovery, **{field: value})).rows) == 2
 

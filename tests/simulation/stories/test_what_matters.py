@@ -97,10 +97,7 @@ def test_every_closing_line_names_a_proven_cheat(protocol):
 def test_an_unnoticed_divergence_is_amber_although_the_validator_crashes(until):
     faults = '{ kind = "diverge", node = "v1", at = "30s" }', down("v1", "5m", until)
     summary, _ = run(PAYMENTS, *faults, settings=["consensus.protocol=raft"])
-    concerns = (
-        ("diverged", "untested-faults") if until else ("diverged",)
-    )  # No payment is due then.
-    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", concerns)
+    assert (summary.outcome.tone, summary.outcome.concerns) == ("warning", ("diverged",))
     assert "diverged v1: wrong balance of " in told(summary)
 
 

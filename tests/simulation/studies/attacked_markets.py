@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.needs import NOTHING
 from chainsim.studies.attack.values import AttackFindings, GoalResult
 from chainsim.trace.records import Executed, Final
 from nodes.ledger.values.receipts import Receipt
@@ -48,7 +49,7 @@ def reached_in_full_run(row: GoalResult, members: tuple[str, ...]) -> bool:
     """Whether a saved demonstration reaches its goal when it runs to its end."""
     seen = row.demonstration
     assert seen is not None
-    simulation = build(chainsim.load(seen.file), memoise=True, baseline="unread")
+    simulation = build(chainsim.load(seen.file), memoise=True, needs=NOTHING)
     party = seen.subject.party
     successes: dict[tuple[str, int], Receipt] = {}
     told: set[tuple[str, int]] = set()

@@ -1,7 +1,7 @@
 """Screens the faults of one scenario."""
 
-from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.screening.market import Market
 from chainsim.studies.stress.screening.probe import Probe

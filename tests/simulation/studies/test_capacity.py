@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.results.values.steady_load import Bottleneck, Relief
-from chainsim.runs.load_tests.joint_load import Backlog, SteadyLoad, steady_load
+from chainsim.runs.follow_ups.loads.joint_load import Backlog, SteadyLoad, steady_load
 from chainsim.studies.planning import capacity as searching
 from chainsim.studies.planning.capacity import Capacity, CapacitySearch
 from chainsim.studies.planning.variation import Point, RunRow, measure, parse_limit
@@ -35,8 +35,8 @@ def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
 ) -> None:
     """A coarse search with short runs; ``tools.acceptance.capacity`` has the full one."""
     monkeypatch.setattr("chainsim.studies.planning.variation.MAX_RUNS", 0)
-    monkeypatch.setattr("chainsim.runs.load_tests.joint_load.MIN_REQUESTS", 500)
-    monkeypatch.setattr("chainsim.runs.load_tests.joint_load.MIN_BLOCKS", 20)
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.joint_load.MIN_REQUESTS", 500)
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.joint_load.MIN_BLOCKS", 20)
     case = CASES[name]
     settings = (*case.settings, "workload[0].stop=3s")
     ends = [f"{case.capacity * share:.3g}/s" for share in (0.9, 1.1)]
@@ -148,7 +148,7 @@ def test_backlog_that_stabilises_slowly_is_not_reported_as_overload(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """With large blocks at 84 % load, each block is longer than the last, for many seconds."""
-    monkeypatch.setattr("chainsim.runs.load_tests.joint_load.MIN_REQUESTS", 100)
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.joint_load.MIN_REQUESTS", 100)
     settings = ("cpu.execute=30ms", "consensus.block_max_txs=200", "consensus.protocol=qbft")
     settings += ("consensus.block_interval=100ms", "network.latency.value=50ms")
     found = search((*settings, "workload[0].stop=2s"), "27.5/s", "28/s")

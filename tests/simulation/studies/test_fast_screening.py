@@ -5,8 +5,8 @@ from functools import cache
 import pytest
 
 from chainsim import load
-from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.studies.stress.screening.estimates import Undisturbed
 from chainsim.studies.stress.screening.market import Market
 from chainsim.studies.stress.screening.net_debits import NetDebits

@@ -61,7 +61,9 @@ def test_longer_load_without_a_verdict_leaves_the_recorded_rate(monkeypatch):
     test = chainsim.load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
     plain = chainsim.run(test, ["load_test=false"]).summary.load.steady[0]
     undecided = replace(plain, length_us=60 * SECOND, served_per_hour=1)
-    monkeypatch.setattr("chainsim.runs.load_tests.load_probe._run_probe", lambda *_: undecided)
+    monkeypatch.setattr(
+        "chainsim.runs.follow_ups.loads.longer_load._run_prefixes", lambda *_: undecided
+    )
     load = chainsim.run(test).summary.load.steady[0]
     assert (load.probed_us, load.served_per_hour) == (60 * SECOND, plain.served_per_hour)
 

@@ -59,14 +59,14 @@ def test_setting_is_not_named_if_a_second_limit_takes_its_place():
 
 
 def test_trial_without_a_gain_names_no_limit(monkeypatch):
-    monkeypatch.setattr("chainsim.runs.load_tests.relief.MAX_TRIES", 1)
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.relief.MAX_TRIES", 1)
     load = load_of(9, *BLOCKS_OF_FIVE, "consensus.block_max_bytes=1600")
     assert (load.bottleneck.is_tested, load.bottleneck.settings) == (True, ())
     assert not load_limit_of(load).name
 
 
 def test_load_too_large_for_a_trial_gives_candidates_and_an_option_that_tests_them(monkeypatch):
-    monkeypatch.setattr("chainsim.runs.load_tests.relief.MAX_REQUESTS", 300)
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.relief.MAX_REQUESTS", 300)
     load = load_of(9, *BLOCKS_OF_FIVE)
     assert (load.bottleneck.is_tested, load_limit_of(load).name) == (False, "")
     assert load.bottleneck.settings[0] == "consensus.block_max_txs"

@@ -14,8 +14,8 @@ from msgspec.structs import replace
 from chainsim import vary
 from chainsim.api.loading import load
 from chainsim.cli import main
-from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.studies.stress.outages.variants import Variants
 from chainsim.studies.stress.screening import estimates, rows

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from chainsim.api.loading import load
 from chainsim.results.history.run_history import History
 from chainsim.results.storage.agreed_chain import AgreedChain
-from chainsim.runs.baseline import SHARED, WITH_BASELINE
+from chainsim.runs.follow_ups.baseline import SHARED, WITH_BASELINE
 from chainsim.runs.paired_runs.child_processes import Children, Forks, await_readable
 from chainsim.studies.planning.variation import MeteredRun, measure
 from chainsim.studies.stress import shared_run
@@ -73,7 +73,7 @@ def test_a_branch_has_the_digests_and_figures_of_a_run_from_the_start(monkeypatc
         "chainsim.results.history.fork.tree.AgreedChain", partial(AgreedChain, kept=1)
     )
     expected = from_the_start(tasks)
-    monkeypatch.setattr("chainsim.runs.build.run_undisturbed", None)
+    monkeypatch.setattr("chainsim.runs.follow_ups.baseline.run_undisturbed", None)
     assert branched(tasks) == expected
 
 

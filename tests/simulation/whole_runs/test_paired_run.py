@@ -16,9 +16,9 @@ import pytest
 from chainsim.api.loading import load
 from chainsim.examples import tendermint
 from chainsim.results.storage import run_folder
-from chainsim.runs.baseline import WITH_BASELINE
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import record
+from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from chainsim.runs.paired_runs import paired_run
 from chainsim.runs.paired_runs.paired_run import run_paired, usable_cores
 from chainsim.simulation import scheduler
@@ -66,7 +66,7 @@ def branches(monkeypatch, tmp_path):
         expected = outcome(scenario, tmp_path / "separate", level=level)
         with monkeypatch.context() as patch:
             # A failure of the fork must not hide behind the baseline that would replace it.
-            patch.setattr("chainsim.runs.build.run_undisturbed", None)
+            patch.setattr("chainsim.runs.follow_ups.baseline.run_undisturbed", None)
             paired = outcome(scenario, tmp_path / "paired", partial(run_paired, cores=cores), level)
         assert paired == expected
         return paired_run._branch_us(build(scenario)) > 0

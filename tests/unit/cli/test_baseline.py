@@ -3,8 +3,8 @@
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.runs.baseline import SHARED
 from chainsim.runs.build import Simulation, build
+from chainsim.runs.follow_ups.baseline import SHARED, shared_baseline
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow
@@ -50,12 +50,12 @@ def test_a_sweep_runs_the_baseline_only_for_a_figure_that_compares(baselines):
 
 def test_a_shared_baseline_gives_the_same_result_until_more_than_the_faults_change(baselines):
     later = scenario("faults[0].at=2500ms")
-    build(scenario(), baseline="shared").run()
-    shared = build(later, baseline="shared").run()
+    build(scenario()).run(baseline=shared_baseline)
+    shared = build(later).run(baseline=shared_baseline)
     assert baselines == [1]
     own = build(later).run()
     assert (shared.beside, shared.money) == (own.beside, own.money)
-    build(scenario("seed=2"), baseline="shared").run()
+    build(scenario("seed=2")).run(baseline=shared_baseline)
     assert baselines == [1, 1, 2]
 
 

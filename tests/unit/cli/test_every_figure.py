@@ -10,7 +10,7 @@ import chainsim
 from chainsim.cli.write_and_run.ranking_table import ranking_view
 from chainsim.cli.write_and_run.variation_table import brief_table
 from chainsim.explore.sweep.effect import Goal, effect_of
-from chainsim.runs.baseline import WITH_BASELINE
+from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from chainsim.studies.stress.page.heat_map import HeatMap, figure_of
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.tables.metrics import METRICS

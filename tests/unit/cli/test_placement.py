@@ -107,7 +107,7 @@ def test_downtime_expectation_uses_exactly_the_figure_that_the_seats_command_rep
 def test_downtime_expectation_fails_if_part_of_the_downtime_is_unknown(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("chainsim.runs.failover.MAX_VALIDATORS", 3)
+    monkeypatch.setattr("chainsim.runs.follow_ups.failover.MAX_VALIDATORS", 3)
     assert "the total is unknown" in unmet({})["max_downtime_per_year"]
 
 

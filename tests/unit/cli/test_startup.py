@@ -26,7 +26,7 @@ DATA_FILES = ("scenarios.files.formats", "scenarios.files.quantities.money_words
 RARE_PARTS = (
     *DATA_FILES,
     "chainsim.users_protocols.external.session",
-    "chainsim.runs.failover",
+    "chainsim.runs.follow_ups.failover",
     "chainsim.simulation.network.ordered",
     "nodes.byzantine.behaviours.equivocate",
     "scenarios.workload.market.features",

@@ -280,8 +280,8 @@ def remembering(measure):
 def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_format(
     chainsim: Chainsim, small: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("chainsim.runs.load_tests.joint_load.MIN_REQUESTS", 40)
-    monkeypatch.setattr("chainsim.runs.load_tests.joint_load.SETTLING", 2)
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.joint_load.MIN_REQUESTS", 40)
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.joint_load.SETTLING", 2)
     monkeypatch.setattr("chainsim.studies.planning.variation.MAX_RUNS", sized(3, MAX_RUNS))
     search = ("run", small, "--set", "cpu.execute=100ms", "--limit", "finality_p99 <= 1s")
     search += ("--vary", "workload[0].rate=8/s..11/s")

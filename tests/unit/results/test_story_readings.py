@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from chainsim.report.wording.summary.overview import overview_of
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
+from chainsim.runs.follow_ups.needs import NOTHING
 from scenarios.loader import load
 from tests.simulation.stories.event_table import events
 from tests.unit.cli.printed import full, told
@@ -69,7 +70,7 @@ def test_a_step_that_only_the_run_without_faults_refuses_is_listed(shipped_run):
 
 def test_a_loss_beside_a_fault_is_not_attributed_without_a_comparison():
     scenario = load("cap-race")
-    result = build(scenario, memoise=True, baseline="unread").run()
+    result = build(scenario, memoise=True, needs=NOTHING).run()
     story = told(summarise(scenario, result, 0))
     assert story.startswith("150.82 billion PKR")
     assert "expect.beside=undisturbed shows what the faults added" in story

@@ -9,8 +9,8 @@ import pytest
 
 from chainsim.benchmark.network import steady
 from chainsim.runs.build import build
-from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
-from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.follow_ups.loads.bottleneck import bottleneck_without_trial
+from chainsim.runs.follow_ups.loads.utilisation import Utilisation
 from chainsim.trace.recorder import Recorder
 from consensus.effects import Effect, Send, SetTimer
 from consensus.events import Boot, Event, TimerFired

@@ -55,7 +55,7 @@ class Phrase(NamedTuple):
 
 def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
     """Yields a phrase for each concern other than money, the most serious first."""
-    service, work = run.service, run.transactions
+    work = run.transactions
     for concern in outcome_of(run).concerns:
         if concern == "diverged":
             yield from impending_halt_phrases(run)
@@ -76,6 +76,7 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             who = join_with_and(first_few(line.party for line in run.unserved))
             yield Phrase(concern, f"{who} had no service, and {business_wait(run.unserved)}")
         elif concern == "outage":
+            service = run.service.of_longest_outage
             worst = service.worst_outage(LONG_OUTAGE_US)
             assert worst is not None
             since = run.clock.at(worst.from_us) + closed_hours_clause(service, worst)
@@ -85,7 +86,8 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
             details = (check.detail for check in run.checks if check.name == "liveness")
             yield Phrase(concern, f"liveness is not judged: {next(details)}")
         elif concern == "short-outages":
-            length, count = long_duration(service.time_us(*OUTAGE_STATES)), len(service.outages())
+            service = run.service.measured
+            length, count = long_duration(service.time_us(*OUTAGE_STATES)), service.outage_count
             yield Phrase(concern, f"no service for {length} in {count:,} short outages")
         elif concern == "behind":
             offers = join_with_and(first_few(map(offer, loads_that_fell_behind(run))))

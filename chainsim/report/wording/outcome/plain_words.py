@@ -3,7 +3,7 @@
 from typing import Final
 
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.values.window import bound_note, describe_window
+from chainsim.results.values.window import describe_window
 from scenarios.tables.metrics import METRICS
 
 ASSUMED: Final = {
@@ -24,7 +24,7 @@ IN_HOURS: Final = {
 
 def plain(summary: RunSummary, name: str) -> str:
     """Returns the plain description of the figure ``name``, to be shown after its value."""
-    note = bound_note(name, summary.faults)
+    note = summary.service_note(name)
     # A run that was made longer than its scenario says must name the period of its uptime.
     if name == "uptime_ppm" and summary.service.lengthened_from_us:
         return f"was the uptime in {describe_window(summary.service)}{note}"

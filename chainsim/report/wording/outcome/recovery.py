@@ -15,7 +15,7 @@ import msgspec
 from chainsim.report.wording.outcome.concerns import closed_hours_clause
 from chainsim.results.figures.legacy import legacy_completion
 from chainsim.results.values.outcome import Outcome
-from chainsim.results.values.service.periods import Outage, Period, State
+from chainsim.results.values.service.periods import OUTAGE_STATES, Outage, Period, Service, State
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.quantities import long_duration
 from scenarios.values.units import HOUR_US, MINUTE_US, SECOND_US
@@ -43,6 +43,8 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """The outages of a run, and the state in which they left its settlements."""
 
     outages: int = 0
+    down_us: int = 0
+    """The length of all outages together."""
     longest_us: int = 0
     state: State = "serving"
     """The state that best explains the longest outage."""
@@ -72,9 +74,6 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     """Whether all outages began and ended while the market was closed."""
     is_observed: bool = True
     """False if the state of the service is unknown for a part of the run."""
-    is_presumed: bool = False
-    """Whether service was only assumed for some time. An attack written by the user shows as an
-    outage only while requests are waiting, so the measured outages are then lower bounds."""
     has_real_days: bool = False
     resumed_in_time: bool | None = None
     """Whether every outage ended within two hours, to the nearest minute. None if that is unknown:
@@ -99,7 +98,7 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
     def is_routine(self) -> bool:
         """Whether both objectives are known to be met without an extension, and every outage is
         known to be under a minute. The summary then omits the objectives."""
-        is_brief = self.longest_us < MINUTE_US and not self.is_presumed
+        is_brief = self.longest_us < MINUTE_US
         return bool(is_brief and self.resumed_in_time and self.completed and not self.is_extended)
 
     @property
@@ -117,7 +116,7 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
         """The two objectives; none unless service stopped in a run with real days."""
         if not (self.outages and self.has_real_days):
             return ()
-        bound = "" if self.is_over and not self.is_presumed else "at least "
+        bound = "" if self.is_over else "at least "
         stop = f"the stop lasted {bound}{long_duration(self.longest_us)}"
         margin = "; ".join(filter(None, (stop, self.after_fault)))
         scope = ""
@@ -146,11 +145,12 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     Runs with compressed days are not judged: their time-outs keep their real length, so an outage
     takes an unrealistic share of a day. A run that is cut short or violates safety can miss an
     objective, but never counts as meeting it."""
-    service, money, outages = summary.service, summary.money, interruptions(summary)
-    longest = max(outages, key=lambda outage: outage.length_us, default=None)
+    service, money, outages = summary.service.measured, summary.money, interruptions(summary)
+    with_longest = interruptions(summary, summary.service.of_longest_outage)
+    longest = max(with_longest, key=lambda outage: outage.length_us, default=None)
     longest_us = longest.length_us if longest else 0
     restored = longest.restored_by if longest and longest.is_over else None
-    other_waits = [outage.doubled for outage in outages if outage.doubled and outage is not longest]
+    other_waits = [each.doubled for each in with_longest if each.doubled and each is not longest]
     # Count the outages that lasted until closing time without the business day having opened.
     last_periods = (outage.periods[-1] for outage in outages)
     unopened_days = sum(
@@ -166,7 +166,6 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     # The number of view changes after which the same validator led again.
     leader_kept = (summary.highlights and summary.highlights.leader_kept) or 0
     has_plan = bool(money.totals) and money.source == "plan"
-    may_be_too_long = service.presumed_us and longest_us + service.presumed_us > RESUMPTION_US
 
     def verdict(*, is_missed: bool, is_known: bool) -> bool | None:
         """Returns whether an objective is met; None if the run doesn't show that."""
@@ -174,7 +173,8 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         return not is_missed if is_decided else None
 
     return Recovery(
-        outages=len(outages),
+        outages=len(outages) + sum(each.count for each in service.recurring or ()),
+        down_us=sum(outage.length_us for outage in outages) + service.recurring_us,
         longest_us=longest_us,
         state=longest.origin.state if longest else "serving",
         after_fault_us=longest.until_us - restored.at_us if longest and restored else None,
@@ -189,13 +189,13 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
         is_over=is_over,
         is_longest_over=longest is None or longest.is_over,
         unopened_days=unopened_days,
-        is_out_of_hours=all(closed_hours_clause(service, outage) for outage in outages),
+        is_out_of_hours=all(closed_hours_clause(service, outage) for outage in outages)
+        and not (service.recurring and service.time_us(*OUTAGE_STATES)),
         is_observed=is_observed,
-        is_presumed=bool(service.presumed_us),
         has_real_days=summary.clock.is_real,
         resumed_in_time=verdict(
             is_missed=longest_us >= RESUMPTION_US + _HALF_MINUTE_US,
-            is_known=is_observed and is_over and not may_be_too_long,
+            is_known=is_observed and is_over,
         ),
         completed=verdict(
             is_missed=completion == "missed" and not summary.is_cut_short,
@@ -209,8 +209,8 @@ def recovery_of(summary: RunSummary, outcome: Outcome) -> Recovery:
     )
 
 
-def interruptions(summary: RunSummary) -> list[Outage]:
-    """Returns the run's outages. Runs saved by releases up to 0.14.0 list the election of the first
-    leader as an outage, which is left out."""
-    outages = summary.service.outages()
+def interruptions(summary: RunSummary, service: Service | None = None) -> list[Outage]:
+    """Returns the listed outages of ``service``, by default of that from which the uptime comes.
+    Runs saved by releases up to 0.14.0 list the election of the first leader, which is left out."""
+    outages = (service or summary.service.measured).outages()
     return [outage for outage in outages if not outage.is_start_up(summary.faults)]

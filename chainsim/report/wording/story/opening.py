@@ -8,8 +8,8 @@ delayed settlement had to wait, but unlike a *late* one it missed no deadline. N
 fault, because the timeline below the opening has a row for each fault.
 
 The opening is longer in two cases. It reports all *alarms* (failed checks, or an early end) and
-payment defaults, however many there are. And it reports an outage even after a *shortfall* (a vault
-holds less than its tokens represent).
+payment defaults, however many there are. And it always reports an outage that the run's requests
+missed, or one after a *shortfall* (a vault holds less than its tokens represent).
 
 A ``Story`` has the facts of the run. A ``Phrase`` is a clause with its topic, and with the
 *setbacks* (groups of failed or late settlements) that it explains. The topic "unserved" is about
@@ -71,7 +71,10 @@ def opening(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
         phrases = _with_delays(phrases, _with_absence(summary, names, delays), story)
     else:
         phrases.append(Phrase("money", _all_is_well(summary, names, is_calm=is_calm)))
-    return _cut_to_size(required, phrases, story)
+    shown = _cut_to_size(required, phrases, story)
+    if summary.service.has_missed_outages and all(phrase.topic != "outage" for phrase in shown):
+        shown.append(_outage_phrase(summary, story))
+    return shown
 
 
 def _worst_concerns(summary: RunSummary, story: Story, names: Names) -> list[Phrase]:
@@ -86,7 +89,7 @@ def _worst_concerns(summary: RunSummary, story: Story, names: Names) -> list[Phr
         # Stranded holdings rank below any failure, and replace the mere warnings.
         phrases = [phrase for phrase in phrases if phrase.topic in _FAILURES] + [stranded]
     absent_us = max((line.absent_us for line in summary.unserved), default=0)
-    down_us = sum(outage.length_us for outage in interruptions(summary))
+    down_us = summary.service.down_us  # Only the outages that the requests met explain a loss.
     reported = phrases[0].setbacks if phrases else ()
     has_cause = bool(reported) and all(setback.cause for setback in reported)
     if not (story.money.is_compared or has_cause) and absent_us > down_us:
@@ -267,10 +270,10 @@ def warnings(summary: RunSummary) -> list[Phrase]:
     return sorted(phrases, key=lambda phrase: topics.index(phrase.topic))
 
 
-def outage_length(summary: RunSummary, recovery: Recovery) -> str:
+def outage_length(recovery: Recovery) -> str:
     """The length of all outages together."""
-    length = long_duration(sum(outage.length_us for outage in interruptions(summary)))
-    return f"at least {length}" if recovery.is_presumed or not recovery.is_over else length
+    length = long_duration(recovery.down_us)
+    return length if recovery.is_over else f"at least {length}"
 
 
 def _outage_phrase(summary: RunSummary, story: Story) -> Phrase:
@@ -283,9 +286,10 @@ def _outage_phrase(summary: RunSummary, story: Story) -> Phrase:
             return Phrase("outage", "")
         if all(fault.untested for fault in summary.effective_faults) and untested_faults(summary):
             return Phrase("outage", "no request met a fault, so the service is untested")
-        is_sure = not recovery.is_presumed
-        return Phrase("outage", "the network kept serving" if is_sure else "no outage was seen")
-    outages, length = interruptions(summary), outage_length(summary, recovery)
+        return Phrase("outage", "the network kept serving")
+    if summary.service.has_missed_outages:
+        return _missed_outage_phrase(summary, recovery)
+    outages, length = interruptions(summary), outage_length(recovery)
     if recovery.outages > 1:
         words = f"service stopped {format_times(recovery.outages)}, for {length} in all"
     else:
@@ -297,6 +301,21 @@ def _outage_phrase(summary: RunSummary, story: Story) -> Phrase:
     elif recovery.is_only_failover and recovery.outages == 1:
         words += ", until a new leader took over"
     return Phrase("outage", words)
+
+
+def _missed_outage_phrase(summary: RunSummary, recovery: Recovery) -> Phrase:
+    """One sentence on outages that the probe met, and the run's own requests did not."""
+    length = outage_length(recovery)
+    if recovery.outages > 1:
+        words = f"{format_times(recovery.outages)}, for {length} in all"
+    else:
+        words = f"for {length} from {format_moment(summary, interruptions(summary)[0].from_us)}"
+    if recovery.is_out_of_hours:
+        words += ", while the market was closed"
+    own_us = summary.service.down_us
+    met = f"only {long_duration(own_us)}" if own_us else "none"
+    words = f"a steady user would have found the service down {words}"
+    return Phrase("outage", f"{words}; this run's requests met {met} of that")
 
 
 def _delay_clause(summary: RunSummary) -> str:
@@ -325,7 +344,7 @@ def _with_absence(summary: RunSummary, names: Names, clause: str) -> str:
         return clause
     lengths = set(map(long_duration, lost_us.values()))
     length = "up to " * (len(lengths) > 1) + long_duration(max(lost_us.values()))
-    if interruptions(summary):  # ``lost_us`` excludes the outages of the whole network.
+    if summary.service.down_us:  # ``lost_us`` excludes the outages of the whole network.
         length = f"another {length}" if len(lengths) == 1 else f"{length} more"
     who = names.of(lost_us)
     if len(lost_us) == MAX_CLIENTS:  # The summary's list is full, so it may omit some clients.

@@ -10,13 +10,14 @@ from chainsim.report.wording.network.quorum import quorum_verdict
 from chainsim.report.wording.outcome.alarms import violations
 from chainsim.report.wording.outcome.concerns import OVERTAKEN, concerns, has_unmeasured_overtaking
 from chainsim.report.wording.outcome.harms import issuer_default_phrases
-from chainsim.report.wording.outcome.recovery import interruptions
+from chainsim.report.wording.outcome.recovery import recovery_of
 from chainsim.report.wording.outcome.verdict import counted, failed_expectation, result_phrase
+from chainsim.report.wording.story.opening import outage_length
 from chainsim.results.judging.outcome import outcome_of, untested_faults
 from chainsim.results.values.outcome import Concern
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.exit_codes import ExitCode
-from chainsim.support.text.quantities import long_duration, plural
+from chainsim.support.text.quantities import plural
 
 MAX_LENGTH: Final = 77
 """The columns left in a line after the verdict's symbol. A second concern must fit into them."""
@@ -46,7 +47,7 @@ REASONS: Final[dict[Concern, str]] = {
     "doubt": "{doubt}",
     "untested-order": "the delay of an order is untested",
     "liveness-not-judged": "liveness could not be judged",
-    "idle-faults": "a fault did nothing, so it is untested",
+    "idle-faults": "a fault touched nothing in this run",
     "untested-faults": "{untested} met no request (untested)",
     "stuck": "a validator decided nothing after the steps",
 }
@@ -80,15 +81,14 @@ def result_line(summary: RunSummary) -> str:
 
 def _reasons(summary: RunSummary, topics: tuple[Concern, ...]) -> list[str]:
     """The distinct reasons for a warning, the worst first."""
-    money, work, outages = summary.money, summary.transactions, interruptions(summary)
-    down = long_duration(sum(outage.length_us for outage in outages))
+    money, work = summary.money, summary.transactions
     doubts = (phrase.text for phrase in concerns(summary) if phrase.topic == "doubt")
     values = {
         "late": plural(money.count("late"), "settlement"),
         "open": plural(money.count("open"), "settlement"),
         "dropped": plural(work.dropped, "transaction"),
         "held": plural(work.held, "transaction"),
-        "down": down if all(outage.is_over for outage in outages) else f"at least {down}",
+        "down": outage_length(recovery_of(summary, outcome_of(summary))),
         "missed": plural(sum(bool(line.missed) for line in summary.expectations), "expectation"),
         "doubt": next(doubts, ""),
         "untested": plural(len(untested_faults(summary)), "fault"),

@@ -11,7 +11,7 @@ from chainsim.report.wording.outcome.remarks import (
 )
 from chainsim.report.wording.settlements import money as wording
 from chainsim.results.values.summary import RunSummary
-from chainsim.results.values.window import bound_note, labelled_figure
+from chainsim.results.values.window import labelled_figure
 from chainsim.results.wording.branches import scope
 from chainsim.support.text.quantities import long_duration, plural, seconds
 from consensus.declaring.lookup import known
@@ -28,7 +28,8 @@ def figure_rows(summary: RunSummary, gap: str = GAP) -> dict[str, str]:
     rows: dict[str, list[str]] = {}
     for figure in summary.shown("row"):
         text = labelled_figure(figure, summary.service, summary.virtual_time_us)
-        text += bound_note(figure.name, summary.faults)
+        if figure.name == "uptime_ppm":  # One note suffices for its whole row.
+            text += summary.service_note(figure.name)
         rows.setdefault(figure.metric.row, []).append(text)
     if summary.service.unknown_us:
         rows["service"] = [f"availability unknown for {seconds(summary.service.unknown_us)}"]

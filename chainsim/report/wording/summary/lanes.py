@@ -21,10 +21,14 @@ from chainsim.report.wording.outcome.recovery import Recovery, interruptions
 from chainsim.report.wording.story.opening import outage_length
 from chainsim.results.judging.tolerance import voters_of
 from chainsim.results.values.highlights import Move
-from chainsim.results.values.service.periods import BRIEF_US, LONG_OUTAGE_US, UP_STATES
+from chainsim.results.values.service.periods import (
+    BRIEF_US,
+    LONG_OUTAGE_US,
+    OUTAGE_STATES,
+    UP_STATES,
+)
 from chainsim.results.values.service.voters import Exclusion
 from chainsim.results.values.summary import FaultLine, RunSummary
-from chainsim.results.values.window import bound_note
 from chainsim.support.text.names import fit_names
 from chainsim.support.text.prose import collapse_spaces, first_few, format_times, join_with_and
 from chainsim.support.text.quantities import long_duration, plural
@@ -90,7 +94,7 @@ class Timeline(NamedTuple):
         """Returns the state of each cell in a lane's strip. It is a state of the service, such as
         "serving", or else "closed", "absent", "impaired", "changed" or "blank"."""
         if lane is self.service:
-            return list(summary.service.strip(cells)) or ["unknown"] * cells
+            return list(summary.service.measured.strip(cells)) or ["unknown"] * cells
         states = _lane_cell_states(summary, lane.periods, cells)
         for at_us in lane.changes_us:
             states[min(at_us * cells // _end_us(summary), cells - 1)] = "changed"
@@ -103,7 +107,7 @@ def timeline_of(
     """Returns a run's timeline; None if no fault had an effect, no setting changed, and the
     network always served."""
     faults, settings = fault_lanes(summary, scenario), _settings_lanes(summary)
-    has_served = all(period.state == "serving" for period in summary.service.periods)
+    has_served = all(period.state == "serving" for period in summary.service.measured.periods)
     if has_served and not (faults or settings):
         return None
     start, end = clock_time(summary, 0), clock_time(summary, _end_us(summary))
@@ -114,7 +118,7 @@ def timeline_of(
 
 def fault_lanes(summary: RunSummary, scenario: Scenario | None) -> list[Lane]:
     """A lane for each fault that had an effect, the worst first."""
-    targets, outages = Targets(summary, scenario), summary.service.outages()
+    targets, outages = Targets(summary, scenario), summary.service.measured.outages()
     lanes = []
     for (nodes, phrase), periods in by_deed(summary, targets, scenario, targets.shown).items():
         what = collapse_spaces(phrase)  # ``Targets`` omits "was", which leaves a double space.
@@ -179,7 +183,7 @@ def _nodes_of(periods: Sequence[FaultLine]) -> set[str]:
 
 def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
     """Builds the service lane, whose remark gives the uptime and the length of the outages."""
-    service, outages = summary.service, interruptions(summary)
+    service, outages = summary.service.measured, interruptions(summary)
     down = _downtime(summary, recovery) if outages else ""
     uptime = summary.measured.get("uptime_ppm")
     share = f"uptime {uptime or 'unknown'}"
@@ -189,18 +193,18 @@ def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
     if (service.hours and outages) or (uptime and service.lengthened_from_us):
         share += f" of {long_duration(service.window_us(*UP_STATES))}"
         share += " open" if service.hours else ""
-    return Lane("service", share + bound_note("uptime_ppm", summary.faults), down)
+    return Lane("service", share + summary.service_note("uptime_ppm"), down)
 
 
 def _downtime(summary: RunSummary, recovery: Recovery) -> str:
     """Describes the outages: their total length, the part in opening hours, and the longest one."""
-    outages = interruptions(summary)
-    words = f"down for {outage_length(summary, recovery)}"
-    open_us = sum(summary.service.counted_us(outage.from_us, outage.until_us) for outage in outages)
-    if open_us < sum(outage.length_us for outage in outages):
+    outages = interruptions(summary, summary.service.of_longest_outage)
+    words = f"down for {outage_length(recovery)}"
+    service = summary.service.measured
+    if (open_us := service.time_us(*OUTAGE_STATES)) < service.down_us:
         words += f" ({long_duration(open_us)} while open)" if open_us else " while closed"
     longest = max(outages, key=lambda outage: outage.length_us)
-    if outages[1:] and longest.length_us >= LONG_OUTAGE_US:
+    if recovery.outages > 1 and longest.length_us >= LONG_OUTAGE_US:
         length = long_duration(longest.length_us)
         if not longest.is_over:
             length = f"at least {length}"

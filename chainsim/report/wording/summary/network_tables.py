@@ -94,10 +94,17 @@ def fault_table(summary: RunSummary) -> Table:
 
 def outage_table(summary: RunSummary, limit: int) -> Table:
     """The ``limit`` longest periods without full service, in the order of their times."""
-    periods, shorter = summary.service.longest_impaired(limit)
+    service = summary.service.measured
+    periods, shorter = service.longest_impaired(limit)
+    texts = {period: str(period) for period in periods}
+    texts |= {each.period: f"down {each}" for each in (service.recurring or ())[:limit]}
+    periods = sorted(texts, key=lambda period: period.from_us)
     at = summary.clock.at
-    rows = [(at(period.from_us), seconds(period.length_us), str(period)) for period in periods]
-    note = f"and {plural(shorter, 'shorter period')}" if shorter else ""
+    rows = [(at(period.from_us), seconds(period.length_us), texts[period]) for period in periods]
+    notes = [f"and {plural(shorter, 'shorter period')}"] if shorter else []
+    if service is summary.service.probe:
+        notes.append("measured in a second run, in which a request was always waiting")
+    note = "; ".join(notes)
     times_us = [period.from_us for period in periods]
     columns = (">from", ">for", "state and cause")
     return Table("Periods without full service", columns, rows, note, times_us=times_us)
@@ -106,14 +113,15 @@ def outage_table(summary: RunSummary, limit: int) -> Table:
 def service_table(summary: RunSummary, limit: int) -> Table:
     """Shows the time that the network spent in each state of service, and the clients' own
     downtime. It is empty if the network and all clients were always up."""
-    service, rows = summary.service, list[tuple[str, str]]()
+    clients = summary.service.clients
+    service, rows = summary.service.measured, list[tuple[str, str]]()
     if service.periods[1:] or service.outages() or service.unknown_us:
         totals = (f"{LABELS[state]} {seconds(us)}" for state, us in service.totals_us().items())
         total = seconds(service.counted_us(0, service.length_us))
         rows.append((f"of {total} open" if service.hours else f"of {total}", " · ".join(totals)))
-    if service.clients:  # the longest absences come first
-        rows.append(("clients", "\n".join(map(str, service.clients[:limit]))))
-    return Table("Service", ("", ""), rows, left_out(len(service.clients) - limit))
+    if clients:  # the longest absences come first
+        rows.append(("clients", "\n".join(map(str, clients[:limit]))))
+    return Table("Service", ("", ""), rows, left_out(len(clients) - limit))
 
 
 def baseline_table(summary: RunSummary) -> Table:

@@ -37,7 +37,7 @@ This module, ``validator_rows`` and ``settings_rows`` make rows with these label
 - ``evidence``: Against whom there is signed proof.
 - ``censored``: Whether the ledger accepted the censored requests in the end.
 - ``diverged``: Which validator miscalculated, and whether it noticed.
-- ``untested``: Which faults had no effect, or met no request.
+- ``untested``: Which faults had no effect or, on real nodes, met no request.
 - ``not planned``: Which payments fell due in the time that ``--fault`` added.
 - ``warning``, ``note``: Any other concern or remark.
 """

@@ -34,7 +34,8 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
     Further rows report an outage in which a new epoch gave the lead to a failed validator, and the
     longest wait for a doubled time-out. An outage's ``origin`` is the period that best explains it.
     """
-    outages, violation = interruptions(summary), summary.first_violation
+    outages = interruptions(summary, summary.service.of_longest_outage)
+    violation = summary.first_violation
     # After a safety violation, validators halt. Such an outage is only a symptom, so skip it.
     if not outages or "safety" in outcome_of(summary).violated:
         return
@@ -42,7 +43,7 @@ def outage_rows(summary: RunSummary, scenario: Scenario | None) -> Iterator[Row]
     if violation and violation.stall and not outage.is_over and not summary.fork:
         return  # The failed liveness check already prints the cause.
     origin = outage.origin
-    which = "in the longest stop, " if len(outages) > 1 else ""
+    which = "in the longest stop, " if outages[1:] or interruptions(summary)[1:] else ""
     if origin.state == "no-quorum":
         first = next(period for period in outage.periods if period.state == "no-quorum")
         if first.cause != origin.cause:  # Other validators were missing at first.

@@ -3,7 +3,7 @@
 Such a failure stops the network only until another validator takes over. A ``Unit`` is something
 that fails as a whole: one validator, or all those of a city or an owner. It can thus take down the
 leader and its next successors together, and each of them costs one time-out. So failures are
-grouped by how many leaders in a row are down. ``chainsim/runs/failover.py`` then simulates the most
+grouped by how many leaders in a row are down. The follow-up ``failover`` then simulates the most
 frequent failure of each group, to measure the gap in service.
 
 Leaders are assumed to follow each other in the order of the validator set, or of

@@ -4,20 +4,19 @@ active.
 The run's ``History`` has the bare periods. This module adds details from the scenario, and corrects
 the end of a period to the time at which its nodes really came back.
 
-A line's ``nothing`` says why the fault had no effect, and is empty if it had one. A line is
-``untested`` if no request was waiting and no outage occurred while the fault was active. Its
-``unobserved`` time is that in which it may have stopped the service unnoticed.
+A line's ``nothing`` says why the fault had no effect, and is empty if it had one. Real nodes get no
+probe of their service, so there a line is ``untested`` if it met no request and no outage.
 """
 
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
 from operator import attrgetter
+from typing import Final
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.figures.highlights.censored import censored_in
-from chainsim.results.figures.highlights.observations import REQUEST_FAULTS, Observations
 from chainsim.results.history.run_history import History, Stop
 from chainsim.results.tables.requests.censorship import Censorship
 from chainsim.results.tables.requests.table import Requests
@@ -28,14 +27,21 @@ from nodes.byzantine.coalition import removed_by
 from nodes.ledger.values.codes import E_QUORUM
 from scenarios.faults import fault_class
 from scenarios.faults.byzantine import ByzantineFault
+from scenarios.faults.client import ClientFault
+from scenarios.faults.membership import CommitteeChange, ProactiveRecovery
 from scenarios.faults.network import Partition
 from scenarios.faults.process import Crash
 from scenarios.places.sites import nodes_with_standby
 from scenarios.schema import Scenario
 
+REQUEST_FAULTS: Final = (ClientFault, CommitteeChange, ProactiveRecovery)
+"""The faults that consist of requests: an attacking client, and changes of validators or keys."""
 
-def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]:
-    """The periods in which faults were active, by start time."""
+
+def fault_lines(
+    scenario: Scenario, requests: Requests, periods: Iterable[FaultLine]
+) -> tuple[FaultLine, ...]:
+    """Completes the ``periods`` in which faults were active, as ``fault_periods`` gives them."""
     validators = [validator.id for validator in scenario.validators]
     history, censorship = requests.history, Censorship(requests, scenario.faults)
 
@@ -60,9 +66,7 @@ def fault_lines(scenario: Scenario, requests: Requests) -> tuple[FaultLine, ...]
             return _extend_over_failed_boots(line, fault, history)
         return line
 
-    lines = map(completed, fault_periods(requests))
-    parts = (part for line in lines for part in cut_at_restarts(line, history))
-    return tuple(map(Observations(requests).with_unobserved, parts))
+    return tuple(part for line in periods for part in cut_at_restarts(completed(line), history))
 
 
 def cut_at_restarts(line: FaultLine, history: History) -> Iterator[FaultLine]:
@@ -116,7 +120,7 @@ def revived_crashes(history: History) -> set[int]:
 
 
 def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
-    """The history's fault periods, with ``nothing`` and ``untested`` brought up to date.
+    """The history's fault periods, with ``nothing`` brought up to date.
 
     The history regards a cut link or a full disk as without effect if no message or write met it.
     That is corrected here if the fault caused an outage, or made a node move to its standby site.
@@ -140,9 +144,13 @@ def fault_periods(requests: Requests) -> tuple[FaultLine, ...]:
         during = (outage for outage in during if outage.from_us < (line.until_us or NEVER_US))
         return line in moved_by or any(is_cause(line, outage) for outage in during)
 
-    lines = tuple(
+    return tuple(
         replace(line, nothing="") if line.nothing and had_effect(line) else line for line in lines
     )
+
+
+def with_untested(lines: Iterable[FaultLine], requests: Requests) -> tuple[FaultLine, ...]:
+    """Marks the periods of faults in which an outage could have gone unnoticed."""
     return tuple(
         line if _is_tested(line, requests) else replace(line, untested=True) for line in lines
     )

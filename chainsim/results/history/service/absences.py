@@ -16,7 +16,7 @@ waiting client whose wait can only be blamed on the network.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from msgspec import UNSET
@@ -50,25 +50,21 @@ class Absences:
         self,
         availability: Availability,
         cluster: ClusterState,
-        users: Collection[NodeId],
         normal_wait: NormalWait,
         censors: Censors,
     ) -> None:
-        """``users`` are the clients that the scenario gives transactions to send. If there are
-        fewer than two, all clients count as users."""
         self._availability: Final = availability
         self._requests: Final = cluster.requests
         """``sent`` maps each waiting client to its requests: number -> time sent, oldest first."""
         self.censors: Final = censors
         self._normal_wait: Final = normal_wait
-        self.users: Final = set(users if len(users) > 1 else availability.clients)
         self._reconnect_and_resend_us: Final = (
             cluster.context.client_retry_us + cluster.context.link_recovery_us
         )
         self.now: Mapping[NodeId, Obstacle] = {}
         """The present obstacle of each client that has one."""
         self.blocks_all = False
-        """Whether no user can get a result. That is a failure of the service as a whole."""
+        """Whether no client can get a result. That is a failure of the service as a whole."""
         self._changes: Final = defaultdict[NodeId, dict[int, _Change]](dict)
         """Client -> time -> change of its obstacle. A later change at the same time overwrites."""
         self._blocked: Final = Membership()
@@ -83,10 +79,11 @@ class Absences:
     def update(self, at_us: int, trigger: Trigger | None) -> None:
         """Record the clients' obstacles after ``trigger``, and decide which can be witnesses.
 
-        If Bank A is cut off and Bank B is not, only Bank B can be a witness. But if all users are
-        cut off, the service has failed, and each of them can be a witness of that outage.
+        If Bank A is cut off and Bank B is not, only Bank B can be a witness. But if all clients are
+        cut off, the service has failed, and each of them can be a witness of that outage. Idle
+        clients count too, or the uptime would depend on who happens to send.
         """
-        state = self._availability
+        state, clients = self._availability, set(self._availability.clients)
         before, self.now = self.now, state.obstacles()
         for client in {*before, *self.now}:
             if before.get(client) != self.now.get(client):
@@ -94,12 +91,12 @@ class Absences:
         self._blocked.update(at_us, state.blocked)
         self._singled_out.update(at_us, state.singled_out.union(state.lagging))
         excluded = state.blocked | state.singled_out
-        # A problem that all users share is the service's. If the run has just one client, a fault
+        # A problem that all clients share is the service's. If the run has just one client, a fault
         # that is aimed at this client is still the client's own problem.
-        is_shared = self.users <= excluded and (len(self.users) > 1 or not state.singled_out)
-        self.blocks_all = is_shared and bool(state.blocked) and self.users <= state.blocked
+        is_shared = clients <= excluded and (len(clients) > 1 or not state.singled_out)
+        self.blocks_all = is_shared and bool(state.blocked) and clients <= state.blocked
         if is_shared:
-            # The degraded clients can be witnesses. The blocked ones can if all users are blocked.
+            # The degraded clients can be witnesses. The blocked ones can if all are blocked.
             excluded = frozenset() if self.blocks_all else state.blocked
         # Late entry nodes never count as an outage, even if they delay every client.
         self._non_witnesses.update(at_us, excluded.union(state.lagging))
@@ -111,7 +108,7 @@ class Absences:
         second maps each entry node that is to blame to its state, such as "down". Both are empty
         while ``blocks_all`` is false.
         """
-        users = sorted(self.users) if self.blocks_all else []
+        users = sorted(self._availability.clients) if self.blocks_all else []
         losses = frozenset[Loss]().union(*(self._availability.losses[user] for user in users))
         return losses, dict(sorted(entry for user in users for entry in self.now[user].entry_nodes))
 
@@ -150,10 +147,6 @@ class Absences:
         ended_us = NEVER_US if node in self.now else max(self._changes.get(node, [-NEVER_US]))
         has_recovered = ended_us < self._last_result_us.get(node, 0)
         return ended_us if has_recovered else ended_us + self._reconnect_and_resend_us
-
-    def are_only_some_clients(self, nodes: Collection[NodeId]) -> bool:
-        are_clients = bool(nodes) and all(node in self._availability.clients for node in nodes)
-        return are_clients and not self.users.issubset(nodes)
 
     def was_singled_out(self, node: NodeId, since_us: int) -> bool:
         return self._singled_out.left_us(node) >= since_us

@@ -124,12 +124,6 @@ class Censors:
         is_selected = bool(censors) and not any(map(self._stops_all, censors.values()))
         return is_selected or self.singles_out(client, number)
 
-    def is_selective(self, index: int) -> bool:
-        """Whether a fault censors some requests, and lets other business pass."""
-        fault = self._fault(index)
-        censors = isinstance(fault, ByzantineFault) and fault.traits.CENSORS
-        return censors and not self._stops_all(index)
-
     def explain_wait(self, client: NodeId) -> bool:
         """Whether censors single out each open request of a waiting client."""
         if not (self._requests.via or any(self._active_censor_faults())):

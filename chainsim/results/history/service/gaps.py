@@ -16,9 +16,7 @@ block was due. Otherwise it counts only if it is longer than network delays can 
 Raft, can't be inspected.
 """
 
-from bisect import bisect_right
 from collections import Counter
-from operator import itemgetter
 from typing import Final
 
 from msgspec.structs import replace
@@ -68,15 +66,11 @@ class Gaps:
         self._absences: Final = absences
         self._saturation: Final = saturation
         self._pace: Final = pace
-        self.served_us: Final = [-1]
-        """The time of each result, and of each block with requests. The initial -1 stands for the
-        time before the run."""
+        self._served_us = -1
+        """The time of the last result, or of the last block with requests."""
         self._after_result_us = 0
         """The earliest start of the next outage: just after the last result, so that two outages
         with a result between them don't merge."""
-        self._waits: Final[list[tuple[int, int]]] = []
-        """The sorted intervals in which a witness waited, apart from the current one."""
-        self._waits_since_us = NEVER_US
         self._ended: Final[list[Period]] = []
         self._since_us = self._due_us = NEVER_US
         """The start of the current gap, and when its next block was due."""
@@ -113,20 +107,12 @@ class Gaps:
             [*self._ended], self._outages(now_us, now_us if is_blocked else self._blocked_us)
         )
 
-    def has_witness(self, period: Period) -> bool:
-        """Whether a witness waited in ``period``. Validators may also change leaders while idle."""
-        index = bisect_right(self._waits, period.from_us, key=itemgetter(1))
-        since_us = self._waits[index][0] if index < len(self._waits) else self._waits_since_us
-        return since_us < period.until_us
-
     # Events
 
     def update(self, at_us: int) -> None:
         """Begin or end the gap, according to the work that waits now."""
         is_changing = self._voting.is_changing and not self._absences.censors.explain_view_change()
-        next_witness_us = self._absences.next_witness_us(at_us)
-        self._follow_witnesses(at_us, next_witness_us)
-        since_us = at_us if is_changing else next_witness_us
+        since_us = at_us if is_changing else self._absences.next_witness_us(at_us)
         if since_us == NEVER_US:
             if self._voting.is_changing and self._blame_leader():
                 self._blocked_us = at_us  # A censor has taken over, but nobody was served so far.
@@ -136,7 +122,7 @@ class Gaps:
     def on_result(self, at_us: int) -> None:
         self._end(at_us)
         self._after_result_us = at_us + 1
-        self.served_us.append(at_us)
+        self._served_us = at_us
         self.update(at_us)
 
     def on_block(self, at_us: int, block: Block | None, agreement: Agreement) -> None:
@@ -148,7 +134,7 @@ class Gaps:
         prepared_us = at_us if is_repeat else agreement.prepared_us or at_us
         # A block that was prepared long ago reveals a gap, even if no witness was waiting.
         if self._since_us > at_us and prepared_us < at_us - self._pace.needed_us:
-            self._begin_gap(max(prepared_us, self.served_us[-1]))
+            self._begin_gap(max(prepared_us, self._served_us))
         self._parent_us = parent_us = agreement.proposed_us
         if parent_us is not None and parent_us - self._interval_us <= self._since_us <= at_us:
             if self._context.protocol.rounds and block and not block.certificate.view:
@@ -156,7 +142,7 @@ class Gaps:
             if not self._replaced:
                 self._due_us = self._next_block_us(self._since_us)
         if block and block.batch.requests:
-            self.served_us.append(at_us)
+            self._served_us = at_us
             self._returned_us = None
         self.update(at_us)
 
@@ -172,7 +158,7 @@ class Gaps:
         self._end_term(at_us)
         called_us = self._history.terms.get(self._history.leads[-2].view + 1, at_us)
         if self._pace.normal_wait.is_exceeded(called_us, at_us):
-            self._begin_gap(max(called_us, self.served_us[-1], self._regrouped_us))
+            self._begin_gap(max(called_us, self._served_us, self._regrouped_us))
         # If the quorum came back without a leader, its outage lasts until this election, even if
         # no request waits. An election that was called much later has another cause.
         returned_us, self._returned_us = self._returned_us, None
@@ -199,7 +185,7 @@ class Gaps:
         censors = self._absences.censors
         asked_us = self._cluster.requests.unordered_since(censors.may_have_singled_out)
         if self._voting.is_changing and asked_us is not None:
-            timeouts, served_us = self._cluster.validators[record.node].timeouts, self.served_us[-1]
+            timeouts, served_us = self._cluster.validators[record.node].timeouts, self._served_us
             was_stalled = self._ended and self._ended[-1].until_us > served_us
             waited_us = timeouts.longest_at(at_us - 1) if was_stalled else self._timeout_us
             since_us = max(asked_us, served_us, at_us - waited_us - self._timeout_us)
@@ -232,13 +218,6 @@ class Gaps:
             self._returned_in_one_round = max(rounds.values()) >= quorum
         if self._history.elected and working and self._history.elected not in working:
             self._end_term(at_us)
-
-    def _follow_witnesses(self, at_us: int, next_witness_us: int) -> None:
-        """Update ``_waits``. ``next_witness_us`` is the next time at which a witness waits."""
-        if next_witness_us > at_us > self._waits_since_us:
-            self._waits.append((self._waits_since_us, at_us))
-        is_waiting = next_witness_us == at_us
-        self._waits_since_us = min(self._waits_since_us, at_us) if is_waiting else next_witness_us
 
     # The current gap
 

@@ -7,15 +7,12 @@ parties could get a new transaction finalised on the current business day. There
 - A *gap* is a period in which requests wait and none becomes final. A *stall* is one kind of gap.
 - A business day is not opened on the ledger in time.
 
-A gap is visible only while a request waits, so it may show only the end of an outage. A long one is
-therefore extended back over the fault that caused it. Suppose that a Byzantine fault lasts from
-10 s to 100 s, a request is sent at 40 s, and nothing is served until the fault ends. The stall then
-counts from 10 s. If the fault censors only some requests, it counts from 40 s, since others might
-have passed. An *absence* is a period in which one client has no service because of its own trouble.
+A gap is visible only while a request waits, so these periods are those that the run's requests met.
+An *absence* is a period in which one client has no service because of its own trouble.
 """
 
-from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from bisect import bisect_left
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from typing import Final
 
@@ -27,7 +24,7 @@ from chainsim.results.history.request_log import RequestLog, RequestRow
 from chainsim.results.history.service.absences import Absences
 from chainsim.results.history.service.blockages import Blockages
 from chainsim.results.history.service.censors import Censors
-from chainsim.results.history.service.doubling import DEGRADING, Doubling
+from chainsim.results.history.service.doubling import Doubling
 from chainsim.results.history.service.expected_pace import ExpectedPace
 from chainsim.results.history.service.gaps import Gaps
 from chainsim.results.history.service.handovers import handed_by
@@ -50,11 +47,9 @@ from chainsim.trace.recorder import Recorder
 from chainsim.trace.records import Executed, Reached
 from consensus.declaration import LEADER_ELECTED
 from consensus.types import NodeId
-from nodes.byzantine import is_user_attack
 from nodes.ledger.transactions import DayOpen, decode_body
 from scenarios.calendar.opening_hours import OpeningHours
 from scenarios.faults import Fault
-from scenarios.faults.byzantine import ByzantineFault
 
 
 class ServiceTracker:
@@ -67,16 +62,14 @@ class ServiceTracker:
         log: RequestLog,
         fault: Callable[[int], Fault],
         hours: OpeningHours | None,
-        users: Collection[NodeId],
         days: Mapping[date, tuple[int, int]],
         lengthened_from_us: int | None,
     ) -> None:
-        """``fault`` looks up a scenario's fault by its index. ``users`` are the clients that have
-        transactions planned. ``days`` maps each planned business day to its (opening, closing)
-        time. ``lengthened_from_us`` is the scenario's own duration, if the run was made longer."""
+        """``fault`` looks up a scenario's fault by its index. ``days`` maps each planned business
+        day to its (opening, closing) time. ``lengthened_from_us`` is the scenario's own duration,
+        if the run was made longer."""
         self.hours: Final = hours
         self._lengthened_from_us: Final = lengthened_from_us
-        self._fault: Final = fault
         self._days: Final = days
         self._opened: Final[list[tuple[date, int, str]]] = []
         """Each day that the ledger has opened, with the time and the party that opened it."""
@@ -95,9 +88,7 @@ class ServiceTracker:
         self._blockages: Final = Blockages(self._context)
         self._saturation: Final = Saturation(self.normal_wait, log.history.settings)
         self.censors: Final = Censors(cluster, log, self._availability, fault)
-        self.absences: Final = Absences(
-            self._availability, cluster, users, self.normal_wait, self.censors
-        )
+        self.absences: Final = Absences(self._availability, cluster, self.normal_wait, self.censors)
         self._trigger: Trigger | None = None
         """The event, such as a repair or a restart, that caused the current trace record."""
         self._barriers: tuple[object, ...] = ()
@@ -149,8 +140,7 @@ class ServiceTracker:
         """
         until_us = max(now_us, min(traffic_us, end_us) if self._blockages.working else end_us)
         blockages, gaps = self._blockages.periods(until_us), self._gaps.outages(now_us)
-        stalls = append_uncovered([], self._extend_stalls(uncovered(gaps, blockages), until_us))
-        outages = overlay(overlay(stalls, gaps), blockages)
+        outages = overlay(gaps, blockages)
         saturated = list(self._saturated_periods(now_us, outages))
         unopened = append_uncovered([], self._unopened_day_stalls(until_us))
         # Paint the layers over a run that is serving throughout; later layers win.
@@ -165,7 +155,6 @@ class ServiceTracker:
             service = replace(service, lengthened_from_us=self._lengthened_from_us)
         absences = self.absences.read(service)
         service = replace(service, periods=self._with_faults(periods, absences))
-        service = replace(service, presumed_us=self._presumed_service_us(service) or UNSET)
         return self.absences.with_client_downtime(service, absences)
 
     def with_resumption(self, service: Service) -> Service:
@@ -199,63 +188,6 @@ class ServiceTracker:
             if self.normal_wait.is_exceeded(opens_us, end_us):
                 reason = Reason("day-not-opened", subject=str(day))
                 yield Period("stalled", opens_us, end_us, reason=reason)
-
-    def _extend_stalls(self, stalls: Iterable[Period], until_us: int) -> Iterator[Period]:
-        """Yield each long stall, extended over the whole of the fault that caused it.
-
-        A stall is visible only while a request waits, but an earlier request would have waited too.
-        A fault counts as the cause if it was active when the stall began, and nothing was served
-        until it ended. Of several such faults, the latest is taken.
-
-        Short stalls are skipped, because a correct protocol may pause that long. So are stalls in
-        which no healthy client had a request waiting (a *witness*), because they prove nothing.
-        """
-        served_us, long_us = self._gaps.served_us, self._cluster.bounds.shortest_us
-        for stall in stalls:
-            if stall.length_us <= long_us or not self._gaps.has_witness(stall):
-                continue
-            index = bisect_right(served_us, stall.from_us)
-            resumed_us = served_us[index] if index < len(served_us) else NEVER_US
-            for fault in reversed(self._history.faults):
-                end_us = fault.until_us or NEVER_US
-                covers = fault.from_us <= stall.from_us < end_us - long_us and end_us <= resumed_us
-                if (
-                    covers
-                    and fault.kind in DEGRADING
-                    and not self.absences.are_only_some_clients(fault.nodes)
-                ):
-                    if self.censors.is_selective(fault.index) or self._is_user_written(fault.index):
-                        break  # it may have done no harm until this request was sent
-                    # The last result proves that the service worked up to and at that instant.
-                    from_us = max(self._last_onset_us(stall), served_us[index - 1] + 1)
-                    yield replace(stall, from_us=from_us, until_us=min(end_us, until_us))
-                    break
-
-    def _last_onset_us(self, stall: Period) -> int:
-        """Return when the latest of the faults began that were active at the start of ``stall``.
-        The stall is not extended further back, since the network may have tolerated the earlier
-        faults."""
-        return max(
-            fault.from_us
-            for fault in self._history.faults
-            if fault.from_us <= stall.from_us < (fault.until_us or NEVER_US)
-            and not self.absences.are_only_some_clients(fault.nodes)
-        )
-
-    def _is_user_written(self, index: int) -> bool:
-        """Whether a fault is a Byzantine behaviour that a user of chainsim wrote."""
-        fault = self._fault(index)
-        return isinstance(fault, ByzantineFault) and is_user_attack(fault.behaviour)
-
-    def _presumed_service_us(self, service: Service) -> int:
-        """Return the time that counts as serving although a user-written Byzantine behaviour was
-        active. chainsim doesn't know what such code does, so that service is only presumed."""
-        attacks = Spans.merged(
-            (fault.from_us, fault.until_us or NEVER_US)
-            for fault in self._history.faults
-            if fault.kind == "byzantine" and self._is_user_written(fault.index)
-        )
-        return sum(service.counted_us(*span) for span in attacks & service.spans("serving"))
 
     def _with_faults(
         self, periods: list[Period], absences: Mapping[NodeId, Sequence[Absence]]

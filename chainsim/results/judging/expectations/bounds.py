@@ -9,8 +9,8 @@ still have met the bound, ``Facts.unless_early`` turns the failure into "not jud
 A *limit* is a bound that the user puts on a named figure. Two kinds of limit can fail although the
 measured value keeps them:
 
-- An outage shows only while a request waits. So a limit on uptime or outages fails as *untested* if
-  a fault could have broken it in the time that no request observed (see ``observations``).
+- An outage shows only while a request waits, and real nodes get no probe that keeps one waiting. So
+  there, a limit on uptime or outages fails as *untested* if a fault met no request.
 - If the network can't keep up with a load at a constant rate, the waits grow for as long as the run
   lasts. So a limit on that load's latency fails.
 """
@@ -21,24 +21,20 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from chainsim.results.figures.highlights.fault_lines import fault_lines
 from chainsim.results.judging.expectations.coverage import asset_scope, harm_left_out, of_figure
 from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.totals import Settlements
-from chainsim.results.values.service.periods import LABELS, OUTAGE_STATES, UP_STATES, Service
-from chainsim.results.values.spans import Spans
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import ExpectationLine, FaultLine, Shown
-from chainsim.results.values.window import bound_note
 from chainsim.support.text.prose import first_few, join_with_and
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.tables.metric_text import parse_limit_value, show_figure_value
-from scenarios.tables.metrics import CAP_USED, ESCAPED, LOAD_PERCENTILES, METRICS, Unit
+from scenarios.tables.metrics import CAP_USED, ESCAPED, LOAD_PERCENTILES, METRICS, OF_SERVICE, Unit
 from scenarios.values.money import parse_amount
 from scenarios.values.units import show_duration
 
@@ -52,8 +48,6 @@ _MISSES: Final[dict[Unit, tuple[str, str]]] = {
 """The words for a value below its bound, and for one above it."""
 _OF_OUTAGES: Final = ("longest_recovery", "time_down")
 """The figures that are only a lower bound while an outage goes on."""
-OF_SERVICE: Final = (*_OF_OUTAGES, "uptime_ppm", "availability_ppm")
-"""The figures that overlook an outage in which no request waited."""
 
 
 def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -99,10 +93,7 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
         else:
             covered = of_figure(metric.name, scenario, facts)
         verdict = limit_line(metric, scenario, facts.figures, facts.money, facts.loads)
-        verdict = replace(verdict, covered=covered)
-        if metric.name in OF_SERVICE and facts.requests is not None:
-            faults = fault_lines(scenario, facts.requests)
-            verdict = qualified(verdict, metric, faults, facts.requests.service)
+        verdict = unless_untested(replace(verdict, covered=covered), metric, facts.faults)
         # A limit in one currency can hold while payments in another fail or are late, so say so.
         left_out = (
             harm_left_out(metric.name, figure.asset, facts) if figure and figure.asset else ""
@@ -131,49 +122,17 @@ def limit_line(
     return line(f"metric {metric.name}", ok, wanted, got, "", readable)
 
 
-def qualified(
-    verdict: ExpectationLine, metric: ExpectMetric, faults: Sequence[FaultLine], service: Service
+def unless_untested(
+    verdict: ExpectationLine, metric: ExpectMetric, faults: Sequence[FaultLine]
 ) -> ExpectationLine:
-    """Return the ``verdict`` on a limit, corrected for faults that no request observed.
-
-    Such a fault may have stopped the service unnoticed. The limit fails as untested if a stop for
-    all the unobserved time would break it.
-    """
-    if bound_note(metric.name, faults):
-        verdict = replace(verdict, is_upper_bound=True)
-    unmet = [fault for fault in faults if fault.unobserved_spans]
+    """Fails a limit on the service if one of the ``faults`` may have stopped it unnoticed."""
+    unmet = dict.fromkeys(fault.kind for fault in faults if fault.began and fault.untested)
     if not (verdict.ok and unmet and metric.name in OF_SERVICE):
         return verdict
-    bound = parse_limit_value(metric.name, metric.value)
-    assert bound is not None, "the loader has validated the bound"
-    if _worst_case(metric.name, unmet, service).meets(metric.op, bound):
-        return verdict
-    kinds = join_with_and(first_few(dict.fromkeys(fault.kind for fault in unmet)))
-    remedy = (
-        f"no request was sent and served during the fault {kinds}, so send requests while it lasts"
-    )
-    shown = verdict.readable or Shown(verdict.wanted, verdict.got)
-    readable = Shown(shown.wanted, f"{shown.got}, which is untested: {remedy}")
+    kinds = join_with_and(first_few(unmet))
+    remedy = f"no request met the fault {kinds}, so send requests while it lasts"
+    readable = Shown(verdict.shown.wanted, f"{verdict.shown.got}, which is untested: {remedy}")
     return replace(verdict, ok=False, untested=True, readable=readable)
-
-
-def _worst_case(name: str, faults: Sequence[FaultLine], service: Service) -> Measured:
-    """The figure ``name`` if the service had been down in the unobserved time of the faults."""
-    end_us = service.length_us
-    unobserved = (span for fault in faults for span in fault.unobserved_spans)
-    hidden = Spans.merged(unobserved).between(0, end_us)
-    down = hidden | service.spans(*OUTAGE_STATES)
-    if name == "longest_recovery":
-        return Measured(name, max((until_us - from_us for from_us, until_us in down), default=0))
-    if name == "time_down":
-        return Measured(name, sum(service.counted_us(*span) for span in down))
-    states = UP_STATES if name == "uptime_ppm" else ("serving",)
-    lost = hidden | service.spans(*(state for state in LABELS if state not in states))
-    # If an option lengthened the run, uptime counts up to its first length or the last outage.
-    until_us = max([service.lengthened_from_us or end_us, *(until_us for _, until_us in lost)])
-    window_us = max(1, service.counted_us(0, until_us))
-    lost_us = sum(service.counted_us(*span) for span in lost)
-    return Measured(name, PPM * (window_us - lost_us) // window_us)
 
 
 def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:

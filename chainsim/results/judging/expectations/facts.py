@@ -26,7 +26,7 @@ from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.steady_load import ServedLoad
-from chainsim.results.values.summary import ExpectationLine, Shown
+from chainsim.results.values.summary import ExpectationLine, FaultLine, Shown
 from consensus.types import Committee
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Account
@@ -74,6 +74,8 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The figures of money in every asset; ``figures`` has those in the home currency."""
     ahead: frozenset[str] = frozenset()
     """The transaction types and fault kinds that are still to come; see ``upcoming_kinds``."""
+    faults: Sequence[FaultLine] = ()
+    """On real nodes, the periods of the faults, some of which may be ``untested``."""
     is_mid_run: bool = False
     """Whether a test judges the run before the end of its duration."""
 

@@ -5,13 +5,19 @@ or without a quorum. An *outage* is an unbroken series of periods without servic
 time in which only one client had no service, for example because its *entry nodes*, through which
 it sends, had failed. Uptime and the summary's sentences on outages come from these values.
 
+Most outages show only while a request waits. So a simulated run with faults is followed by a
+*probe*: the same network and faults, with a request always waiting. ``Service.measured`` picks the
+periods from which uptime is computed.
+
 Validators double their time-out after each failed leader change. So an outage can outlast its fault
 while they wait for a *doubled time-out*; such a period has ``reason.timeout_us``.
 """
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import groupby
+from fractions import Fraction
+from functools import cached_property
+from itertools import groupby, pairwise
 from typing import Final, Literal
 
 import msgspec
@@ -211,6 +217,28 @@ class Outage(msgspec.Struct, frozen=True):
         return ("" if self.is_over else "at least ") + long_duration(self.length_us)
 
 
+class Recurring(msgspec.Struct, frozen=True):
+    """Outages that keep recurring for a time. They are estimated from a sample, and not listed."""
+
+    period: Period
+    """That time, with the state and the cause of the outages."""
+    outage_us: int
+    """The mean length of an outage."""
+    every_us: int
+    """The mean time from one outage to the next."""
+
+    @property
+    def count(self) -> int:
+        return (self.period.length_us + self.every_us // 2) // self.every_us
+
+    def down_us(self, time_us: int) -> int:
+        """The downtime in a part of the period that has this length."""
+        return time_us * self.outage_us // self.every_us
+
+    def __str__(self) -> str:
+        return f"for {seconds(self.outage_us)} in every {seconds(self.every_us)}, {self.period}"
+
+
 class Absence(msgspec.Struct, frozen=True, omit_defaults=True):
     """A period in which one client was without service for a reason of its own."""
 
@@ -272,7 +300,7 @@ class ClientDowntime(msgspec.Struct, frozen=True):
         return f"{node_display_name(self.id)} {text}"
 
 
-class Service(msgspec.Struct, frozen=True):
+class Service(msgspec.Struct, frozen=True, dict=True):
     """A run's availability: consecutive periods of service or outage, from time 0."""
 
     periods: tuple[Period, ...] = ()
@@ -297,11 +325,54 @@ class Service(msgspec.Struct, frozen=True):
     end, some may wait ``alone`` for a view change, or be ``muted`` after a miscalculation.
     ``lone_waits`` has all periods of waiting alone, in the form of ``exclusions``. Up to release
     0.10.0, it is unset."""
-    presumed_us: int | msgspec.UnsetType = msgspec.UNSET
-    """The time that counts as serving under a user's attack. Such an attack shows as an outage only
-    while requests wait, so the downtime may be longer by this much."""
     lengthened_from_us: int | msgspec.UnsetType = msgspec.UNSET
     """The scenario's own duration, if the periods go beyond it because of ``--fault``."""
+    recurring: tuple[Recurring, ...] | msgspec.UnsetType = msgspec.UNSET
+    """Only in ``probe``: the times in which outages kept recurring, and which ``periods`` lists as
+    serving. Each has its ``period`` with the outages' state and cause, their mean length
+    ``outage_us``, and their mean interval ``every_us``. Totals and shares include them."""
+    probe: Service | msgspec.UnsetType = msgspec.UNSET
+    """The service under the same faults with a request always waiting, in the same form. The
+    figures of service come from it if it has more downtime. Unset without faults, for real nodes
+    and interrupted runs, and up to release 0.19.0."""
+
+    @cached_property
+    def measured(self) -> Service:
+        """The service from which uptime and time down come: the probe's, unless the run's own
+        requests met at least as much downtime."""
+        if not self.probe:
+            return self
+        # Outages while the market is closed decide only between equals.
+        return max(self, self.probe, key=lambda each: (each.time_us(*OUTAGE_STATES), each.down_us))
+
+    @cached_property
+    def of_longest_outage(self) -> Service:
+        """The run's service or the probe's, whichever has the longer outage."""
+
+        def longest_us(service: Service) -> int:
+            return max((outage.length_us for outage in service.outages()), default=0)
+
+        return max(self, self.probe, key=longest_us) if self.probe else self
+
+    @property
+    def down_us(self) -> int:
+        """The total length of the outages, whether or not the market was open."""
+        return self.spans(*OUTAGE_STATES).within(0, self.length_us) + self.recurring_us
+
+    @property
+    def recurring_us(self) -> int:
+        """The part of ``down_us`` that is estimated from samples."""
+        return sum(each.down_us(each.period.length_us) for each in self.recurring or ())
+
+    @property
+    def outage_count(self) -> int:
+        return len(self.outages()) + sum(each.count for each in self.recurring or ())
+
+    @property
+    def has_missed_outages(self) -> bool:
+        """Whether the run's own requests met clearly less downtime than the probe."""
+        own_us, missed_us = self.down_us, self.measured.down_us - self.down_us
+        return missed_us > 0 and (not own_us or missed_us >= max(BRIEF_US, own_us // 10))
 
     @property
     def length_us(self) -> int:
@@ -335,29 +406,52 @@ class Service(msgspec.Struct, frozen=True):
 
     def time_us(self, *states: State) -> int:
         """The total time in the given service states; with opening hours, only those count."""
-        periods = (period for period in self.periods if period.state in states)
-        return sum(self.counted_us(period.from_us, period.until_us) for period in periods)
+        return self.time_between_us(0, self.length_us, *states)
+
+    def time_between_us(self, from_us: int, until_us: int, *states: State) -> int:
+        """Like ``time_us``, for a part of the run."""
+        spans = self.spans(*states)
+        time_us = sum(self.counted_us(*span) for span in spans.between(from_us, until_us))
+        for each in self.recurring or ():
+            start_us, end_us = (
+                max(from_us, each.period.from_us),
+                min(until_us, each.period.until_us),
+            )
+            parts = self.spans("serving").between(start_us, end_us) if start_us < end_us else ()
+            down_us = each.down_us(sum(self.counted_us(*part) for part in parts))
+            if each.period.state in states:
+                time_us += down_us
+            if "serving" in states:
+                time_us -= down_us
+        return time_us
 
     def window_us(self, *states: State) -> int:
         """The total time against which the share of ``states`` is computed."""
         return self.counted_us(0, self._window_end_us(*states))
 
     def share_ppm(self, *states: State) -> int:
-        spans = self.spans(*states).between(0, self._window_end_us(*states))
-        time_us = sum(self.counted_us(*span) for span in spans)
-        return PPM * time_us // max(1, self.window_us(*states))
+        end_us = self._window_end_us(*states)
+        return PPM * self.time_between_us(0, end_us, *states) // max(1, self.counted_us(0, end_us))
 
     def _window_end_us(self, *states: State) -> int:
         """The end of the period from 0 that the share of ``states`` covers.
 
-        If ``--fault`` has lengthened the run, that is the scenario's own end, or the end of the
-        last period in another state if that is later. Otherwise a harmless late fault would raise
-        the uptime.
+        If ``--fault`` has lengthened the run, that is the end with the lowest share, from the
+        scenario's own end on. Otherwise a late fault could raise the uptime.
         """
-        if not self.lengthened_from_us:
+        stated_us = self.lengthened_from_us
+        if not stated_us:
             return self.length_us
-        lost = (period for period in self.periods if period.state not in states)
-        return max([self.lengthened_from_us, *(period.until_us for period in lost)])
+        # The share falls only in other states, so it is lowest where one of them ends.
+        lost = (*self.periods, *(each.period for each in self.recurring or ()))
+        later_us = (period.until_us for period in lost if period.state not in states)
+        ends_us = sorted({stated_us, *(end_us for end_us in later_us if end_us > stated_us)})
+        shares, time_us = {}, 0
+        for from_us, end_us in pairwise((0, *ends_us)):
+            time_us += self.time_between_us(from_us, end_us, *states)
+            if window_us := self.counted_us(0, end_us):
+                shares[end_us] = Fraction(time_us, window_us)
+        return min(shares, key=shares.__getitem__, default=stated_us)
 
     def totals_us(self) -> dict[State, int]:
         """The time in each service state that occurred, within opening hours; best state first."""
@@ -365,9 +459,15 @@ class Service(msgspec.Struct, frozen=True):
 
     def spans(self, *states: State) -> Spans:
         """The intervals in which the service was in any of these states."""
-        return Spans(
-            (period.from_us, period.until_us) for period in self.periods if period.state in states
-        )
+        if states not in self._spans:
+            periods = (period for period in self.periods if period.state in states)
+            self._spans[states] = Spans((period.from_us, period.until_us) for period in periods)
+        return self._spans[states]
+
+    @cached_property
+    def _spans(self) -> dict[tuple[State, ...], Spans]:
+        """The results of ``spans``, which the totals of each day or window would compute again."""
+        return {}
 
     def lost_alone(self, absences: Iterable[Absence]) -> Spans:
         """The times of a party's ``absences`` in which the network served the others."""
@@ -395,7 +495,7 @@ class Service(msgspec.Struct, frozen=True):
 
     def rank_of(self, worst: Outage) -> str:
         """A clause such as ``, the longest of 3 outages``; empty if there is only one outage."""
-        count = len(self.outages())
+        count = self.outage_count
         if count == 1:
             return ""
         measure = "" if worst == self.longest_outage() else " in opening hours"
@@ -411,7 +511,7 @@ class Service(msgspec.Struct, frozen=True):
         """The worst state in each of ``cells`` equal parts of ``length_us``; None past the end."""
         ranks: dict[State | None, int] = {None: -1} | {state: k for k, state in enumerate(LABELS)}
         worst: list[State | None] = [None] * cells
-        for period in self.periods:
+        for period in (*self.periods, *(each.period for each in self.recurring or ())):
             last = min(cells - 1, (period.until_us - 1) * cells // length_us)
             for cell in range(period.from_us * cells // length_us, last + 1):
                 worst[cell] = max(worst[cell], period.state, key=ranks.__getitem__)

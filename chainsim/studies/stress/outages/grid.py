@@ -20,7 +20,7 @@ from msgspec.structs import replace
 
 from chainsim.results.figures.harm.held_up import BRIEF_US
 from chainsim.results.values.window import has_real_days
-from chainsim.runs.baseline import WITH_BASELINE
+from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from chainsim.studies.planning.variation import MAX_GRID, Point, setting_combinations
 from chainsim.studies.stress.outages.key_times import (
     auction_times,

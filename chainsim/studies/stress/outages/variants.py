@@ -14,7 +14,8 @@ from datetime import datetime
 from itertools import product, starmap
 from typing import Final
 
-from chainsim.runs.baseline import WITH_BASELINE, is_comparison
+from chainsim.runs.follow_ups.baseline import WITH_BASELINE
+from chainsim.runs.follow_ups.needs import for_figures
 from chainsim.studies.planning.variation import (
     Point,
     RunRow,
@@ -107,7 +108,7 @@ class Variants:
         default = BY_MONEY if has_assets(first) else BY_WAIT
         self.figure: Final = rank or (default if self.is_stress_test else None)
         """The figure by which the runs are ranked; None if they keep their order."""
-        compares = self.is_stress_test or is_comparison(rank or "")
+        compares = self.is_stress_test or "baseline" in for_figures([rank or ""])
         self._implied: Final = (WITH_BASELINE,) if compares and not first.expect.beside else ()
         if self._implied:
             first = load((*points[0], *self._sites(points[0]), *self._implied))

@@ -20,8 +20,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from chainsim.runs.baseline import undisturbed
 from chainsim.runs.build import Simulation
+from chainsim.runs.follow_ups.baseline import undisturbed
 from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.studies.planning.money import Money, ScreeningPath

@@ -13,7 +13,7 @@ from typing import Final
 import msgspec
 
 from chainsim.results.values.steady_load import Resource, Use
-from chainsim.runs.build import Simulation
+from chainsim.runs.play import Play
 from chainsim.simulation.send_queue import COALESCED
 from chainsim.trace.records import Executed, MessageMoved, Worked
 from consensus.messages import Request
@@ -33,7 +33,7 @@ def is_withdrawn(record: MessageMoved) -> bool:
 class Utilisation:
     """Measures CPU, link and block usage in one period of a run; create it before the run."""
 
-    def __init__(self, simulation: Simulation, since_us: int, until_us: int) -> None:
+    def __init__(self, simulation: Play, since_us: int, until_us: int) -> None:
         self.simulation: Final = simulation
         self.since_us: Final = since_us
         self.until_us: Final = until_us

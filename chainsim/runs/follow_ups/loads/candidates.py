@@ -14,7 +14,7 @@ from functools import reduce
 from typing import Any, Final, NamedTuple
 
 from chainsim.results.values.steady_load import WINDOW_SETTING, Use
-from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.follow_ups.loads.utilisation import Utilisation
 from chainsim.support.text.names import node_display_name
 from chainsim.support.text.quantities import percent
 from consensus.limits import BATCH_BYTES

@@ -1,16 +1,13 @@
 """Simulates a constant-rate load for longer than a run did, to tell whether the network keeps up.
 
-A short load test may end before an overload shows. A *probe* is a second simulation of the same
+A short load may end before an overload shows. The *longer load* is a second simulation of the same
 load, made as long as ``long_load_us`` says, without checks or output. To save time, it judges
 growing *prefixes* of the load: the first 5 s, say, then 10 s, then 20 s. It stops at the first
 prefix in which the network falls behind. A mild overload can pass once by chance, so "keeps up"
 needs two prefixes in a row, or the whole load.
-
-Runs of real processes, runs in the dashboard and interrupted runs get no probe. A replay keeps the
-recorded verdict.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
@@ -20,13 +17,13 @@ from chainsim.results.tables.requests.latency_trend import SHORTEST_US, long_loa
 from chainsim.results.tables.requests.steady_loads import arrivals_of, fault_changes_us, served_load
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.steady_load import ServedLoad
-from chainsim.runs.build import Simulation, build
-from chainsim.runs.load_tests.bottleneck import bottleneck_without_trial
-from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
-from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.follow_ups.loads.bottleneck import bottleneck_without_trial
+from chainsim.runs.follow_ups.loads.joint_load import SteadyLoad, steady_load
+from chainsim.runs.follow_ups.loads.utilisation import Utilisation
+from chainsim.runs.play import Play, unchecked_play
 from chainsim.runs.users_code.users_errors import attach_error_origin
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.simulation.status import Progress
+from chainsim.simulation.status import OnProgress
 from chainsim.support.stopping import checkpoint, periodic_checkpoints
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
@@ -37,21 +34,28 @@ FIRST_SPAN_US: Final = 5_000_000
 too low, and hides the bottleneck."""
 POLL_US: Final = 250_000
 
-OnProgress = Callable[[Progress], None] | None
 
-
-def with_probe(
+def with_longer_loads(
     scenario: Scenario, requests: Requests, loads: Sequence[ServedLoad], progress: OnProgress
-) -> Sequence[ServedLoad]:
-    """Returns the ``loads`` of a finished load test, with a probe's findings where they are needed.
+) -> list[ServedLoad]:
+    """Returns the ``loads`` of a finished run, with the findings of a longer load where needed.
 
-    Only the first load is probed, and only if it was too short to judge, or fell behind without a
-    fault to explain it. The probe then supplies its verdict, its rate and its bottleneck.
+    That is for each load that was too short to judge. It is also for the first load of a load test
+    that fell behind without a fault to explain it, since its rate is then the capacity.
     """
-    tested, *others = loads
-    if tested.needs_us is None and tested.metered_us is None:
-        return loads
-    # The probe has only the faults that began before the recorded load's last result.
+    completed = []
+    for load in loads:
+        measures_capacity = scenario.load_test and load is loads[0] and load.metered_us
+        is_needed = load.needs_us is not None or measures_capacity
+        completed.append(_lengthened(scenario, requests, load, progress) if is_needed else load)
+    return completed
+
+
+def _lengthened(
+    scenario: Scenario, requests: Requests, tested: ServedLoad, progress: OnProgress
+) -> ServedLoad:
+    """Returns ``tested`` with the verdict, the rate and the bottleneck of a longer load."""
+    # The longer load has only the faults that began before the recorded load's last result.
     tested_rows = (row for row in requests.rows if row.workload == tested.workload)
     drained_us = max(map(requests.ended_us, tested_rows), default=0)
     begun = [row for row in requests.history.faults if row.began and row.from_us < drained_us]
@@ -66,16 +70,16 @@ def with_probe(
     stop_us = min(max([load.start_us, *changes_us]) + long_us, load.stop_us + 2 * long_us)
     since_us = max([load.start_us, *(at_us for at_us in changes_us if at_us < drained_us)])
     if stop_us <= max(load.stop_us, since_us):
-        return loads
+        return tested
     span_us = max(FIRST_SPAN_US, 2 * (load.stop_us - since_us))
-    probed = _run_probe(load.lasting(stop_us - load.start_us), since_us, span_us, progress)
+    probed = _run_prefixes(load.lasting(stop_us - load.start_us), since_us, span_us, progress)
     served_per_hour = probed.served_per_hour
     # Report the full load's rate: with random arrivals, that of a prefix differs by chance.
     if probed.keeps_up:
         served_per_hour = tested.counted_per_hour
     elif probed.needs_us and tested.needs_us:  # Neither has a verdict, so keep the run's own rate.
         served_per_hour = tested.served_per_hour or served_per_hour
-    tested = replace(
+    return replace(
         tested,
         probed_us=probed.length_us,
         keeps_up=probed.keeps_up,
@@ -88,21 +92,20 @@ def with_probe(
         delay=probed.delay,
         bottleneck=probed.bottleneck,
     )
-    return (tested, *others)
 
 
 def estimate_hourly_rate(load: SteadyLoad) -> int:
     """Quickly estimates how many requests of the main workload the network serves in an hour.
 
-    Under an overload, the estimate is some per cent too low, because the probe doesn't wait for the
+    Under an overload, the estimate is some per cent too low, because it doesn't wait for the
     last results. Raises ``Abandoned`` if the caller gives up on the simulation.
     """
     with periodic_checkpoints(), attach_error_origin(load.scenario):
-        served = _run_probe(load, load.start_us, SHORTEST_US, checkpoint, is_rough=True)
+        served = _run_prefixes(load, load.start_us, SHORTEST_US, checkpoint, is_rough=True)
     return served.served_per_hour or 0
 
 
-def _run_probe(
+def _run_prefixes(
     load: SteadyLoad, since_us: int, span_us: int, progress: OnProgress, *, is_rough: bool = False
 ) -> ServedLoad:
     """Simulates growing prefixes of ``load``, and returns the first verdict on its main workload.
@@ -111,7 +114,7 @@ def _run_probe(
     With ``is_rough``, one passed prefix suffices, and no bottleneck is identified.
     """
     index, lag_us = load.main, load.workloads[load.main].last_step_us
-    simulation = build(load.scenario, memoise=True, baseline="unread", has_checks=False)
+    simulation = unchecked_play(load.scenario)
     simulation.enable_shortcuts()
     served_until = partial(_run_and_judge_until, simulation, index, progress, is_rough=is_rough)
     try:
@@ -141,7 +144,7 @@ def _run_probe(
         simulation.discard()
 
 
-def _rate(simulation: Simulation, index: int, since_us: int, until_us: int) -> int:
+def _rate(simulation: Play, index: int, since_us: int, until_us: int) -> int:
     """The hourly rate of a workload's results in a period."""
     rows = arrivals_of(simulation.measurement.requests(simulation.world.now_us).rows, index)
     results = sum(since_us < (row.final_us or 0) <= until_us for row in rows)
@@ -149,7 +152,7 @@ def _rate(simulation: Simulation, index: int, since_us: int, until_us: int) -> i
 
 
 def _run_and_judge_until(
-    simulation: Simulation, index: int, progress: OnProgress, due_us: int, *, is_rough: bool
+    simulation: Play, index: int, progress: OnProgress, due_us: int, *, is_rough: bool
 ) -> ServedLoad:
     """Runs until the requests due before ``due_us`` have results or count as lost; judges them."""
     world, scenario = simulation.world, simulation.scenario

@@ -6,7 +6,7 @@ limiting setting. Each further probe *relieves* one candidate: it doubles it, or
 a cost. Requests arrive evenly, so that chance decides little. All probes together are a *trial*.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from fractions import Fraction
 from typing import Any, Final, NamedTuple
 
@@ -14,12 +14,12 @@ from msgspec.structs import replace
 
 from chainsim.results.tables.requests.steady_loads import arrivals_of
 from chainsim.results.values.steady_load import Relief, ServedLoad, Use
-from chainsim.runs.build import build
-from chainsim.runs.load_tests.candidates import Candidate, bottleneck_candidates
-from chainsim.runs.load_tests.joint_load import SteadyLoad, steady_load
-from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.follow_ups.loads.candidates import Candidate, bottleneck_candidates
+from chainsim.runs.follow_ups.loads.joint_load import SteadyLoad, steady_load
+from chainsim.runs.follow_ups.loads.utilisation import Utilisation
+from chainsim.runs.play import unchecked_play
 from chainsim.simulation.scheduler import gc_disabled
-from chainsim.simulation.status import Progress
+from chainsim.simulation.status import OnProgress
 from scenarios.schema import ConsensusLimits, Scenario
 from scenarios.syntax.overrides import parse_path
 from scenarios.values.units import HOUR_US, show_bandwidth, show_duration, show_ppm
@@ -42,8 +42,6 @@ CLEAR_GAIN: Final = Fraction(5, 4)
 _DURATIONS: Final = ("sign", "verify", "execute", "fsync", "interval", "timeout")
 _HALVED: Final = ("sign", "verify", "execute", "fsync", "interval", "loss")
 """Suffixes of the settings that are relieved by halving."""
-
-OnProgress = Callable[[Progress], None] | None
 
 
 class Probed(NamedTuple):
@@ -147,7 +145,7 @@ def _run_probe(
     """Measures the last two thirds of the time from ``since_us``; the first third warms up."""
     third_us = (load.stop_us - since_us) // 3
     middle_us = load.stop_us - third_us
-    simulation = build(load.scenario, memoise=True, baseline="unread", has_checks=False)
+    simulation = unchecked_play(load.scenario)
     simulation.enable_shortcuts()
     try:
         meters = Utilisation(simulation, since_us + third_us, load.stop_us) if is_metered else None

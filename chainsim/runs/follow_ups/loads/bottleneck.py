@@ -13,19 +13,19 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.results.values.steady_load import Bottleneck, Relief, ServedLoad, Use, second_half
-from chainsim.runs.build import build
-from chainsim.runs.load_tests.candidates import Candidate, bottleneck_candidates, described
-from chainsim.runs.load_tests.relief import (
+from chainsim.runs.follow_ups.loads.candidates import Candidate, bottleneck_candidates, described
+from chainsim.runs.follow_ups.loads.relief import (
     MAX_TRIES,
     MIN_GAIN,
-    OnProgress,
     probe_length_us,
     relieved,
     try_reliefs,
     written,
 )
-from chainsim.runs.load_tests.utilisation import Utilisation
+from chainsim.runs.follow_ups.loads.utilisation import Utilisation
+from chainsim.runs.play import unchecked_play
 from chainsim.simulation.scheduler import gc_disabled
+from chainsim.simulation.status import OnProgress
 from chainsim.support.text.quantities import format_rate, long_duration
 from scenarios.schema import Scenario
 from scenarios.syntax.overrides import quote_override
@@ -99,7 +99,7 @@ def _find_by_repeating(
 ) -> Bottleneck:
     """Repeats the run with meters up to the end of ``period``, and returns its bottleneck."""
     # Meters would slow every run by a quarter, so the first run has none.
-    simulation = build(scenario, memoise=True, baseline="unread", has_checks=False)
+    simulation = unchecked_play(scenario)
     try:
         measured = Utilisation(simulation, *period)
         with gc_disabled():
