@@ -35,6 +35,7 @@ from chainsim.results.storage.run_folder import as_path_argument
 from chainsim.runs import regressions
 from chainsim.runs.build import Simulation
 from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
+from chainsim.runs.follow_ups.needs import for_scenario
 from chainsim.runs.long_runs.progress_limit import with_progress_limit
 from chainsim.simulation.status import Progress
 from chainsim.support import wall_clock
@@ -225,9 +226,14 @@ def run_into_folder(
         built.append(simulation)
         return simulation.run(with_progress_limit(simulation, progress) if gives_up else progress)
 
+    # Faulty code could fail in a further simulation too, and the find would then be lost.
+    needs = for_scenario(scenario)
     try:
         with grace_period(), watchdog(lambda: built[0].world.now_us if built else None):
-            return run_recorded(scenario, out, "milestones", further=further, run=run).run_dir
+            summary = run_recorded(
+                scenario, out, "milestones", further=further, run=run, needs=needs
+            )
+            return summary.run_dir
     except RunFailed as failed:
         return failed.folder.as_posix()
 

@@ -65,6 +65,7 @@ from chainsim.results.values.money.clock import RealCalendar
 from chainsim.results.values.summary import Ending
 from chainsim.runs.build import Simulation
 from chainsim.runs.folder_writing.recorded import Played
+from chainsim.runs.follow_ups.needs import for_scenario
 from chainsim.simulation.world import World
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
@@ -251,6 +252,7 @@ class Collection:
         for violation in () if self.cut else ordered.violations():
             judge.recorder.note(violation)
         ended: Ending = "duration" if judge.suite.is_waiting() else "settled"
+        judge.needs = for_scenario(scenario) - {"baseline"}  # A deployment can't be run again.
         result = judge.judge(ended, last, last, instead=overrides)
         self.real_calendar = judge.measurement.settlements.real_calendar()
         return Played(scenario, judge, result)

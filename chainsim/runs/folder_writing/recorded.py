@@ -34,7 +34,7 @@ from chainsim.runs.folder_writing import new_folder
 from chainsim.runs.folder_writing.chain_forks import store_forks
 from chainsim.runs.folder_writing.check_lines import check_line, first_violation
 from chainsim.runs.folder_writing.run_database import write_database
-from chainsim.runs.follow_ups.needs import for_summary
+from chainsim.runs.follow_ups.needs import Needs, for_summary
 from chainsim.runs.users_code.digest_guard import ForeignDigest
 from chainsim.runs.users_code.recorded_code import code_fingerprints
 from chainsim.simulation.scheduler import gc_disabled
@@ -89,12 +89,13 @@ def run_recorded(
     *,
     further: tuple[str, ...] = (),
     run: Run | None = None,
+    needs: Needs | None = None,
 ) -> RunSummary:
     """Like ``record``, but returns only the summary, and also accepts a scenario with a
     schedule."""
     if scenario.schedule is not None and player is None:
         return record_steps(scenario, runs, level)[0]
-    return record(scenario, runs, level, progress, player, further=further, run=run)[0]
+    return record(scenario, runs, level, progress, player, further=further, run=run, needs=needs)[0]
 
 
 def record_steps(scenario: Scenario, runs: Path, level: Level) -> tuple[RunSummary, RunResult]:
@@ -137,12 +138,14 @@ def record(
     *,
     further: tuple[str, ...] = (),
     run: Run | None = None,
+    needs: Needs | None = None,
 ) -> tuple[RunSummary, Played]:
     """Runs ``scenario`` and writes its run folder under ``runs``; ``level`` is the trace's detail.
 
     ``player``, if given, drives the run. Otherwise the run goes to its end with the optional checks
     in ``further``, reporting to ``progress``. ``run``, if given, replaces ``Simulation.run``, and
-    may subscribe to the simulation first.
+    may subscribe to the simulation first. ``needs`` has the follow-ups; by default all that a
+    summary shows.
 
     Raises ``new_folder.Unwritable``, or ``RunFailed`` for any unexpected error. A run that is
     ``Abandoned``, or that a signal cuts off without a result, leaves no folder.
@@ -178,7 +181,7 @@ def record(
                 played = player(scenario, new_recorder)
                 wall_s = wall_clock.seconds_since(start_ns)
             else:
-                needs = for_summary(scenario)
+                needs = for_summary(scenario) if needs is None else needs
                 simulation = build(scenario, recorder, memoise=True, further=further, needs=needs)
                 # A full timeline drops its older half, which must not lose the first violation.
                 collector.has_enough = lambda _at_us: bool(simulation.suite.violations())

@@ -72,7 +72,8 @@ def save_interrupted(scenario: Scenario, code: str) -> str:
 
 def _run_again(cluster: Savable, code: str) -> str:
     """Run the cluster's scenario into a run folder; return the replay command and the verdict."""
-    from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
+    from chainsim.runs.follow_ups.needs import for_scenario
+from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
 
     start_ns, end_us = wall_clock.now_ns(), cluster.scenario.duration
 
@@ -82,7 +83,8 @@ def _run_again(cluster: Savable, code: str) -> str:
             raise Interrupted
 
     try:
-        summary = run_recorded(cluster.scenario, run_folder.RUNS, "milestones", enforce_limit)
+        scenario, needs = cluster.scenario, for_scenario(cluster.scenario)
+        summary = run_recorded(scenario, run_folder.RUNS, "milestones", enforce_limit, needs=needs)
     except RunFailed as failure:
         command = _replay_command(failure.folder, cluster.scenario, code)
         error = failure.__cause__

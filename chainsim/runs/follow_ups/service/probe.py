@@ -46,6 +46,10 @@ def probe_service(run: Play, requests: Requests, progress: OnProgress) -> Servic
         with gc_disabled():
             met = _watch(probe, monitor, own.length_us, progress)
         return _beside_run(met, own, monitor.samples)
+    except Exception as error:
+        # A user's protocol may fail only here, where it gets requests that the run didn't send.
+        error.add_note("This happened in the second run, which measures the uptime.")
+        raise
     finally:
         probe.discard()
 
