@@ -31,9 +31,9 @@ MAX_KEY_FIGURES: Final = 4
 MAX_DAYS: Final = 2
 """The maximum number of days whose uptime is a key figure. The days with the worst are chosen."""
 
-PARTIAL_FIGURES: Final = ("payments_missed_close",)
-"""Figures that cover only some kinds of settlement. They are hidden if the report has the full
-table of settlements, which runs saved by old releases lack."""
+REDUNDANT_FIGURES: Final = ("payments_missed_close", "obligations_delayed", "obligation_delay_max")
+"""Figures that the report's full table of settlements makes redundant. They are shown only for runs
+of old releases, which lack that table."""
 
 MAX_MOMENTS: Final = 150
 """Limit on the rows of the event table."""
@@ -62,7 +62,7 @@ def figures(summary: RunSummary) -> list[Number]:
     return [
         _figure(say(figure.metric.label) + summary.service_note(figure.name), figure)
         for figure in summary.shown("is_listed")
-        if figure.name not in PARTIAL_FIGURES or summary.money.source == "obligations"
+        if figure.name not in REDUNDANT_FIGURES or summary.money.source == "obligations"
     ]
 
 
