@@ -65,4 +65,5 @@ consensus.block_interval = "1s"
 steps = [{ issue = "1m USD", to = "ann" }, { issue = "1m USD", to = "ben" }]
 workload = [{ kind = "transfers", rate = "10/s" }]
 """
-    assert verdicts(text, *DELAY_LIMITS, "transactions open > 0")[0] == [True] * 4
+    limits = (*DELAY_LIMITS, "p99 < 2s", "served >= 9/s", "transactions open > 0")
+    assert verdicts(text, *limits)[0] == [True] * len(limits)

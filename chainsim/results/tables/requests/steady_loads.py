@@ -87,7 +87,23 @@ def served_loads(scenario: Scenario, requests: Requests, end_us: int) -> Iterato
     """The outcome of each workload with a rate, as far as it was offered up to ``end_us``."""
     for index, workload in enumerate(scenario.workload):
         if isinstance(workload, Steady):
-            yield served_load(scenario, requests, index, end_us)
+            load = served_load(scenario, requests, index, end_us)
+            if load.open and load.served_per_hour is None and load.keeps_up is None:
+                load = _before_last_requests(scenario, requests, index) or load
+            yield load
+
+
+def _before_last_requests(scenario: Scenario, requests: Requests, index: int) -> ServedLoad | None:
+    """The outcome of a load up to its first open request; None if that has waited too long.
+
+    A load that lasts until the run ends has requests under way then, even on a healthy network.
+    """
+    open_us = min(row.due_us for row in arrivals_of(requests.open, index))
+    if requests.end_us - open_us > requests.history.settings.at(open_us).answer_us:
+        return None
+    earlier = replace(requests, rows=[row for row in requests.rows if row.due_us < open_us])
+    load = served_load(scenario, earlier, index, open_us)
+    return None if load.served_per_hour is None else load
 
 
 def served_load(scenario: Scenario, requests: Requests, index: int, end_us: int) -> ServedLoad:
