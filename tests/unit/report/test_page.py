@@ -53,7 +53,8 @@ def test_the_page_shows_each_declared_figure_under_its_labels(
     reader: Reader, observed: Observed
 ) -> None:
     for figure in observed.summary.shown("is_listed"):
-        assert f"{figure.metric.label}{figure}" in reader.ids["verdict"]
+        is_shown = f"{figure.metric.label}{figure}" in reader.ids["verdict"]
+        assert is_shown == (figure.name not in REDUNDANT_FIGURES)
     wait = observed.summary.measured["longest_wait"]
     assert f"{wait.metric.plain}{wait}" in reader.ids["answer"]
     assert reader.numbers["figures.longest_wait"]
@@ -65,7 +66,8 @@ def test_the_page_shows_each_declared_figure_under_its_labels(
 def test_a_new_figure_needs_only_its_declaration(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from chainsim.report.pages.page import page
+    from chainsim.report.pages.tables import REDUNDANT_FIGURES
+from chainsim.report.pages.page import page
 
     monkeypatch.setitem(METRICS, "nap", Metric("duration", "", label="nap"))
     summary = msgspec.structs.replace(observed.summary, figures={"nap": 10**6}, at_least=("nap",))
