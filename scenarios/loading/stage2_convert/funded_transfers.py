@@ -3,7 +3,8 @@
 By default, such a workload runs among the banks and exchanges that hold cash in the *genesis*, the
 ledger's initial state. If there aren't two, it gets the accounts that the genesis and earlier steps
 fund, and starts after those steps. Both are written into the workload, as ``between`` and
-``start``, so that a saved copy of the scenario shows them.
+``start``, so that a saved copy of the scenario shows them. A workload that lists its accounts only
+gets the later start.
 """
 
 from collections.abc import Iterator
@@ -12,6 +13,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.genesis import Genesis
 from nodes.ledger.values.codes import OK
 from scenarios.loading.stage2_convert.implied_end import early_context, planned_verbs
 from scenarios.schema import Scenario
@@ -29,34 +31,45 @@ def with_funded_transfers(scenario: Scenario) -> Scenario:
     if not any(isinstance(workload, Verbs | Script) for workload in workloads):
         return scenario
     for index, load in enumerate(workloads):
-        if not isinstance(load, Transfers) or load.between:
+        if not isinstance(load, Transfers):
             continue
         context = early_context(scenario)
-        if context and len(load.funded_accounts(context.genesis)) < 2:
+        if context and _needs_steps(load, context.genesis):
             workloads[index] = _among_funded_accounts(load, context)
     return replace(scenario, workload=tuple(workloads))
 
 
+def _needs_steps(load: Transfers, genesis: Genesis) -> bool:
+    """Whether a load can move no cash until steps have funded its accounts."""
+    if not load.between:
+        return len(load.funded_accounts(genesis)) < 2
+    # Queued payments wait for their funds, which may be just what the scenario is meant to show.
+    return not load.queue and _holders(genesis, load.asset(genesis)).keys().isdisjoint(load.between)
+
+
+def _holders(genesis: Genesis, asset: str) -> dict[str, int]:
+    """The accounts that hold ``asset`` in the genesis, each with the time 0."""
+    free = (balance for balance in genesis.balances if not balance.frozen_by)
+    return {balance.account: 0 for balance in free if balance.asset == asset}
+
+
 def _among_funded_accounts(load: Transfers, context: Context) -> Transfers:
-    """Returns ``load`` unchanged if no two accounts are funded before it stops, which validation
-    then reports."""
+    """Returns ``load`` unchanged if no two accounts are funded before it stops."""
     ready_us = _ready_times(context, load.asset(context.genesis))
+    if load.between:
+        ready_us = {account: ready_us[account] for account in load.between if account in ready_us}
     if len(ready_us) < 2:
         return load
     start_us = max(load.start, sorted(ready_us.values())[1])
     if start_us >= load.stop:
         return load
     between = tuple(account for account, at_us in ready_us.items() if at_us <= start_us)
-    return replace(load, between=between, start=start_us)
+    return replace(load, between=load.between or between, start=start_us)
 
 
 def _ready_times(context: Context, asset: str) -> dict[str, int]:
     """Account -> the time from which it can send ``asset``."""
-    ready_us = {
-        balance.account: 0
-        for balance in context.genesis.balances
-        if balance.asset == asset and not balance.frozen_by
-    }
+    ready_us = _holders(context.genesis, asset)
     for at_us, body in sorted(_planned_bodies(context), key=lambda step: step[0]):
         for leg in body.legs():
             if leg.target and leg.amount.asset == asset:

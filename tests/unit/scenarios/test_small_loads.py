@@ -44,6 +44,12 @@ def test_transfers_run_among_the_accounts_that_earlier_steps_fund(steps, owners,
     assert (run.ok, run.summary.transactions.failed, run.summary.transactions.open) == (True, 0, 0)
 
 
+def test_transfers_between_listed_accounts_start_after_the_steps_that_fund_them() -> None:
+    text = with_steps(issue("ann"), issue("ben"), issue("cy"))
+    run = chainsim.run(text, {"workload[0].between": ["ann/cash", "cy/cash"]})
+    assert (run.scenario.workload[0].start, run.summary.transactions.failed) == (2 * SECOND, 0)
+
+
 @pytest.mark.parametrize(
     "second",
     [
