@@ -11,6 +11,7 @@ from typing import Any
 import msgspec
 import pytest
 
+from chainsim.report.pages.tables import REDUNDANT_FIGURES
 from chainsim.report.replay.messages import BUDGET, MessageLog
 from chainsim.report.replay.observed import Observed, observe
 from chainsim.report.wording.summary.overview import overview_of
@@ -66,8 +67,7 @@ def test_the_page_shows_each_declared_figure_under_its_labels(
 def test_a_new_figure_needs_only_its_declaration(
     observed: Observed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from chainsim.report.pages.tables import REDUNDANT_FIGURES
-from chainsim.report.pages.page import page
+    from chainsim.report.pages.page import page
 
     monkeypatch.setitem(METRICS, "nap", Metric("duration", "", label="nap"))
     summary = msgspec.structs.replace(observed.summary, figures={"nap": 10**6}, at_least=("nap",))
