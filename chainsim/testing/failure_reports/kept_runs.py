@@ -72,8 +72,8 @@ def save_interrupted(scenario: Scenario, code: str) -> str:
 
 def _run_again(cluster: Savable, code: str) -> str:
     """Run the cluster's scenario into a run folder; return the replay command and the verdict."""
+    from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
     from chainsim.runs.follow_ups.needs import for_scenario
-from chainsim.runs.folder_writing.recorded import RunFailed, run_recorded
 
     start_ns, end_us = wall_clock.now_ns(), cluster.scenario.duration
 
