@@ -14,6 +14,7 @@ import chainsim
 from chainsim._packages import PACKAGES, ROOT
 from chainsim.checks.suite import CHECKS
 from chainsim.cli.group import cli
+from chainsim.processes.deployed.intents import Result, Results
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.exit_codes import ExitCode
 from chainsim.users_protocols.external import wire
@@ -102,7 +103,7 @@ def _party_results() -> Iterator[Name]:
     for name, method in inspect.getmembers(chainsim.Party, inspect.isfunction):
         if not name.startswith("_"):
             path, kind = f"chainsim.Party.{name}", get_type_hints(method)["return"]
-            yield from _fields(path, kind)
+            yield from _fields(path, list[Result] if kind is Results else kind)
             if not get_args(kind):
                 yield from (Name(path, it) for it in dir(kind) if not it.startswith("_"))
 
