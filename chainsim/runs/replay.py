@@ -24,7 +24,7 @@ from chainsim.results.values.summary import RunSummary
 from chainsim.runs.build import Simulation, build
 from chainsim.runs.folder_writing.recorded import run_timed, summarise
 from chainsim.runs.folder_writing.run_database import write_database
-from chainsim.runs.follow_ups.needs import NOTHING, Needs
+from chainsim.runs.follow_ups.needs import NOTHING, Needs, for_scenario
 from chainsim.runs.legacy import CURRENT, RELEASES, Legacy
 from chainsim.runs.schedule_run import ScheduledRun
 from chainsim.runs.summary_comparison import summary_difference
@@ -264,6 +264,10 @@ def replay(
     """
     scenario, recorded = with_recorded_settings(scenario, folder), read_recorded_summary(folder)
     code = compare_code(scenario, recorded.code if recorded else {})
+    # The verdict and the stored tables depend on the scenario's own follow-ups. They are compared
+    # only if this version of chainsim wrote them.
+    if compares_results and recorded is not None and not recorded.by_another:
+        needs |= for_scenario(scenario)
     recorder = Recorder()
     if listen is not None:
         listen(recorder)

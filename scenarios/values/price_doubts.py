@@ -28,7 +28,7 @@ def low_price_error(written: object) -> str:
     if price is None or price >= _LOWEST_USUAL:
         return ""
     return (
-        f"{price:f} would be a price per 100 of face value; "
+        f"{price:f} would be an unusually low price per 100 of face value; "
         f'write "{price:f}%" for that, or {(price * 100).normalize():f}'
     )
 
@@ -41,7 +41,8 @@ def high_price_doubt(written: object) -> str:
     meant = price / 10
     other = f"{meant.normalize():f}" if meant <= _HIGHEST_USUAL else "correct its unit"
     return (
-        f'{price:f} would be a price per 100 of face value; write "{price:f}%" for that, or {other}'
+        f"{price:f} would be an unusually high price per 100 of face value; "
+        f'write "{price:f}%" for that, or {other}'
     )
 
 

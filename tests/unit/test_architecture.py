@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from chainsim.checks.suite import CheckSuite
-from chainsim.runs import build
+from chainsim.runs import build, play
 from consensus.declaring.external import Packet
 from consensus.declaring.lookup import PROTOCOLS, declaration_of
 from scenarios.loader import load_text
@@ -108,7 +108,7 @@ def test_the_digest_is_the_same_if_liveness_is_the_only_check(
 ) -> None:
     scenario = load_text(CRASH, overrides=[f"consensus.protocol={protocol}"])
     with_all = build.build(scenario).run()
-    monkeypatch.setattr(build, "CheckSuite", lambda context, _: CheckSuite(context, ["liveness"]))
+    monkeypatch.setattr(play, "CheckSuite", lambda context, _: CheckSuite(context, ["liveness"]))
     with_one = build.build(scenario).run()
     assert (len(with_one.checks), with_one.digest) == (1, with_all.digest)
 

@@ -65,7 +65,7 @@ def command(
     --exec for an external protocol.
     """
     from chainsim.cli.common.progress import run_progress_callback
-    from chainsim.runs.follow_ups.needs import NOTHING, for_scenario, for_summary
+    from chainsim.runs.follow_ups.needs import NOTHING, for_summary
     from chainsim.runs.replay import REAL, read_recorded_summary, replay
 
     folder = run_folder.find(run)
@@ -86,18 +86,13 @@ def command(
         output.note(f"{folder}: {message}")
         return exit_code
 
-    # --verify prints no summary. It compares the verdict and the stored tables, which depend on the
-    # scenario's own follow-ups, but only if this version of chainsim wrote them.
-    needs = for_summary(scenario)
-    if verify:
-        needs = NOTHING if recorded is None or recorded.by_another else for_scenario(scenario)
     with run_progress_callback(scenario) as progress:
         replayed = replay(
             scenario,
             folder,
             progress,
             verify_own=verify,  # also check the signatures that the simulation itself made
-            needs=needs,
+            needs=NOTHING if verify else for_summary(scenario),  # --verify prints no summary
             compares_results=verify,
         )
     if replayed.interrupted:

@@ -204,33 +204,51 @@ def _throughput_against_baseline(tables: Tables) -> Value:
 # Service
 
 
-def _service_formula(formula: Callable[[Service], Value]) -> Formula:
+def _service_formula(formula: Formula) -> Formula:
     """Wraps a formula over the service periods; it returns None if any period is unknown."""
-    return lambda t: formula(t.service) if t.service.periods and not t.service.unknown_us else None
+    return lambda t: formula(t) if t.service.periods and not t.service.unknown_us else None
 
 
 def _time_share_formula(*states: State) -> Formula:
     """Build a formula for the share of time spent in the given service states."""
 
-    def share(service: Service) -> Value:
-        measured = service.measured
+    def share(tables: Tables) -> Value:
+        measured = tables.service.measured
         return measured.share_ppm(*states) if measured.window_us(*states) else None
 
     return _service_formula(share)
 
 
-def _time_down(service: Service) -> Value:
-    """The total time without service; a lower bound if an outage is still under way at the end."""
-    measured = service.measured
+def _time_down(tables: Tables) -> Value:
+    """The total time without service; bounds on it if an outage is still under way at the end."""
+    measured = tables.service.measured
     down_us = measured.time_us(*OUTAGE_STATES)
-    return down_us if all(outage.is_over for outage in measured.outages()) else AtLeast(down_us)
+    rest_us = _outage_left_us(tables, measured)
+    return _with_rest(down_us, down_us + rest_us) if rest_us else down_us
 
 
-def _longest_outage(service: Service) -> Value:
-    """The longest outage of the run or of its probe; a lower bound if one is still under way."""
-    outages = [*service.outages(), *(service.probe.outages() if service.probe else ())]
-    longest_us = max((outage.length_us for outage in outages), default=0)
-    return longest_us if all(outage.is_over for outage in outages) else AtLeast(longest_us)
+def _longest_outage(tables: Tables) -> Value:
+    """The longest outage of the run or of its probe; bounds on it if one is still under way."""
+    longest_us = at_most_us = 0
+    for service in filter(None, (tables.service, tables.service.probe)):
+        if outages := service.outages():
+            longest_us = max(longest_us, *(outage.length_us for outage in outages))
+            at_most_us = max(at_most_us, outages[-1].length_us + _outage_left_us(tables, service))
+    return _with_rest(longest_us, at_most_us) if at_most_us > longest_us else longest_us
+
+
+def _outage_left_us(tables: Tables, service: Service) -> int:
+    """For how long an outage went on after the run's end; 0 if there was none, and ``NEVER_US`` if
+    that is unknown. A passing outage is over with the first result in the extra time."""
+    if all(outage.is_over for outage in service.outages()):
+        return 0
+    if service is not tables.service or service.periods[-1].rules_out_service:
+        return NEVER_US
+    return min(map(tables.requests.later_us, tables.requests.open), default=NEVER_US)
+
+
+def _with_rest(so_far_us: int, at_most_us: int) -> AtLeast:
+    return AtLeast(so_far_us, at_most_us if at_most_us < NEVER_US else None)
 
 
 # Obligations and checks
@@ -354,8 +372,8 @@ FORMULAS: Final[dict[str, Formula]] = {
     "longest_wait": _longest_wait,
     "uptime_ppm": _time_share_formula(*UP_STATES),
     "time_down": _service_formula(_time_down),
-    "time_slow": _service_formula(lambda service: service.time_us("saturated")),
-    "time_no_quorum": _service_formula(lambda service: service.time_us("no-quorum")),
+    "time_slow": _service_formula(lambda t: t.service.time_us("saturated")),
+    "time_no_quorum": _service_formula(lambda t: t.service.time_us("no-quorum")),
     "availability_ppm": _time_share_formula("serving"),
     "longest_recovery": _service_formula(_longest_outage),
     "recovery_target": lambda t: t.value_date.day_us // RECOVERIES_PER_DAY,

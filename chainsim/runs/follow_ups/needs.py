@@ -6,7 +6,8 @@ from typing import Final, Literal
 from scenarios.schema import Scenario
 from scenarios.tables.metrics import LOAD_PERCENTILES, LOAD_THROUGHPUT, METRICS, OF_SERVICE
 
-type FollowUp = Literal["baseline", "service", "longer-load", "bottleneck", "downtime"]
+type FollowUp = Literal["baseline", "service", "longer-load", "overload", "bottleneck", "downtime"]
+"""``overload`` is the longer load, but only for a load test or a load that was served slowly."""
 type Needs = frozenset[FollowUp]
 
 NOTHING: Final[Needs] = frozenset()
@@ -40,4 +41,4 @@ def for_scenario(scenario: Scenario) -> Needs:
 
 def for_summary(scenario: Scenario) -> Needs:
     """The follow-ups that a run's summary shows."""
-    return for_scenario(scenario) | {"service", "longer-load", "bottleneck"}
+    return for_scenario(scenario) | {"service", "overload", "bottleneck"}

@@ -41,10 +41,12 @@ def follow_up(
 
         followed = replace(followed, probe=probe_service(play, tables.requests, progress))
     loads = tables.loads
-    if "longer-load" in needs and any(load.keeps_up is not True for load in loads):
+    if needs & {"longer-load", "overload"} and any(load.keeps_up is not True for load in loads):
         from chainsim.runs.follow_ups.loads.longer_load import with_longer_loads
 
-        loads = with_longer_loads(scenario, tables.requests, loads, progress)
+        loads = with_longer_loads(
+            scenario, tables.requests, loads, progress, for_all="longer-load" in needs
+        )
     if "bottleneck" in needs and any(load.behind_us for load in loads):
         from chainsim.runs.follow_ups.loads.bottleneck import with_bottlenecks
 

@@ -54,7 +54,7 @@ from scenarios.tables.metrics import METRICS, MONEY_FIGURES
 Point = tuple[str, ...]
 """One combination of overrides, such as ``("network.loss=0.05",)``."""
 
-OF_TABLES: Final[Needs] = frozenset(("service", "longer-load"))
+OF_TABLES: Final[Needs] = frozenset(("service", "overload"))
 """The follow-ups that a table of runs shows. A row finds its bottlenecks with its own meters."""
 MAX_GRID: Final = 100_000
 """The maximum number of runs in a table of combinations and seeds."""
@@ -310,7 +310,7 @@ class MeteredRun:
         self._meter: Final = Meter(scenario)
         needs |= for_scenario(scenario)
         if searched is not None:  # A capacity search lengthens its loads itself.
-            needs -= {"longer-load"}
+            needs -= {"longer-load", "overload"}
         self.simulation: Final = build(scenario, self._meter.recorder, memoise=True, needs=needs)
         period = (0, scenario.duration) if self._steady is None else self._steady.second_half
         self._utilisation: Final = Utilisation(self.simulation, *period)

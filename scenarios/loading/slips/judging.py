@@ -73,15 +73,19 @@ def _unconfirmed_slips(valid: Valid) -> Iterator[Slip]:
     # A variant's list replaces that of its base, whose names it still inherits.
     for base in valid.read.source.bases():
         confirmed += array_at(base.document, "confirmed")
-    for slip in chain.from_iterable(rule(valid) for rule in RULES):
-        if any(name in confirmed for name in slip.names):
-            continue
-        if slip.names:
-            names = to_inline_toml([*stated, slip.names[0]])
-            ending = f"; if it is meant, write confirmed = {names} at the top of the scenario"
-            yield slip._replace(message=slip.message + ending)
-        else:
-            yield slip
+    slips = [
+        slip
+        for slip in chain.from_iterable(rule(valid) for rule in RULES)
+        if not any(name in confirmed for name in slip.names)
+    ]
+    # A file can have only one such line, so each message shows it with all the doubted names.
+    doubted = dict.fromkeys(slip.names[0] for slip in slips if slip.names)
+    line = f"confirmed = {to_inline_toml([*stated, *doubted])}"
+    ending = f"; if it is meant, write {line} at the top of the scenario"
+    if len(doubted) > 1:
+        ending = f"; if all are meant, write the one line {line} at the top of the scenario"
+    for slip in slips:
+        yield slip._replace(message=slip.message + ending) if slip.names else slip
 
 
 def _is_refused_at(valid: Valid, path: str) -> bool:

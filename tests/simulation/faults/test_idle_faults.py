@@ -248,7 +248,10 @@ def test_a_slowdown_by_factor_one_is_reported_as_idle(kind: str) -> None:
 
 
 def test_a_cut_that_is_the_reason_for_an_outage_has_an_effect_even_if_nothing_crosses_it() -> None:
-    both = (down("a b c cb", "8m", "14m").replace("crash", kind) for kind in ("crash", "isolate"))
+    both = (
+        down("treasury vault a b c cb", "8m", "14m").replace("crash", kind)
+        for kind in ("crash", "isolate")
+    )
     day = scenario(script(pay("9m", "c", "a")), *both, duration="20m")
     summary = summarise(day, build(day).run(), 0)
     assert [it.origin.reason.kind for it in summary.service.outages()] == ["clients-cut-off"]

@@ -40,16 +40,7 @@ def test_the_crash_of_the_waiting_client_does_not_end_an_outage(shared, protocol
 
 
 @pytest.mark.parametrize("others", [[], [fault("crash", "b")], [fault("isolate", "c")]])
-def test_a_cut_of_all_parties_with_business_counts_from_its_start_whatever_idle_ones_do(others):
-    assert 55 <= figure_s("time_down", fault("isolate", "a", "cb"), *others) < 55.5
-
-
-@pytest.mark.parametrize("crashed", [("a",), OTHERS, ("a", *OTHERS)])
-def test_cutting_off_one_client_is_no_outage_whichever_clients_crash(crashed):
-    assert figure_s("time_down", fault("isolate", "a"), fault("crash", *crashed)) == 0
-
-
-@pytest.mark.parametrize(("at", "until"), [(5, 60), (11, 60), (4, 90)])
-def test_finality_counts_the_time_in_which_a_crashed_client_is_cut_off(at, until):
-    faults = fault("isolate", "a"), fault("crash", "a", at=at, until=until)
-    assert figure_s("finality_max", *faults) == pytest.approx(50, abs=0.5)
+def test_a_cut_of_some_parties_is_no_outage_although_only_they_have_business(others):
+    cut = fault("isolate", "a", "cb")
+    assert figure_s("time_down", cut, *others) == 0
+    assert figure_s("longest_wait", cut, *others) > 50

@@ -135,6 +135,16 @@ def test_an_outage_that_the_end_cuts_off_has_its_whole_length():
     assert down.value < SECOND < 4 * SECOND <= longest.value
 
 
+@pytest.mark.parametrize(
+    "traffic", [SPARSE, STEADY.replace("39s", "40s")], ids=["sparse", "steady"]
+)
+def test_a_limit_holds_although_the_run_ends_in_one_of_many_short_outages(traffic):
+    limits = ["--limit=longest outage <= 3s", "--limit=time down <= 31s"]
+    result = probed("crash node=v2 at=10s", traffic=traffic, settings=[QBFT, *limits])
+    assert result.service.measured.periods[-1].state == "changing-leader"
+    assert result.ok
+
+
 def test_a_triggered_fault_begins_when_it_did_in_the_run():
     traffic = SPARSE.replace("3s", "25s")
     result = probed("crash node=v0 when=executed when.node=v3 for=10s", traffic=traffic)

@@ -146,7 +146,8 @@ def test_a_payment_of_friday_that_settles_on_saturday_is_late():
 def test_an_outage_on_saturday_belongs_to_that_day_and_the_weekend_lowers_no_rate():
     summary = chainsim.run(week(TRANSFERS, outage("2027-03-13T06:00:00", "6h"))).summary
     [(uptime_ppm, day, _)] = days_with_outages(summary)
-    assert (day, round(uptime_ppm, -3)) == (date(2027, 3, 13), 750_000)
+    # Six hours without a quorum, and two time-outs of ten minutes to replace the leader.
+    assert (day, round(uptime_ppm, -3)) == (date(2027, 3, 13), 736_000)
     assert summary.figures["offered_rate"] == 1
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from chainsim.dashboard.actions.commands import execute
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.needs import for_summary
 from chainsim.studies.attack.members import Members
 from chainsim.studies.stress.outages.targets import target_selectors
 from chainsim.studies.stress.screening.rows import Screening
@@ -188,7 +189,8 @@ def test_typed_verbs_of_new_senders_are_taken_without_executing_the_run_again() 
     for number, line in enumerate(lines, 1):
         until(run, number * 2_000_000)
         execute(run, line, None)
-    result, saved = finish(run), build(load_text(resolved_toml(run.scenario))).run()
+    scenario = load_text(resolved_toml(run.scenario))
+    result, saved = finish(run), build(scenario, needs=for_summary(scenario)).run()
     assert run.executions == 1
     assert all(sent.outcome and sent.outcome.ok for sent in run.recording.sent)
     assert (result.digest, result.service, result.exit_code) == (saved.digest, saved.service, 0)

@@ -9,8 +9,9 @@ from chainsim.dashboard.actions.commands import execute
 from chainsim.dashboard.app import App
 from chainsim.dashboard.model.notices import Notice
 from chainsim.runs.assembly.byzantine_validators import find_byzantine_validators
-from chainsim.runs.build import Simulation, build
+from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
+from chainsim.runs.play import Play
 from consensus.common.ballot import Ballot
 from consensus.pbft.normal_case import NormalCase
 from scenarios.loader import load_text
@@ -133,7 +134,7 @@ LATER_PRIMARY = (
 
 
 def test_a_fault_of_a_later_primary_costs_no_further_execution(monkeypatch):
-    monkeypatch.delattr(Simulation, "_dry_run")
+    monkeypatch.delattr(Play, "_dry_run")
     run = live(small(LATER_PRIMARY))
     until(run, 100_000)
     execute(run, "pay 1 PKR from dealer-a to dealer-b", None)

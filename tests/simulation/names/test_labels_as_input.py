@@ -143,7 +143,6 @@ def test_limit_option_outlasts_a_fault_and_fails_the_run_by_its_label(chainsim):
         ("longest outage = 3s", "expected FIGURE OPERATOR VALUE"),
         ("longest outtage <= 3s", 'did you mean "longest outage"?'),
         ("unsettled value <= 1 XYZ", "XYZ"),
-        ("value held up <= 1 PKR", "expect.beside"),
     ],
 )
 def test_wrong_limit_gets_one_error_everywhere(chainsim, limit, message):

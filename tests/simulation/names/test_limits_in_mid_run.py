@@ -64,7 +64,7 @@ def test_a_network_judges_the_scenarios_uptime_over_its_whole_duration():
         return network.result()
 
     plain, limited = finished(TEXT), finished(TEXT + 'expect.metric = ["uptime >= 90%"]')
-    assert (limited.digest, limited.metrics) == (plain.digest, plain.metrics)
+    assert (limited.digest, limited.service.periods) == (plain.digest, plain.service.periods)
     down_us = limited.metrics["time_down"]
     assert down_us >= 5_000_000
     assert limited.metrics["uptime_ppm"] == pytest.approx(1_000_000 - down_us / 120, abs=1)

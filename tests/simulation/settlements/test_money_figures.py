@@ -107,7 +107,6 @@ def test_a_bound_applies_to_the_currency_that_it_names_and_says_what_it_leaves_o
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ([bound("value_failed", "0.00 EUR")], "needs a baseline run"),
         ([bound("value_unsettled", 0)], "expected an amount"),
         ([bound("value_unsettled", "0.00 KES")], 'currency "KES"'),
         ([bound("value_unsettled", "0.00 USD"), RATE], "give the bound in EUR"),

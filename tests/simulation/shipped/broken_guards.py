@@ -56,7 +56,7 @@ def coupons_never_over() -> Patch:
 
 def redeemed_on_the_books_only() -> Patch:
     """Redemption burns the securities without paying their holders."""
-    return swapped((redemption, "credit", lambda *_: None))
+    return swapped((redemption, "credit", lambda *_: ()))
 
 
 def redeemed_twice() -> Patch:

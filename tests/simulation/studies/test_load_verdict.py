@@ -9,6 +9,8 @@ from msgspec.structs import replace
 
 import chainsim
 from chainsim.report.wording.summary.rows import load_rows
+from chainsim.runs.build import build
+from chainsim.runs.follow_ups.needs import NOTHING
 from chainsim.runs.replay import replay
 from chainsim.studies.planning.costs import measure
 
@@ -28,6 +30,11 @@ def load_test(rate, seconds, *settings, **options):
     return chainsim.run("sandbox", [FAST, *settings], rate=rate, duration=f"{seconds}s", **options)
 
 
+def first_load_alone(scenario):
+    """The outcome of a scenario's first load, without a longer one."""
+    return build(scenario, memoise=True, needs=NOTHING).run().measures.tables.loads[0]
+
+
 def verdict_of(*arguments):
     return load_test(*arguments).summary.load.steady[0]
 
@@ -41,25 +48,25 @@ def test_load_that_is_too_short_gets_its_verdict_from_a_longer_one(rate, keeps_u
     assert keeps_up or load.bottleneck.settings[0] == "consensus.block_max_txs"
 
 
-def test_run_that_is_no_load_test_leaves_a_short_load_undecided():
-    load = verdict_of(12, 3, *BLOCKS_OF_TEN)
+def test_short_load_in_a_file_gets_the_verdict_of_a_load_test():
     test = chainsim.load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
-    plain = chainsim.run(test, ["load_test=false"]).summary.load.steady[0]
-    assert (load.keeps_up, plain.keeps_up, plain.probed_us) == (False, None, None)
-    assert plain.needs_us > plain.length_us
-    assert plain.served_per_hour is not None
+    alone = first_load_alone(test)
+    assert (alone.keeps_up, alone.probed_us) == (None, None)
+    assert alone.needs_us > alone.length_us
+    assert alone.served_per_hour is not None
+    assert chainsim.run(test, ["load_test=false"]).summary.load.steady[0].keeps_up is False
 
 
 def test_load_without_a_verdict_is_not_slowed_by_one_retransmission():
     load = {"kind": "transfers", "rate": "10/s", "start": "1s", "stop": "4s"}
     scenario = {"schema": 6, "name": "g", "duration": "18s", "validators": 4, "workload": [load]}
-    served = chainsim.run(scenario, [FAST, "network.loss=0.05"], seed=1).summary.load.steady[0]
+    served = first_load_alone(chainsim.load(scenario, [FAST, "network.loss=0.05"], seed=1))
     assert (served.keeps_up, served.results, served.served_per_hour) == (None, 30, 10 * 3600)
 
 
 def test_longer_load_without_a_verdict_leaves_the_recorded_rate(monkeypatch):
     test = chainsim.load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
-    plain = chainsim.run(test, ["load_test=false"]).summary.load.steady[0]
+    plain = first_load_alone(test)
     undecided = replace(plain, length_us=60 * SECOND, served_per_hour=1)
     monkeypatch.setattr(
         "chainsim.runs.follow_ups.loads.longer_load._run_prefixes", lambda *_: undecided
@@ -112,7 +119,7 @@ def test_longer_load_keeps_up_only_after_two_passing_beginnings():
 def test_load_whose_client_returns_only_after_it_has_not_kept_up():
     crash = "--fault=crash node=bank-a at=2s for=6s"
     test = chainsim.load("sandbox", [FAST, "--rate=10", "--duration=5s", crash])
-    load = chainsim.run(test, ["load_test=false"]).summary.load.steady[0]
+    load = first_load_alone(test)
     assert (load.keeps_up, load.open) == (None, 0)
 
 
@@ -129,7 +136,7 @@ def test_load_test_that_falls_behind_has_a_concern_but_does_not_fail(rate, conce
     [
         (12, "p99 < 60s", False, 1),
         (12, "finality_p99 < 60s", False, 0),
-        (1, "p99 < 60s", None, 0),
+        (1, "p99 < 60s", False, 1),
     ],
 )
 def test_later_load_of_a_file_that_falls_behind_fails_a_limit_on_loads(
@@ -174,9 +181,9 @@ def test_nothing_kept_up_after_a_fork():
 
 
 @pytest.mark.parametrize(("rate", "rows"), [(5, 1), (80, 2)])
-def test_spike_has_a_row_if_it_was_served_slowly(rate, rows):
+def test_spike_has_a_row_if_the_network_could_not_sustain_it(rate, rows):
     summary = chainsim.run(steady((5, 1, 9), (rate, 4, 5)), ["cpu.execute=40ms"]).summary
-    assert summary.load.steady[1].keeps_up is None
+    assert summary.load.steady[1].keeps_up is (None if rows == 1 else False)
     assert len(list(load_rows(summary))) == rows
 
 

@@ -15,7 +15,7 @@ from chainsim.results.history.run_history import History
 from chainsim.results.storage.agreed_chain import AgreedChain
 from chainsim.runs.follow_ups.baseline import SHARED, WITH_BASELINE
 from chainsim.runs.paired_runs.child_processes import Children, Forks, await_readable
-from chainsim.studies.planning.variation import MeteredRun, measure
+from chainsim.studies.planning.variation import OF_TABLES, MeteredRun, measure
 from chainsim.studies.stress import shared_run
 from chainsim.studies.stress.shared_run import SharedRun, can_branch
 from tests.simulation.studies.screened_day import DAY
@@ -34,7 +34,7 @@ def tasks_of(faults, *settings):
 
 def branched(tasks):
     rows = {}
-    with Forks(2, lambda: None) as forks, closing(SharedRun(tasks, forks)) as run:
+    with Forks(2, lambda: None) as forks, closing(SharedRun(tasks, forks, OF_TABLES)) as run:
         for index in tasks:
             run.start(index, partial(rows.__setitem__, index))
         forks.wait()
@@ -110,7 +110,7 @@ def test_no_process_is_left_after_one_is_killed(monkeypatch, victim):
 
         never, _unused = Pipe()
         monkeypatch.setattr(SharedRun, "_branch", kill)
-        with Forks(2, lambda: None) as forks, closing(SharedRun(tasks, forks)) as run:
+        with Forks(2, lambda: None) as forks, closing(SharedRun(tasks, forks, OF_TABLES)) as run:
             try:
                 run.start(1, print)
                 forks.wait()

@@ -12,7 +12,7 @@ import pytest
 
 from chainsim.api.loading import load
 from chainsim.runs.paired_runs.child_processes import Children, Forks
-from chainsim.studies.planning.variation import RunRow
+from chainsim.studies.planning.variation import OF_TABLES, RunRow
 from chainsim.studies.stress.shared_run import SharedRun
 from chainsim.users_protocols.external import commands
 from tests.simulation.studies.screened_day import DAY
@@ -87,7 +87,12 @@ def test_a_sent_descriptor_stays_open_until_the_snapshot_has_received_it(
     monkeypatch.setattr(SharedRun, "_branch", lambda *_arguments: "row")
     rows: list[RunRow] = []
     tasks = {0: (load(DAY, ("faults[0].at=2027-03-01T00:00:00",)), ())}
-    with gate, opener, Forks(2, on_wait) as forks, closing(SharedRun(tasks, forks)) as run:
+    with (
+        gate,
+        opener,
+        Forks(2, on_wait) as forks,
+        closing(SharedRun(tasks, forks, OF_TABLES)) as run,
+    ):
         run.start(0, rows.append)
         forks.wait()
     assert (was_open, rows) == ([True], ["row"])

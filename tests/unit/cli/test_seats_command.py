@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from chainsim.runs import failover
+from chainsim.runs.follow_ups import failover
 from scenarios import loader
 from tests.unit.cli.conftest import Chainsim
 

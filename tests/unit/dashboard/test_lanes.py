@@ -11,7 +11,6 @@ from chainsim.dashboard.panels.lanes import LEGEND
 from chainsim.dashboard.panels.rows import PLAIN
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import by_deed
-from chainsim.results.values.window import may_hide_stop
 from scenarios.loader import load, load_text
 from tests.unit.dashboard.support import (
     EVENING,
@@ -180,15 +179,11 @@ def test_a_sole_leader_that_hears_nothing_is_no_voter_and_no_leader() -> None:
     assert validator_rows(text)["v0"][0] == "cut off"
 
 
-@pytest.mark.parametrize(("at_s", "is_bound"), [(6, True), (3, False)])
-def test_uptime_is_an_upper_bound_while_no_request_has_met_a_fault(at_s, is_bound) -> None:
-    settings = [f"faults=['crash node=v0 at={at_s}s for=1s']", "stop_early=false"]
+def test_the_screen_has_what_requests_met_and_the_result_has_the_probe() -> None:
+    settings = ["faults=['crash node=v0 at=6s for=3s']", "stop_early=false"]
     app = App(live(load_text(TEXT, overrides=settings)), 1_000)
-    for at_us in (at_s * 1_000_000, 8_000_000):
-        until(app.run, at_us)
-        text = screen(app, 120, 36)
-    assert ("; uptime at most " in tile(text, "network")) == is_bound
-    assert may_hide_stop(finish(app.run).faults) == is_bound
+    assert finish(app.run).metrics["time_down"] > 2_000_000
+    assert "uptime 100.00 %" in tile(screen(app, 120, 36), "network")
 
 
 def test_a_protocol_without_a_leader_shows_none() -> None:

@@ -134,7 +134,7 @@ def test_summary_claims_nothing_if_no_check_was_judged() -> None:
     )
     story = told(idle)
     assert "Liveness is not judged" in story
-    assert "Nothing could be judged, so the run proves nothing." in story
+    assert "No check could be judged, so the run proves nothing about the ledger." in story
     assert "with 0 user transactions |" in story
     assert holdings(idle) == "whether holdings are correct could not be judged"
 

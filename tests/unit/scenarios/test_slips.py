@@ -127,6 +127,15 @@ def test_integer_is_refused_as_a_quantity_of_a_workload_and_as_an_amount_of_debt
     assert error.path == "workload[2].steps[0].body.face"
 
 
+def test_several_doubted_names_are_confirmed_by_one_line():
+    text = MARKET.replace("paris", "frankfurth").replace("Bank A", "Delta Banc")
+    with pytest.raises(ScenarioErrors) as refused:
+        load_text(text)
+    assert len(refused.value.errors) == 2
+    [line] = {re.search(r"confirmed = \[.*\]", error.message)[0] for error in refused.value.errors}
+    assert len(load_text(f"{line}\n{text}").confirmed) == 2
+
+
 def test_variant_keeps_what_its_base_confirmed_or_stated_under_an_older_schema(tmp_path):
     base = MARKET.replace("paris", "frankfurth")
     (tmp_path / "new.toml").write_text(f'confirmed = ["frankfurth"]\n{base}')

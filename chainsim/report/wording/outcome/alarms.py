@@ -76,7 +76,7 @@ def alarms(summary: RunSummary, outcome: Outcome, names: Names | None = None) ->
             "chainsim forensics for the culprits"
         )
     if not outcome.judged:
-        yield "nothing could be judged, so the run proves nothing"
+        yield "no check could be judged, so the run proves nothing about the ledger"
     if summary.ended != "interrupted":
         yield from _expectation_clauses(summary, outcome, names or Names(summary))
 

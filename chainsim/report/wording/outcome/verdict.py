@@ -199,7 +199,7 @@ def conclusion(outcome: Outcome, exit_code: int) -> str:
     if exit_code or outcome.tone == "good":
         return VERDICTS.get(exit_code, f"exit code {exit_code}")
     if not outcome.violated:
-        return "no violation found" if outcome.judged else "nothing could be judged"
+        return "no violation found" if outcome.judged else "no check could be judged"
     # The exit code is 0 despite a violation: the scenario either expects or ignores each one.
     words = ["it fails as the scenario expects"] if outcome.violated != outcome.ignored else []
     failures = dict(FAILURES)

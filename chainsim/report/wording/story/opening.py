@@ -40,7 +40,7 @@ from chainsim.results.judging.outcome import outcome_of, time_lost_alone_us, unt
 from chainsim.results.values.changes import Race
 from chainsim.results.values.money.orders import Escape
 from chainsim.results.values.money.setbacks import Setback
-from chainsim.results.values.service.periods import BRIEF_US
+from chainsim.results.values.service.periods import BRIEF_US, OUTAGE_STATES
 from chainsim.results.values.summary import MAX_CLIENTS, RunSummary
 from chainsim.results.wording.changes import brief_cause
 from chainsim.support.text.prose import first_few, format_times, join_with_and
@@ -274,6 +274,14 @@ def outage_length(recovery: Recovery) -> str:
     """The length of all outages together."""
     length = long_duration(recovery.down_us)
     return length if recovery.is_over else f"at least {length}"
+
+
+def downtime_text(summary: RunSummary, recovery: Recovery) -> str:
+    """The length of all outages, and the part in opening hours, which alone is ``time_down``."""
+    service, words = summary.service.measured, outage_length(recovery)
+    if (open_us := service.time_us(*OUTAGE_STATES)) < service.down_us:
+        words += f" ({long_duration(open_us)} while open)" if open_us else " while closed"
+    return words
 
 
 def _outage_phrase(summary: RunSummary, story: Story) -> Phrase:

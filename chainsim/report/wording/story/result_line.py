@@ -12,7 +12,7 @@ from chainsim.report.wording.outcome.concerns import OVERTAKEN, concerns, has_un
 from chainsim.report.wording.outcome.harms import issuer_default_phrases
 from chainsim.report.wording.outcome.recovery import recovery_of
 from chainsim.report.wording.outcome.verdict import counted, failed_expectation, result_phrase
-from chainsim.report.wording.story.opening import outage_length
+from chainsim.report.wording.story.opening import downtime_text
 from chainsim.results.judging.outcome import outcome_of, untested_faults
 from chainsim.results.values.outcome import Concern
 from chainsim.results.values.summary import RunSummary
@@ -71,7 +71,7 @@ def result_line(summary: RunSummary) -> str:
     elif summary.fork and summary.fork.inquiry == "diverged":
         line += ": a fork that an injected bug explains is no violation"
     elif not outcome.judged:
-        line += ": the run gave no check anything to examine"
+        line += ": the run gave them nothing to examine"
     elif reasons := _reasons(summary, outcome.concerns):
         line += f", but {reasons[0]}"
         if reasons[1:] and len(longer := f"{line}, and {reasons[1]}") <= MAX_LENGTH:
@@ -88,7 +88,7 @@ def _reasons(summary: RunSummary, topics: tuple[Concern, ...]) -> list[str]:
         "open": plural(money.count("open"), "settlement"),
         "dropped": plural(work.dropped, "transaction"),
         "held": plural(work.held, "transaction"),
-        "down": outage_length(recovery_of(summary, outcome_of(summary))),
+        "down": downtime_text(summary, recovery_of(summary, outcome_of(summary))),
         "missed": plural(sum(bool(line.missed) for line in summary.expectations), "expectation"),
         "doubt": next(doubts, ""),
         "untested": plural(len(untested_faults(summary)), "fault"),

@@ -18,13 +18,12 @@ from chainsim.report.wording.network.faults import EVENTS, by_deed, drawn_span
 from chainsim.report.wording.network.settings_changes import setting_clauses, setting_name
 from chainsim.report.wording.network.targets import Targets
 from chainsim.report.wording.outcome.recovery import Recovery, interruptions
-from chainsim.report.wording.story.opening import outage_length
+from chainsim.report.wording.story.opening import downtime_text
 from chainsim.results.judging.tolerance import voters_of
 from chainsim.results.values.highlights import Move
 from chainsim.results.values.service.periods import (
     BRIEF_US,
     LONG_OUTAGE_US,
-    OUTAGE_STATES,
     UP_STATES,
 )
 from chainsim.results.values.service.voters import Exclusion
@@ -199,10 +198,7 @@ def _service_lane(summary: RunSummary, recovery: Recovery) -> Lane:
 def _downtime(summary: RunSummary, recovery: Recovery) -> str:
     """Describes the outages: their total length, the part in opening hours, and the longest one."""
     outages = interruptions(summary, summary.service.of_longest_outage)
-    words = f"down for {outage_length(recovery)}"
-    service = summary.service.measured
-    if (open_us := service.time_us(*OUTAGE_STATES)) < service.down_us:
-        words += f" ({long_duration(open_us)} while open)" if open_us else " while closed"
+    words = f"down for {downtime_text(summary, recovery)}"
     longest = max(outages, key=lambda outage: outage.length_us)
     if recovery.outages > 1 and longest.length_us >= LONG_OUTAGE_US:
         length = long_duration(longest.length_us)

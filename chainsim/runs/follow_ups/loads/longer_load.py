@@ -8,6 +8,7 @@ needs two prefixes in a row, or the whole load.
 """
 
 from collections.abc import Sequence
+from fractions import Fraction
 from functools import partial
 from typing import Final
 
@@ -33,22 +34,43 @@ FIRST_SPAN_US: Final = 5_000_000
 """The shortest prefix that is judged. In a shorter one, warming up makes the served rate a third
 too low, and hides the bottleneck."""
 POLL_US: Final = 250_000
+SUSPECT_SHARE: Final = Fraction(9, 10)
+"""A short load that was served at less than this share of its rate may be an overload."""
 
 
 def with_longer_loads(
-    scenario: Scenario, requests: Requests, loads: Sequence[ServedLoad], progress: OnProgress
+    scenario: Scenario,
+    requests: Requests,
+    loads: Sequence[ServedLoad],
+    progress: OnProgress,
+    *,
+    for_all: bool,
 ) -> list[ServedLoad]:
     """Returns the ``loads`` of a finished run, with the findings of a longer load where needed.
 
-    That is for each load that was too short to judge. It is also for the first load of a load test
-    that fell behind without a fault to explain it, since its rate is then the capacity.
+    A load that was too short to judge needs one if it shows signs of an overload, or ``for_all``.
+    The first load of a load test also needs one if it fell behind, to measure the capacity.
     """
     completed = []
     for load in loads:
-        measures_capacity = scenario.load_test and load is loads[0] and load.metered_us
-        is_needed = load.needs_us is not None or measures_capacity
+        is_tested = bool(scenario.load_test) and load is loads[0]
+        is_undecided = load.needs_us is not None and (
+            for_all or is_tested or _seems_behind(scenario, requests, load)
+        )
+        is_needed = is_undecided or (is_tested and load.metered_us is not None)
         completed.append(_lengthened(scenario, requests, load, progress) if is_needed else load)
     return completed
+
+
+def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> bool:
+    """Whether a load was served clearly below its rate, and some of its requests queued."""
+    if load.served_per_hour is None:
+        return True
+    if load.served_per_hour >= SUSPECT_SHARE * load.counted_per_hour:
+        return False
+    # Even without a queue, a request may wait for the block that is under way, and for its own.
+    waits_us = [requests.wait_us(row) for row in arrivals_of(requests.rows, load.workload)]
+    return max(waits_us) - min(waits_us) > 2 * scenario.consensus.block_interval
 
 
 def _lengthened(

@@ -17,7 +17,7 @@ from chainsim.runs.play import Play
 from chainsim.simulation.faults.windows import Window
 from chainsim.trace import records
 from scenarios.faults import Fault
-from scenarios.faults.network import Flapping, Mangle
+from scenarios.faults.network import Flapping, Link, Mangle
 from scenarios.support.rng import PPM
 from scenarios.values.client_ids import MONITOR
 
@@ -140,8 +140,8 @@ class Monitor:
             return not self.has_slow_cycle(fault)
         if isinstance(fault, Mangle):
             return fault.probability < PPM
-        # A fault that isn't steady collects messages, or draws what to do.
-        return not fault.is_outage() and (window.is_random or not fault.is_steady())
+        is_damaging = isinstance(fault, Link) and fault.corrupt is not None
+        return not fault.is_outage() and (window.is_random or is_damaging)
 
     def _active_faults(self) -> list[Window]:
         return self._probe.world.faults.active
