@@ -301,9 +301,9 @@ def _timeline(summary, expected, scenario):
         yield f"timeline length: got {length_us}, expected {least_us} to {duration_us}"
     figures = summary.get("figures", {})
     if {"time_down", "time_slow"} <= figures.keys() and "hours" not in scenario["calendar"]:
-        serving_us = sum(it.until_us - it.from_us for it in periods if it.state == "serving")
-        total_us = figures["time_down"] + figures["time_slow"] + serving_us
-        yield from _differs("down + slow + serving", total_us, length_us)
+        serving_us = length_us - figures["time_down"] - figures["time_slow"]
+        share_ppm = serving_us * 1_000_000 // length_us
+        yield from _differs("neither down nor slow", figures["availability_ppm"], share_ppm)
 
 
 def _relations(summary, expected):

@@ -9,7 +9,8 @@ from the gaps between results in which validators entered a new view; no latency
 Three facts come from ``summary.json``, because the trace doesn't give them simply: the end of the
 run, the length of the service timeline, and its periods in the ``BORROWED`` states. Its periods of
 changing the leader add only the start within a block interval and the gaps without a new view, and
-only if the trace makes them plausible. The validator set must be fixed, and only the faults in
+only if the trace makes them plausible. The probe has no trace, so its periods come from there too.
+The validator set must be fixed, and only the faults in
 ``STOPPING`` and ``CUTTING`` may occur.
 """
 
@@ -131,9 +132,19 @@ def recount(folder: Path, *, borrow=True) -> Recount:
     latency, at_least, mean_us = _latency(requests)
     hours = _opening_hours(scenario, max(horizon_us, service["resumed_us"] or 0))
     figures = latency | _counts(requests) | _rates(requests, hours, end_us)
-    figures |= _service(periods, hours)
-    may_grow = service["resumed_us"] is None or _within(hours, length_us, service["resumed_us"])
-    if periods and periods[-1].state in DOWN and may_grow:
+    candidates = [(periods, service)]
+    if probe := service.get("probe"):
+        candidates.append(
+            ([Period(*map(it.get, Period._fields)) for it in probe["periods"]], probe)
+        )
+    # The run with more downtime counts: first in opening hours, and then at any time.
+    measured, stored = max(
+        candidates,
+        key=lambda it: [_service(*it, spans)["time_down"] for spans in (hours, [(0, horizon_us)])],
+    )
+    figures |= _service(measured, stored, hours)
+    figures["time_no_quorum"] = _service(periods, service, hours)["time_no_quorum"]
+    if measured and measured[-1].state in DOWN and stored["resumed_us"] is None:
         at_least.add("time_down")
     return Recount(requests, periods, no_quorum, figures, at_least, mean_us, new_leaders)
 
@@ -323,17 +334,24 @@ def _opening_hours(scenario, horizon_us):
     return [(midnight + opens_us, midnight + closes_us) for midnight in midnights]
 
 
-def _service(periods, hours):
-    def total(*states):
-        return sum(_length(_within(hours, *it[1:])) for it in periods if it.state in states)
+def _service(periods, stored, hours):
+    """The figures of ``periods``, with the recurring outages of the service as it is ``stored``."""
 
-    length_us = total("serving", "saturated", *DOWN)
+    def total(*states, spans=hours):
+        return sum(_length(_within(spans, *it[1:])) for it in periods if it.state in states)
+
+    recurring_us = 0
+    for it in stored.get("recurring", ()):
+        spans = _within(hours, it["period"]["from_us"], it["period"]["until_us"])
+        recurring_us += total("serving", spans=spans) * it["outage_us"] // it["every_us"]
+    length_us, down_us = total("serving", "saturated", *DOWN), total(*DOWN) + recurring_us
+    serving_us = total("serving") - recurring_us
     return {
         "time_no_quorum": total("no-quorum"),
-        "time_down": total(*DOWN),
+        "time_down": down_us,
         "time_slow": total("saturated"),
-        "availability_ppm": total("serving") * PPM // length_us if length_us else None,
-        "uptime_ppm": (length_us - total(*DOWN)) * PPM // length_us if length_us else None,
+        "availability_ppm": serving_us * PPM // length_us if length_us else None,
+        "uptime_ppm": (length_us - down_us) * PPM // length_us if length_us else None,
     }
 
 

@@ -32,6 +32,7 @@ from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
+from chainsim.runs.follow_ups.needs import for_summary
 from chainsim.trace import records
 from chainsim.trace.recorder import Recorder
 from consensus.common.catch_up import SILENCE
@@ -39,6 +40,7 @@ from nodes.block import Block
 from nodes.client_retries import SILENCE_SHARE, max_retry_us
 from scenarios.loader import resolved_toml
 from scenarios.support.rng import Stream
+from scenarios.tables.metrics import OF_SERVICE
 from scenarios.values.units import parse_duration
 from tests.properties.browsing import browsing_cases
 from tests.properties.cause_relations import causes_are_recorded
@@ -137,7 +139,7 @@ class Trial:
         self.scenario = load(market)
         recorder = Recorder()
         self.facts = Facts(recorder)
-        simulation = build(self.scenario, recorder, memoise=True)
+        simulation = build(self.scenario, recorder, memoise=True, needs=for_summary(self.scenario))
         self.context = simulation.context
         self.result = simulation.run()
         simulation.discard()
@@ -262,7 +264,8 @@ def varied_row_agrees(trial: Trial) -> Iterator[str]:
 
 
 def stress_row_agrees(trial: Trial) -> Iterator[str]:
-    """The first confirmed row of a stress test has the figures of the command that repeats it."""
+    """The first confirmed row of a stress test has the figures of the command that repeats it,
+    apart from those for which that command probes the service."""
     city = Stream(trial.scenario.seed, "target").pick(trial.scenario.validators).city
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "market.toml")
@@ -273,7 +276,8 @@ def stress_row_agrees(trial: Trial) -> Iterator[str]:
         words = shlex.split(command)
         settings = [value for flag, value in pairwise(words) if flag == "--set"]
         expected = chainsim.run(path, settings).summary.measured
-    yield from _differences("the stress row", map(row.figure, expected), expected)
+    names = expected.keys() - {*OF_SERVICE, "time_slow"}
+    yield from _differences("the stress row", map(row.figure, sorted(names)), expected)
 
 
 def loads_count_their_requests(trial: Trial) -> Iterator[str]:

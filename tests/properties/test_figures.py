@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 
 import chainsim
+from chainsim.runs.folder_writing.recorded import run_recorded
+from chainsim.runs.follow_ups.needs import NOTHING
 from tests.cases import sized
 from tests.properties import recount
 from tests.properties.figures import compare
@@ -53,7 +55,7 @@ def test_independent_recount_detects_a_leader_change_without_reading_the_summary
         "workload": [{"kind": "transfers", "rate": "20/s", "start": "2s", "stop": "4s"}],
         "faults": [{"kind": "crash", "node": "primary", "at": "3s"}],
     }
-    run = chainsim.run(scenario, out=tmp_path)
-    expected = recount.recount(Path(run.folder), borrow=False).figures
-    assert 500_000 < expected["time_down"] <= run.summary.figures["time_down"]
-    assert run.summary.figures["uptime_ppm"] == pytest.approx(expected["uptime_ppm"], abs=25_000)
+    summary = run_recorded(chainsim.load(scenario), tmp_path, "milestones", needs=NOTHING)
+    expected = recount.recount(Path(summary.run_dir), borrow=False).figures
+    assert 500_000 < expected["time_down"] <= summary.figures["time_down"]
+    assert summary.figures["uptime_ppm"] == pytest.approx(expected["uptime_ppm"], abs=25_000)

@@ -3,6 +3,7 @@
 import pytest
 
 from chainsim.runs.build import build
+from chainsim.runs.follow_ups.needs import for_summary
 from scenarios.loader import load_text
 from scenarios.support.rng import Stream
 from scenarios.syntax.toml_writer import to_toml
@@ -41,7 +42,8 @@ def limits_of(draw, has_baseline, has_load):
 
 
 def run(market, options):
-    return build(load_text(to_toml(market), overrides=options), memoise=True).run()
+    scenario = load_text(to_toml(market), overrides=options)
+    return build(scenario, memoise=True, needs=for_summary(scenario) | {"longer-load"}).run()
 
 
 @pytest.mark.parametrize("seed", range(sized(4, 100)))

@@ -4,11 +4,14 @@ import csv
 import math
 import statistics
 from fractions import Fraction
+from pathlib import Path
 
 import pytest
 
 import chainsim
 from chainsim.chain.export.tables import write_tables
+from chainsim.runs.folder_writing.recorded import run_recorded
+from chainsim.runs.follow_ups.needs import NOTHING
 from scenarios.support.rng import Stream
 from tests.cases import sized
 
@@ -125,8 +128,8 @@ def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
     market, settings, rate, seconds = generated_test(seed)
     test = chainsim.load(market, [f"--rate={rate}", f"--duration={seconds}s", *settings])
     # The requests of a longer load are not exported.
-    run = chainsim.run(test, ["load_test=false"], out=tmp_path)
-    write_tables(run.folder / "chain.sqlite", tmp_path)
+    summary = run_recorded(test, tmp_path, "off", needs=NOTHING)
+    write_tables(Path(summary.run_dir, "chain.sqlite"), tmp_path)
     with (tmp_path / "requests.csv").open(encoding="utf-8-sig", newline="") as file:
         table = list(csv.DictReader(file))
     last_type, lag_us = ("DVP_SETTLE", SECOND) if market == "programme" else ("TRANSFER", 0)
@@ -134,12 +137,12 @@ def test_row_of_the_load_follows_from_the_exported_requests(seed, tmp_path):
     for row in rows:
         row.update({name: int(row[name]) if row[name] else None for name in row if "_us" in name})
     period = SECOND + lag_us, (1 + seconds) * SECOND + lag_us
-    load, figures = run.summary.load.steady[0], run.summary.figures
+    load, figures = summary.load.steady[0], summary.figures
     reported = {name: figures[f"load_{name}"] for name in ("p50", "p95", "p99")}
     reported |= {"served": figures.get("load_throughput"), "keeps_up": load.keeps_up}
     reported["refused"] = load.refused
     assert (load.offered_per_hour, load.length_us) == (rate * 3600, seconds * SECOND)
-    faults = [fault for fault in run.summary.faults if fault.began]
+    faults = [fault for fault in summary.faults if fault.began]
     changes_us = [at_us for it in faults for at_us in (it.from_us, it.until_us) if at_us]
     is_random = "workload[0].arrivals=random" in settings
     expected = recomputed(rows, rate, period, changes_us, is_random)

@@ -14,14 +14,16 @@ from consensus.encoding import encode
 from tests.stored.releases import STORED
 
 KNOWN_FIELDS = {
-    "Answer": "height holdings receipt due",
+    "Answer": "height holdings receipt due stock",
+    "Stock": "rules_version counted_us redeemed",
     "Holding": "asset free reserved frozen",
     "Referenced": "content chain number height index code detail",
     "Due": "business_day until steps queued",
     "DueStep": "due type fields needs senders cost",
     "Cost": "account currency amount shortfall",
 }
-"""The fields in the first release that could ask for them: 0.3.0, or 0.5.0 for ``--due``."""
+"""The fields in the first release that could ask for them: 0.3.0, 0.5.0 for ``--due``, or
+0.20.0 for a stock."""
 LATER_FIELDS = {("Holding", "pledged"): "0.8.0"}
 """Each further field, with the release that a client needs to read it."""
 

@@ -38,7 +38,7 @@ ARGUMENTS = {
     "225bf6b": "standby-day.toml --targets city:islamabad,bank-a",
 }
 """The scenario and the targets of each release's test."""
-UNREAD = re.compile(r"\b(story|backlogs)\b")
+UNREAD = re.compile(r"\b(story|backlogs|may_hide_stop)\b")
 RELEASES = releases_with(INTERRUPTED)
 SEARCHING_RELEASES = releases_with(f"{INTERRUPTED}/*/starts.jsonl")
 """The releases that search for each target's worst start."""
@@ -76,7 +76,8 @@ def assert_decodes_without_loss(file: Path, kind: type[msgspec.Struct]) -> None:
     for line in lines:
         entry = msgspec.json.decode(line, type=kind)
         decoded = dict(flat(json.loads(msgspec.json.encode(entry))))
-        # No release reads the story of another's row, nor the backlogs of 0.8.0.
+        # No release reads the story of another's row or its bound on uptime, nor the backlogs of
+        # 0.8.0.
         stored = {key: value for key, value in flat(json.loads(line)) if not UNREAD.search(key)}
         assert stored.items() <= decoded.items()
 
@@ -109,4 +110,4 @@ def test_resuming_an_older_stress_test_keeps_its_folder_and_gives_its_fields_in_
     columns = columns_of(finished)
     assert [column for column in columns_of(new) if column in columns] == columns
     fields = set(json_keys(json.loads(finished.with_name("runs.json").read_bytes())))
-    assert sorted(fields - set(json_keys(json.loads(done.stdout)))) == []
+    assert fields - set(json_keys(json.loads(done.stdout))) <= {"runs[].may_hide_stop"}

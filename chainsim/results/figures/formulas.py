@@ -372,7 +372,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "longest_wait": _longest_wait,
     "uptime_ppm": _time_share_formula(*UP_STATES),
     "time_down": _service_formula(_time_down),
-    "time_slow": _service_formula(lambda t: t.service.time_us("saturated")),
+    "time_slow": _service_formula(lambda t: t.service.measured.time_us("saturated")),
     "time_no_quorum": _service_formula(lambda t: t.service.time_us("no-quorum")),
     "availability_ppm": _time_share_formula("serving"),
     "longest_recovery": _service_formula(_longest_outage),

@@ -48,13 +48,14 @@ def test_load_that_is_too_short_gets_its_verdict_from_a_longer_one(rate, keeps_u
     assert keeps_up or load.bottleneck.settings[0] == "consensus.block_max_txs"
 
 
-def test_short_load_in_a_file_gets_the_verdict_of_a_load_test():
+def test_short_load_with_a_limit_gets_the_verdict_of_a_load_test():
     test = chainsim.load("sandbox", [FAST, "--rate=12", "--duration=3s", *BLOCKS_OF_TEN])
     alone = first_load_alone(test)
     assert (alone.keeps_up, alone.probed_us) == (None, None)
     assert alone.needs_us > alone.length_us
     assert alone.served_per_hour is not None
-    assert chainsim.run(test, ["load_test=false"]).summary.load.steady[0].keeps_up is False
+    in_file = chainsim.run(test, ["load_test=false", "--limit=p99 < 60s"])
+    assert (in_file.summary.load.steady[0].keeps_up, in_file.exit_code) == (False, 1)
 
 
 def test_load_without_a_verdict_is_not_slowed_by_one_retransmission():
