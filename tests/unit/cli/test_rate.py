@@ -147,10 +147,18 @@ def test_load_test_prints_one_median(chainsim: Chainsim):
 def test_second_load_that_falls_behind_gets_a_row_too():
     burst = '[[workload]]\nkind = "transfers"\nrate = "100/s"\nstart = "3s"\nstop = "5s"\n'
     summary = api.run(SMALL + burst, ["cpu.execute=20ms"]).summary
-    _, second = summary.load.steady
+    first, second = summary.load.steady
+    assert first.keeps_up is not False, "its longer load must not run into the second"
     assert (second.keeps_up, second.probed_us) == (False, None)
     assert (second.bottleneck.settings[0], second.bottleneck.is_tested) == ("cpu.execute", False)
     assert [row.style for row in load_rows(summary)] == ["", "warning"]
+
+
+@pytest.mark.slow
+def test_a_burst_is_not_judged_as_a_lasting_load():
+    burst = ["workload[0].rate=200/s", "workload[0].stop=1200ms", "cpu.execute=20ms"]
+    (load,) = api.run(SMALL, burst).summary.load.steady
+    assert (load.keeps_up, load.probed_us) == (None, None)
 
 
 @pytest.mark.slow

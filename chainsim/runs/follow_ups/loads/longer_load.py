@@ -27,8 +27,8 @@ from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import OnProgress
 from chainsim.support.stopping import checkpoint, periodic_checkpoints
 from scenarios.schema import Scenario
-from scenarios.values.units import HOUR_US
-from scenarios.workload.steady import drain_us
+from scenarios.values.units import HOUR_US, SECOND_US
+from scenarios.workload.steady import Steady, drain_us
 
 FIRST_SPAN_US: Final = 5_000_000
 """The shortest prefix that is judged. In a shorter one, warming up makes the served rate a third
@@ -64,6 +64,8 @@ def with_longer_loads(
 
 def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> bool:
     """Whether a load was served clearly below its rate, and some of its requests queued."""
+    if load.length_us < SECOND_US:
+        return False  # This is a burst, whose rate the scenario doesn't mean to sustain.
     if load.served_per_hour is None:
         return True
     if load.served_per_hour >= SUSPECT_SHARE * load.counted_per_hour:
@@ -71,6 +73,17 @@ def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> b
     # Even without a queue, a request may wait for the block that is under way, and for its own.
     waits_us = [requests.wait_us(row) for row in arrivals_of(requests.rows, load.workload)]
     return max(waits_us) - min(waits_us) > 2 * scenario.consensus.block_interval
+
+
+def _without_later_loads(load: SteadyLoad) -> SteadyLoad:
+    """Empties the workloads that begin after ``load``, which would run into them if lengthened."""
+    workloads = tuple(
+        replace(each, stop=each.start)
+        if isinstance(each, Steady) and each.start >= load.stop_us
+        else each
+        for each in load.scenario.workload
+    )
+    return replace(load, scenario=replace(load.scenario, workload=workloads))
 
 
 def _lengthened(
@@ -85,6 +98,7 @@ def _lengthened(
     faults = tuple(scenario.faults[index] for index in sorted({row.index for row in begun}))
     load = steady_load(replace(scenario, faults=faults), f"workload[{tested.workload}]")
     assert load is not None
+    load = _without_later_loads(load)
 
     # Run for `long_us` after the last fault began or ended, but add at most twice that to the load.
     per_hour = load.workloads[tested.workload].requests_per_hour
