@@ -169,7 +169,7 @@ class LiveRun:
     def service(self) -> Service:
         """The periods so far in which clients were served, and those of overload or outage."""
         if self.result is not None:
-            # The screen shows what happened in this run. The closing summary has the probe.
+            # The lanes show what happened in this run, so they leave out the probe.
             return msgspec.structs.replace(self.result.service, probe=msgspec.UNSET)
         service = self.simulation.measurement.service.read(self.now_us)
         if service.periods and self._needs_no_leader_yet(service):

@@ -48,6 +48,7 @@ class Reading:
         """The run's position at the time of this measurement; see ``for_frame``."""
         self._size: Final = max(len(self.requests.rows), len(self.requests.planned))
         self._is_large: Final = self._size > LARGE and run.model.info.has_market and result is None
+        self._final_service: Final = None if result is None else result.service
         self._successor: Reading | None = None
         """The next measurement, while it is being computed in stages."""
         self._stages: Final = self._measure(run, tables)
@@ -94,7 +95,9 @@ class Reading:
 
     def rows(self, service: Service) -> dict[str, list[Measured]]:
         """Group the figures by the dashboard row that shows them. Those of the row ``SERVICE``,
-        such as uptime, are computed afresh from ``service``."""
+        such as uptime, are computed afresh from ``service``; after the run, they are those of its
+        summary, which has the probe."""
+        service = self._final_service or service
         present = Tables(requests=replace(self.requests, service=service))
         # Start with the rows that are shown even when their value is zero, to fix their order.
         rows: dict[str, list[Measured]] = {

@@ -108,7 +108,7 @@ def test_figures_of_a_large_run_refresh_rarely_but_are_exact_when_paused(
     ("scenario", "style", "start"),
     [
         (small(), "calm", "✓ everything holds, exit code 0; digest "),
-        (outage(), "warn", "! no service for 13.16 s"),
+        (outage(), "warn", "! no service for 13.65 s"),
         (outage(expect='finality_p99 = "2s"'), "bad", "✗ an expectation fails, exit code 1"),
     ],
     ids=["good", "warning", "bad"],
@@ -124,7 +124,7 @@ def test_result_line_shows_the_text_and_colour_of_the_run_outcome(
     assert label(text, "RESULT").startswith(start)
     assert digest in text
     assert ("everything holds" in text) == (style == "calm")
-    assert ("no service for 13.16 s" in text) == (style != "calm")
+    assert ("no service for 13.65 s" in text) == (style != "calm")
 
 
 def test_replay_line_takes_its_colour_from_the_tone_and_not_from_the_text() -> None:

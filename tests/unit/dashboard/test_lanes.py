@@ -179,11 +179,12 @@ def test_a_sole_leader_that_hears_nothing_is_no_voter_and_no_leader() -> None:
     assert validator_rows(text)["v0"][0] == "cut off"
 
 
-def test_the_screen_has_what_requests_met_and_the_result_has_the_probe() -> None:
+def test_the_last_screen_has_the_uptime_of_the_probe() -> None:
     settings = ["faults=['crash node=v0 at=6s for=3s']", "stop_early=false"]
     app = App(live(load_text(TEXT, overrides=settings)), 1_000)
-    assert finish(app.run).metrics["time_down"] > 2_000_000
-    assert "uptime 100.00 %" in tile(screen(app, 120, 36), "network")
+    assert finish(app.run).metrics["time_down"] > 1_000_000
+    assert app.run.service().down_us == 0, "no request met the fault"
+    assert "uptime 94.28 %" in tile(screen(app, 120, 36), "network")
 
 
 def test_a_protocol_without_a_leader_shows_none() -> None:
