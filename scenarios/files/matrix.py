@@ -451,13 +451,19 @@ def _from_square(square: _Square, options: Reading) -> list[Raw]:
 
 
 def _doubt_titles(rows: tuple[SheetRow, ...], options: Reading) -> None:
-    """Doubt those of the titles ``rows`` that may give a unit in another language."""
-    rows = tuple(row for row in rows if _FOREIGN_UNIT.search(row.text))
-    if rows:
-        texts = join_capped((f'"{row.text[:80]}"' for row in rows), 4)
-        cause = f"a title may give the unit of the latencies: {texts}"
-        question = 'name the unit, like "us"; for milliseconds'
-        options.doubt(cause, question, rows[0].line, units={"latency": "ms"})
+    """Doubt the titles ``rows`` if one seems to give a unit in another language, and otherwise warn
+    of them, since no pattern knows every language."""
+    if not rows:
+        return
+    suspects = tuple(row for row in rows if _FOREIGN_UNIT.search(row.text))
+    rows = suspects or rows
+    texts = join_capped((f'"{row.text[:80]}"' for row in rows), 4)
+    cause = f"a title may give the unit of the latencies: {texts}"
+    question, units = 'name the unit, like "us"; for milliseconds', {"latency": "ms"}
+    if suspects:
+        options.doubt(cause, question, rows[0].line, units=units)
+    else:
+        options.summary.advise(f"line {rows[0].line}: {cause}; {question}", {"units": units})
 
 
 def _drop_unmeasured(pairs: list[Raw], zeros: list[Raw], options: Reading) -> list[Raw]:
