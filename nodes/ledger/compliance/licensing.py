@@ -70,7 +70,7 @@ class LicenceSet(Body, frozen=True, kw_only=True, tag="LICENCE_SET"):
 
     DEAL = None
     LINE = "set the licence of {party} to {state}"
-    TRAITS = ("operator", "empowers")
+    TRAITS = ("operator", "empowers", "changes network")
     NOUN = "licence decision"
     RESTRAINT = Restraint("firm", (E_LICENCE,), lifted_by="LICENCE_SET")
 

@@ -38,7 +38,7 @@ TimeUs = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
 
 Trait = Literal[
     "payment", "meets obligations", "queues", "cancels trades", "dated",
-    "operator", "ruling", "routine", "sets key", "empowers", "neutral",
+    "operator", "ruling", "routine", "sets key", "empowers", "neutral", "changes network",
 ]  # fmt: skip
 """A label that classifies a transaction type in plans and results. The ledger ignores it.
 
@@ -55,6 +55,7 @@ Trait = Literal[
 - sets key: it gives a party its first key or a new one.
 - empowers: it can give Byzantine parties further rights, or further targets.
 - neutral: it affects a queued payment only through balances and the length of the queue.
+- changes network: it can change the validators or their settings.
 """
 
 DealKind = Literal[

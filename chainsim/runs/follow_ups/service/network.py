@@ -38,8 +38,7 @@ MONITOR_FUNDS: Final = 10**9
 """The monitor's opening balance in minor units, of which each of its requests moves one."""
 OTHER_VICTIM: Final = "Victim"
 """The party that a censor aims at, in place of the first sender. It doesn't exist in the probe."""
-CHANGES_OF_NETWORK: Final = ("VALIDATOR_UPDATE", "SETTINGS_UPDATE", "LICENCE_SET", "EVIDENCE")
-"""The transactions that can change the validators or their settings."""
+CHANGES_OF_NETWORK: Final = types_with_trait("changes network")
 PREREQUISITES: Final = {
     *types_with_trait("empowers"),
     *types_with_trait("sets key"),

@@ -18,11 +18,13 @@ from chainsim.runs.build import Simulation
 from chainsim.studies.stress.screening.schedule import OutageSchedule
 from consensus.types import NodeId
 from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.deals import types_of
 from scenarios.plan.order import body_of
 
 WAITS: Final = 2
 """The number of waits for a new leader that one settlement may meet, as it may take several
 blocks."""
+OF_AUCTIONS: Final = types_of("auction", "bid", effect="opens")
 
 
 class CloseDeadlines:
@@ -80,7 +82,7 @@ def _timely_bids(requests: Requests) -> Iterator[tuple[int, int]]:
     """Yield (time of execution, close) for each bid in an auction that closes at a stated time."""
     closes_us: dict[str, int] = {}
     for step in requests.planned:
-        if step.type not in ("AUCTION_OPEN", "BID", "BID_COMMIT") or not step.plan:
+        if step.type not in OF_AUCTIONS or not step.plan:
             continue
         match body_of(step.plan):
             case tx.AuctionOpen(id=auction, closes_at_us=int(close_us)):
