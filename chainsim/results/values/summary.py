@@ -425,7 +425,8 @@ class RunSummary(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         """The words to append to a ``figure`` of the service that no probe has measured, so that
         it has only the outages that the run's requests met; else empty."""
         is_unprobed = not self.service.probe and any(fault.began for fault in self.faults)
-        return " (as met by requests)" if is_unprobed and figure in OF_SERVICE else ""
+        is_known = figure in OF_SERVICE and figure in self.measured
+        return " (as met by requests)" if is_unprobed and is_known else ""
 
     @property
     def ends_stalled(self) -> bool:

@@ -3,8 +3,9 @@
 import pytest
 
 from chainsim.explore.sweep.outcome import run_scenario
-from chainsim.runs.build import Simulation, build
+from chainsim.runs.build import build
 from chainsim.runs.follow_ups.baseline import SHARED, shared_baseline
+from chainsim.runs.play import Play
 from scenarios.loader import load_text
 
 pytestmark = pytest.mark.slow
@@ -29,14 +30,14 @@ def scenario(*settings):
 @pytest.fixture
 def baselines(monkeypatch):
     """The seeds of the simulations without faults that have run."""
-    seeds, run = [], Simulation.run
+    seeds, run = [], Play.play
 
-    def counting(self, progress=None, **options):
+    def counting(self, *arguments, **options):
         if not self.scenario.faults:
             seeds.append(self.scenario.seed)
-        return run(self, progress, **options)
+        return run(self, *arguments, **options)
 
-    monkeypatch.setattr(Simulation, "run", counting)
+    monkeypatch.setattr(Play, "play", counting)
     SHARED.forget()
     return seeds
 

@@ -84,7 +84,7 @@ def test_folder_without_scenarios_is_refused(chainsim):
 def test_batch_continues_after_an_error_in_one_run_but_stops_on_ctrl_c(
     chainsim, folder, monkeypatch, error, code, second
 ):
-    def broken(*_):
+    def broken(*_, **_options):
         raise error("\x1b<&")
 
     monkeypatch.setattr(Simulation, "finish", broken)

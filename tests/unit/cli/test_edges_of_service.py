@@ -11,6 +11,7 @@ from scenarios.loader import load_text, resolved_toml
 
 pytestmark = pytest.mark.slow
 
+SECOND = 1_000_000
 TEXT = """
 schema = 6
 name = "edges"
@@ -25,27 +26,35 @@ def halt(at_s, for_s):
     return f"--fault=crash nodes=v2,v3 at={at_s}s for={for_s}s"
 
 
+def uptime_ppm(down_us, window_us):
+    return 1_000_000 * (window_us - down_us) // window_us
+
+
 def run_with(*options):
     return run(load_text(TEXT, overrides=options))
 
 
 @pytest.mark.parametrize(
-    ("at_s", "up_s", "window_s"), [(10, 40, 60), (50, 50, 70), (200, 200, 220)]
+    ("at_s", "is_outage_last"), [(10, False), (50, True), (200, True)], ids=str
 )
-def test_window_of_a_lengthened_run_ends_with_the_duration_or_the_last_outage(at_s, up_s, window_s):
+def test_window_of_a_lengthened_run_ends_with_the_duration_or_the_last_outage(at_s, is_outage_last):
     summary = run_with(halt(at_s, 20)).summary
-    share = 1_000_000 * up_s // window_s
-    assert summary.figures["uptime_ppm"] == summary.figures["availability_ppm"] == share
-    assert summary.figures["time_down"] == 20_000_000
+    down_us = summary.figures["time_down"]
+    assert 20 * SECOND < down_us < 23 * SECOND  # The validators must first agree on a leader.
+    window_us = at_s * SECOND + down_us if is_outage_last else 60 * SECOND
+    share = summary.figures["uptime_ppm"]
+    assert share == summary.figures["availability_ppm"]
+    assert share == pytest.approx(uptime_ppm(down_us, window_us), abs=20)
     (shown,) = [figure for figure in key_figures(summary) if "uptime" in figure.label]
     assert shown.value == share
 
 
 def test_a_saved_run_keeps_its_window_until_a_duration_is_set():
     saved = resolved_toml(load_text(TEXT, overrides=[halt(10, 20)]))
-    windows = {(): 666_666, ("--fault=crash v3 at=5m",): 666_666, ("duration=200s",): 900_000}
-    for options, share in windows.items():
-        assert run(load_text(saved, overrides=options)).summary.figures["uptime_ppm"] == share
+    windows_s = {(): 60, ("--fault=crash v3 at=5m",): 60, ("duration=200s",): 200}
+    for options, window_s in windows_s.items():
+        figures = run(load_text(saved, overrides=options)).summary.figures
+        assert figures["uptime_ppm"] == uptime_ppm(figures["time_down"], window_s * SECOND)
 
 
 @pytest.mark.parametrize("options", [(), ("--verbose",)])

@@ -129,7 +129,7 @@ xlsx        0      0      0      0      0       0      0      0      0      0
 beancount   0      0      0      0      0       0      0      0      0      0
 goaml       0      0      0      0      0       0      0      0      0      0
 compare     0      0      0      0      0       0      0      0      0      0
-shrink      passes 0      0      passes passes  0      0      0      passes 0
+shrink      passes 0      0      passes passes  0      0      0      passes kept
 when        passes 0      0      passes passes  0      0      0      passes 0
 forensics   0      own    0      0      0       own    own    own    own    own
 verify      1      1      1      1      1       1      1      1      1      1
@@ -169,6 +169,7 @@ REASONS: dict[str, tuple[int, str, Callable[[api.Run], bool]]] = {
     "days": (2, "stress needs real days", lambda run: not run.summary.clock.is_real),
     "assets": (2, "has no assets", lambda run: not has_assets(run.scenario)),
     "older": (2, "an earlier version", lambda run: run.summary.version != api.__version__),
+    "kept": (2, "was not overwritten", lambda run: run.summary.version != api.__version__),
     "early": (2, "has no signed requests", lambda run: run.summary.version == "0.2.0"),
     "checks": (2, "can't apply your checks", lambda run: bool(run.scenario.expect.checks)),
     "says": (0, "expect.checks is not applied", lambda run: bool(run.scenario.expect.checks)),

@@ -10,8 +10,9 @@ from chainsim.chain.browse import holdings
 from chainsim.checks.liveness.progress import Liveness
 from chainsim.report.pages.explorer import explorer_of
 from chainsim.report.replay import observed as observing
-from chainsim.runs.build import Simulation, build
+from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import run_recorded
+from chainsim.runs.play import Play
 from chainsim.studies.planning import costs
 from chainsim.studies.planning.trades import Trades
 from scenarios.loader import load_text
@@ -33,16 +34,16 @@ def large(more: str = "") -> Scenario:
 
 
 @pytest.fixture
-def simulations(monkeypatch: pytest.MonkeyPatch) -> list[Simulation]:
+def simulations(monkeypatch: pytest.MonkeyPatch) -> list[Play]:
     """All simulations that are built during a test."""
-    built, initialise = list[Simulation](), Simulation.__init__
+    built, initialise = list[Play](), Play.__init__
 
-    def note(self: Simulation, *args: Any, **options: Any) -> None:
+    def note(self: Play, *args: Any, **options: Any) -> None:
         built.append(self)
         initialise(self, *args, **options)
 
-    monkeypatch.setattr(Simulation, "discard", Mock())  # so that they can be inspected
-    monkeypatch.setattr(Simulation, "__init__", note)
+    monkeypatch.setattr(Play, "discard", Mock())  # so that they can be inspected
+    monkeypatch.setattr(Play, "__init__", note)
     return built
 
 

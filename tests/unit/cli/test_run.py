@@ -312,7 +312,7 @@ def test_summary_shows_failures_without_colour(chainsim: Chainsim, small: str) -
 def test_internal_error_saves_its_traceback_in_the_run_folder(
     chainsim: Chainsim, small: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def broken(_simulation: Simulation, _ended: str) -> None:
+    def broken(_simulation: Simulation, *_arguments: object, **_options: object) -> None:
         raise ZeroDivisionError("ours")
 
     monkeypatch.setattr(Simulation, "finish", broken)

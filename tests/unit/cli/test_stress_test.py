@@ -9,7 +9,7 @@ import signal
 import pytest
 
 import chainsim as api
-from chainsim.runs.build import Simulation
+from chainsim.runs.play import Play
 from chainsim.studies.stress import runs
 from chainsim.studies.stress.outages.ranges import expanded
 from chainsim.studies.stress.outages.variants import Variants
@@ -97,10 +97,13 @@ def _program(text):
 @pytest.mark.slow
 def test_the_command_of_each_worst_row_gives_its_figures(chainsim, monkeypatch):
     forget_shared_runs()  # this test counts the baselines
-    baselines, run = [], Simulation.run
-    monkeypatch.setattr(
-        Simulation, "run", lambda it, *a: baselines.append(not it.scenario.faults) or run(it, *a)
-    )
+    baselines, run = [], Play.play
+
+    def counting(play, *arguments, **options):
+        baselines.append(not play.scenario.faults)
+        return run(play, *arguments, **options)
+
+    monkeypatch.setattr(Play, "play", counting)
     found = json.loads(chainsim(*RUN, "--set", RATE, *PARTIES, *STARTS, "--json").stdout)
     assert (found["ranked_by"], sum(baselines), len(found["runs"])) == (
         "value_failed_or_late",

@@ -14,7 +14,7 @@ FOLLOWS_A_DATED_TYPE = {
 # fmt: on
 DATED_BY_A_RULE = {"DVP_ACCEPT", "DVP_MATCH", "DVP_SETTLE", *TRANSFERS}
 """A settlement date or a window; ``scenarios.plan.needed_days`` finds them in the plan."""
-WORKS_WITHOUT_A_DAY = {"DAY_OPEN", "FORCED_TRANSFER", "HOLIDAYS_ADD", "SERIES_DEFINE"}
+WORKS_WITHOUT_A_DAY = {"DAY_OPEN", "FORCED_TRANSFER", "HOLIDAYS_ADD", "SERIES_DEFINE", "UNFREEZE"}
 EXPIRY_OF_CLAIMS = "_is_past_day"
 """Nearly every handler checks claims, but only a CLAIM_ADD can give one a date."""
 

@@ -7,6 +7,7 @@ import msgspec
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from msgspec.structs import astuple, replace
 
 from chainsim.testing import cluster
 from consensus.encoding import encode
@@ -14,6 +15,7 @@ from consensus.records import EpochRecord, HaltedRecord, LogRecord, MutedRecord,
 from nodes import durable, wal
 from nodes.block import Block
 from nodes.durable import FORMATS, NEW_SUFFIX, SUPERBLOCK, Superblock
+from nodes.ledger.values.receipts import Receipt
 from nodes.wal import FileId, Mark, Reading
 from tests.cases import sized
 from tests.unit.nodes.vote_logs import real_logs
@@ -76,7 +78,9 @@ def test_rule_25_blocks_are_read_as_they_were_written() -> None:
     for block in chain:
         again = FORMATS["blocks"].decoder.decode(encode(block))
         assert isinstance(again, Block)
-        assert again == block
+        # The kit hands out a subclass of the receipts, which a struct doesn't count as equal.
+        receipts = tuple(Receipt(*astuple(receipt)) for receipt in block.receipts)
+        assert again == replace(block, receipts=receipts)
         assert again.header.hash == block.header.hash
         assert again.batch.digest == block.batch.digest
 

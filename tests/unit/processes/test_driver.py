@@ -194,9 +194,8 @@ async def test_repeating_a_timed_out_submit_pays_only_once(network, autojump_clo
     await network.start("v0", "v1")
     waiting = await network.pay(wait_s=1)
     assert waiting.code is None
-    with pytest.raises(ExceptionGroup) as refusal:
+    with pytest.raises(Unusable, match=f"request {waiting.number} .* no result yet"):
         await network.pay()
-    assert refusal.group_contains(Unusable, match=f"request {waiting.number} .* no result yet")
     await network.start("v2")
     result = await network.submit("dealer-a", None)
     assert (result.number, result.code) == (waiting.number, "OK")
@@ -221,9 +220,8 @@ async def test_an_open_request_blocks_new_ones_until_it_is_abandoned(
     waiting = await network.pay(wait_s=1)
     if loses_its_disk:
         shutil.rmtree(folder.path / "data")
-    with pytest.raises(ExceptionGroup) as refusal:
+    with pytest.raises(Unusable, match=f"{waiting.number} .*--abandon"):
         await network.pay()
-    assert refusal.group_contains(Unusable, match=f"{waiting.number} .*--abandon")
     with OperatorClient.opened(folder, client_role(folder, ())) as client:
         client.abandon()
     await network.kill("v1")

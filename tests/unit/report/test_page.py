@@ -93,7 +93,7 @@ def test_the_page_shows_the_verdict_of_every_check_and_expectation(
 
 def test_the_page_opens_with_the_terminals_summary(reader: Reader, observed: Observed) -> None:
     overview = overview_of(observed.summary, observed.scenario)
-    assert overview.opening.startswith("The run misses 1 expectation: min_height. At 1.05 s")
+    assert overview.opening.startswith("The run misses 1 expectation: min_height. A steady user")
     assert overview.opening in reader.ids["answer"]
     assert "validator (leader) down, 1 s to 3 s" in reader.ids["lanes"]
     parts = {

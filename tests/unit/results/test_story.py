@@ -201,7 +201,7 @@ def test_a_failed_bound_gives_the_margin_that_rounding_hides():
     summary = run("faults[0].node=city:north", bound, "expect.min_height=10")
     assert [it.shown.got for it in summary.expectations if not it.ok] == [
         "6, which is 4 too few",
-        "2 h, which is 100 ms too long",
+        "2 h, which is 2.13 s too long",
     ]
 
 
@@ -230,7 +230,7 @@ def test_two_stops_tell_the_longest_apart_from_the_one_that_never_ends(first_sto
         "expect": {"liveness": "ignore"},
     }
     text = told(chainsim.run(tables).summary)
-    longest = "22.03 s, from 1 s" if is_longest_over else "at least 10 s, from 30 s"
+    longest = "23.02 s, from 1 s" if is_longest_over else "at least 10 s, from 30 s"
     assert f"; longest stop {longest} |" in text
     assert "down for at least" in text
     assert "without a quorum, which has been missing since 30 s" in text

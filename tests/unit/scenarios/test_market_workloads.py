@@ -53,8 +53,8 @@ kind = "commodity"
 series = "GOLD"
 account = "exchange-a/cash"
 price = 272000
-mint = 500
-redeem = 100
+mint = "0.500 GOLD"
+redeem = "0.100 GOLD"
 """
 ONBOARDING = """
 [[genesis.parties]]

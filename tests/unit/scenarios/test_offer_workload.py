@@ -70,7 +70,7 @@ def test_a_crowd_may_have_a_million_investors() -> None:
 
 @pytest.mark.slow
 def test_a_buyback_that_the_issuer_cannot_pay_is_reported_as_unpaid() -> None:
-    result = build(loader.load(EURO, [FAST, "workload[3].price=5000"]), memoise=True).run()
+    result = build(loader.load(EURO, [FAST, "workload[3].price=5000%"]), memoise=True).run()
     (unpaid,) = (it for it in result.owed if it.outcome == "unpaid")
     interest = round(10_000 * 0.03 * 4 / 365)  # from the coupon to the last day, 20 March
     owed = [500_000 + interest] * 50

@@ -203,22 +203,18 @@ def test_a_backlog_that_is_being_served_outlasts_the_patience(cluster, monkeypat
     assert (len(c.final), c.now_us > 4_000_000) == (200, True)
 
 
-def test_a_limit_fails_if_a_fault_met_no_request(cluster):
-    c = after_one_request(cluster)
-    c.crash("r3", for_="1s")
-    c.settle()
-    c.check()
-    c.check("longest outage <= 3s")  # The fault is too short to hide a miss.
-    with pytest.raises(AssertionError, match="served during the fault crash"):
-        c.check("longest outage <= 500ms")
+@pytest.mark.parametrize("is_of_scenario", [False, True])
+def test_a_limit_is_judged_by_the_probe_if_a_fault_met_no_request(cluster, is_of_scenario):
+    def check_after_crash_of(node):
+        limits = ["longest outage <= 500ms"]
+        c = after_one_request(cluster, settings={"expect.metric": limits} if is_of_scenario else {})
+        c.crash(node, for_="1s")
+        c.settle()
+        c.check(*(() if is_of_scenario else limits))
 
-
-def test_a_limit_of_the_scenario_fails_if_no_fault_met_a_request(cluster):
-    c = after_one_request(cluster, settings={"expect.metric": ["longest outage <= 500ms"]})
-    c.crash("r3", for_="1s")
-    c.settle()
-    with pytest.raises(AssertionError, match="which is untested"):
-        c.check()
+    check_after_crash_of("r3")
+    with pytest.raises(AssertionError, match="longest outage"):
+        check_after_crash_of("r0")
 
 
 def test_a_limit_passes_in_silence_once_each_fault_has_met_a_request(cluster):

@@ -174,18 +174,18 @@ def test_a_refused_attestation_lowers_the_share_backed():
     scenario = market()
     first, *others, last = scenario["steps"]
 
-    def attestation(step, thousandths, code):
-        bars = [{"serial": "bar", "fine_units": thousandths}]
+    def attestation(step, weight, code):
+        bars = [{"serial": "bar", "fine_units": weight}]
         return sent("vault", "VAULT_ATTEST", series="GOLD", bars=bars) | {
             "at": step["at"],
             "expect_code": code,
         }
 
     scenario["steps"] = [
-        attestation(first, 5000, "OK"),
+        attestation(first, "5.000 GOLD", "OK"),
         first,
         *others,
-        attestation(last, 750, "E_BACKING"),
+        attestation(last, "0.750 GOLD", "E_BACKING"),
     ]
     run = chainsim.run(scenario)
     assert run.ok

@@ -146,7 +146,7 @@ def test_partly_shrunk_scenario_file_names_its_failure_and_the_command_to_contin
     Path("s.toml").write_text(SCENARIO + RESTART)
     bug = command("no-sync")
     assert cli("shrink", "s.toml", "--exec", bug, "--limit", "1ms", "-o", "my small.toml") == 0
-    _mark, first, second = Path("my small.toml").read_text().splitlines()[:3]
+    first, second = Path("my small.toml").read_text().splitlines()[:2]
     assert first.startswith("# Unfinished")
     words = shlex.split(second.removeprefix("#"))
     commands.revoke()

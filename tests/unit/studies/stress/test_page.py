@@ -71,7 +71,7 @@ def test_page_has_the_remedy_the_findings_the_details_and_the_method_in_this_ord
         "10:00-16:00",
         "it needs 3 of its 4 servers, and 2 are in North",
         "not financial losses",
-        "Time of recovery: The stop lasted 3 h. Once the fault had ended, recovery took under a",
+        "Time of recovery: The stop lasted 3 h. Once the fault had ended, recovery took 2.03 s",
         "not by the end of the day or a deadline, although all settled in the end",
         "birch none 8,000.00",
         "Principle 17",
