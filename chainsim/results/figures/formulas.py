@@ -230,7 +230,8 @@ def _time_down(tables: Tables) -> Value:
 def _longest_outage(tables: Tables) -> Value:
     """The longest outage of the run or of its probe; bounds on it if one is still under way."""
     longest_us = at_most_us = 0
-    for service in filter(None, (tables.service, tables.service.probe)):
+    own = tables.service
+    for service in (own, own.probe) if own.probe else (own,):
         if outages := service.outages():
             longest_us = max(longest_us, *(outage.length_us for outage in outages))
             at_most_us = max(at_most_us, outages[-1].length_us + _outage_left_us(tables, service))
