@@ -155,6 +155,13 @@ def test_second_load_that_falls_behind_gets_a_row_too():
 
 
 @pytest.mark.slow
+def test_waiting_for_an_outage_to_end_starts_no_longer_load():
+    crash = ["workload[0].stop=4s", "faults=['crash node=primary at=2500ms']"]
+    (load,) = api.run(SMALL, crash).summary.load.steady
+    assert (load.keeps_up, load.probed_us) == (None, None)
+
+
+@pytest.mark.slow
 def test_a_burst_is_not_judged_as_a_lasting_load():
     burst = ["workload[0].rate=200/s", "workload[0].stop=1200ms", "cpu.execute=20ms"]
     (load,) = api.run(SMALL, burst).summary.load.steady

@@ -70,9 +70,18 @@ def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> b
         return True
     if load.served_per_hour >= SUSPECT_SHARE * load.counted_per_hour:
         return False
+    # The wait of a request that met an outage says nothing about the capacity.
+    outages = requests.service.outages()
+    waits_us = [
+        requests.wait_us(row)
+        for row in arrivals_of(requests.rows, load.workload)
+        if not any(
+            row.due_us < outage.until_us and outage.from_us < requests.ended_us(row)
+            for outage in outages
+        )
+    ]
     # Even without a queue, a request may wait for the block that is under way, and for its own.
-    waits_us = [requests.wait_us(row) for row in arrivals_of(requests.rows, load.workload)]
-    return max(waits_us) - min(waits_us) > 2 * scenario.consensus.block_interval
+    return bool(waits_us) and max(waits_us) - min(waits_us) > 2 * scenario.consensus.block_interval
 
 
 def _without_later_loads(load: SteadyLoad) -> SteadyLoad:
