@@ -177,7 +177,7 @@ class FaultLine(msgspec.Struct, frozen=True, kw_only=True):
     untested: bool | msgspec.UnsetType = msgspec.UNSET
     """On real nodes: set if this period of the fault met no request or outage, and made no
     validator stop voting. A client's attack, or a change of seats or keys, is a request itself.
-    Releases 0.16.0 to 0.19.0 also set it in simulated runs."""
+    Up to release 0.19.0, it is sometimes set in simulated runs too."""
 
     @property
     def no_effect(self) -> str:

@@ -334,7 +334,7 @@ class Service(msgspec.Struct, frozen=True, dict=True):
     probe: Service | msgspec.UnsetType = msgspec.UNSET
     """The service under the same faults with a request always waiting, in the same form. The
     figures of service come from it if it has more downtime. Unset without faults, for real nodes
-    and interrupted runs, and up to release 0.19.0."""
+    and for interrupted runs. Up to release 0.19.0, it is unset."""
 
     @cached_property
     def measured(self) -> Service:
