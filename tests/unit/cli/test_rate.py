@@ -162,10 +162,11 @@ def test_waiting_for_an_outage_to_end_starts_no_longer_load():
 
 
 @pytest.mark.slow
-def test_a_burst_is_not_judged_as_a_lasting_load():
-    burst = ["workload[0].rate=200/s", "workload[0].stop=1200ms", "cpu.execute=20ms"]
+@pytest.mark.parametrize(("stop", "keeps_up"), [("1040ms", None), ("1200ms", False)])
+def test_a_burst_is_judged_as_a_load_unless_it_has_only_a_few_requests(stop, keeps_up):
+    burst = ["workload[0].rate=200/s", f"workload[0].stop={stop}", "cpu.execute=50ms"]
     (load,) = api.run(SMALL, burst).summary.load.steady
-    assert (load.keeps_up, load.probed_us) == (None, None)
+    assert load.keeps_up is keeps_up
 
 
 @pytest.mark.slow

@@ -36,6 +36,8 @@ too low, and hides the bottleneck."""
 POLL_US: Final = 250_000
 SUSPECT_SHARE: Final = Fraction(9, 10)
 """A short load that was served at less than this share of its rate may be an overload."""
+MIN_BURST: Final = 10
+"""Fewer requests than this, within a second, are not meant as a rate to sustain."""
 
 
 def with_longer_loads(
@@ -64,8 +66,8 @@ def with_longer_loads(
 
 def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> bool:
     """Whether a load was served clearly below its rate, and some of its requests queued."""
-    if load.length_us < SECOND_US:
-        return False  # This is a burst, whose rate the scenario doesn't mean to sustain.
+    if load.length_us < SECOND_US and load.arrivals < MIN_BURST:
+        return False
     if load.served_per_hour is None:
         return True
     if load.served_per_hour >= SUSPECT_SHARE * load.counted_per_hour:
