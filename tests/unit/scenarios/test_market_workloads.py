@@ -162,7 +162,7 @@ def test_crowd_expands_to_numbered_funded_accounts() -> None:
         (TRADES.replace("bank-a", "bank-c"), 'workload[0].between[2]: "bank-c" has no account'),
         (TRADES.replace("PIB-5Y", "PIB-6Y"), 'workload[0].series: unknown series "PIB-6Y'),
         (TRADES + "lowest = 99", "workload[0].highest: `lowest` must be above zero"),
-        (GOLD.replace('"gold"', '"GOLD"').replace("mint = 500", "mint = 0"), "workload[0].mint"),
+        (GOLD.replace('"gold"', '"GOLD"').replace('"0.500 GOLD"', "0"), "workload[0].mint"),
         (GOLD.replace('series = "GOLD"', 'series = "GOLD-B"'), "workload[0].series: unknown comm"),
         (
             ONBOARDING.replace("clients", 'exchanges = ["bank-a"]\nclients'),
