@@ -74,7 +74,8 @@ class Holding(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Stock(msgspec.Struct, frozen=True):
-    """What a vault needs to date a count of a commodity."""
+    """A commodity's redemptions and last count, as the ledger has them. A vault reads this before
+    it attests its bars, so that it can say which state of the ledger its count describes."""
 
     rules_version: int
     redeemed: int = 0

@@ -13,7 +13,8 @@ class Slip(NamedTuple):
     """The fields in which the mistake may be, the likeliest first. Of two spellings of a name, for
     example, either may be wrong."""
     message: str
-    """What the value means as it is, and the edit that corrects it."""
+    """The text for the user. It says how the value was read, and what to write instead, as in
+    ``500 counts thousandths of a unit; write "0.500 GOLD" for that, or "500.000 GOLD"``."""
     names: tuple[str, ...] = ()
     """The doubted names. Any of them in the scenario's list ``confirmed`` settles the doubt."""
     may_refuse: bool = True
