@@ -7,7 +7,6 @@ becomes a ``--vary``, and a range (``500..5000``) a search for the highest rate 
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from itertools import takewhile
 from typing import Final
 
 from chainsim.cli.common import output
@@ -17,22 +16,12 @@ from chainsim.cli.write_and_run.run_request import Request
 from chainsim.runs.assembly.memory_limit import require_memory, steady_transaction_count
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import plural
-from scenarios.loading.stage1_read.by_hand import DURATION, FAULT, RATE, SANDBOX, SEARCH
-from scenarios.loading.stage2_convert.lengthening import LOAD_MARGIN_US
+from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SEARCH
 from scenarios.loading.stage2_convert.load_options import (
-    DEFAULT_US,
-    MIN_US,
     first_load,
     rate_with_unit,
 )
-from scenarios.market.genesis import cheap_keys, make_genesis
-from scenarios.plan.openings import hours_of, real_weeks_of
-from scenarios.plan.submissions import workload_submissions
 from scenarios.schema import Scenario
-from scenarios.syntax.overrides import parse_setting
-from scenarios.values.units import SECOND_US, show_duration
-from scenarios.workload.days import Days
-from scenarios.workload.steady import Steady
 
 RANGE: Final = ".."
 LONG_RUN: Final = 10_000
@@ -52,8 +41,6 @@ def with_load_options(
     if rate is None and duration is None:
         return request
     values, separator = _rates(rate)
-    if duration is None and separator == RANGE:
-        duration = show_duration(_search_length_us(request, sizes))
     rest = request.overrides if duration is None else (f"{DURATION}={duration}", *request.overrides)
     # Later overrides win, so put these two first: they must not undo the user's own --set.
     choices = [(f"{RATE}={value}", *rest) for value in values] or [rest]
@@ -75,58 +62,6 @@ def with_load_options(
     assert first is not None, "the loader refuses the option without a load"
     varied = f"workload[{first[0]}].rate={separator.join(values)}"
     return replace(request, vary=(*request.vary, varied), varies_rate=True)
-
-
-def _search_length_us(request: Request, sizes: Sequence[str]) -> int:
-    """The length of the first loads of a search, which lengthens them itself when it must.
-
-    Short loads save time, but the load must still meet the faults and the other workloads that it
-    meets as the scenario states it, and any fault of ``--fault``.
-    """
-    overrides = request.overrides
-    if request.resizes:
-        overrides = with_options(overrides, sizes[:1], ())
-    # The load of ``--rate`` may fit into a run that is too short for the stated one.
-    overrides = tuple(text for text in overrides if parse_setting(text).path != "duration")
-    scenario = load(request.sources[0], (*overrides, f"{SEARCH}="), request.seed)
-    if (first := first_load(scenario)) is None:
-        return MIN_US  # The loader refuses ``--rate`` without a load.
-    index, stated = first
-    start_us = next(stated.each_period(hours_of(scenario), real_weeks_of(scenario)))[0]
-    added = sum(parse_setting(text).path == FAULT for text in overrides)
-    # A fault of ``--fault`` gets the usual load of ``--rate``, even if it comes early.
-    stops_us = [start_us + (DEFAULT_US if added else MIN_US)]
-    for number, fault in enumerate(scenario.faults):
-        is_added = number >= len(scenario.faults) - added
-        from_us = fault.at or 0
-        until_us = fault.until or from_us + (fault.length_us() or 0)
-        if is_added:  # The sandbox's load outlasts the fault; another only has to meet it.
-            stops_us.append(
-                (until_us if request.sources[0] == SANDBOX else from_us) + LOAD_MARGIN_US
-            )
-        if fault.when is not None:  # The time of its trigger is unknown.
-            stops_us.append(stated.stop)
-        elif from_us < stated.stop:
-            stops_us.append(min(stated.stop, until_us + LOAD_MARGIN_US))
-    stops_us += _other_work_ends_us(scenario, index, start_us, stated.stop)
-    return -(-(max(stops_us) - start_us) // SECOND_US) * SECOND_US  # rounded up to seconds
-
-
-def _other_work_ends_us(scenario: Scenario, index: int, from_us: int, stop_us: int) -> list[int]:
-    """When each other workload last meets the load at ``index``, which runs between these times.
-    A steady load that is already running stays beside a load of any length, so it is left out."""
-    keys = cheap_keys(scenario)
-    genesis, ends_us = make_genesis(scenario, keys), []
-    for number, workload in enumerate(scenario.workload):
-        if isinstance(workload, Steady):
-            if number != index and from_us < workload.start < stop_us:
-                ends_us.append(min(workload.stop, stop_us))
-        elif not isinstance(workload, Days):  # The opening of a day is no business.
-            planned_us = (
-                step.at_us for step in workload_submissions(scenario, genesis, keys, number)
-            )
-            ends_us.append(max(takewhile(stop_us.__gt__, planned_us), default=0))
-    return ends_us
 
 
 def _rates(text: str | None) -> tuple[list[str], str]:

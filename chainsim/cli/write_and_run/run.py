@@ -76,7 +76,7 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
     "--duration",
     metavar="20s",
     help="Length of the steady load: at least 2s, and at most 10 million transactions.  "
-    "[default: with --rate, 10s; for a range, 2s or until faults and other work are over]",
+    "[default: that of the scenario's load; with --rate and no scenario, 10s]",
 )
 @click.option("--validators", metavar="N", help="Add or remove validators. 4,7,10 compares sizes.")
 @click.option(

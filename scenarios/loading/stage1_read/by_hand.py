@@ -96,6 +96,8 @@ class HandChanges:
         """The values of ``RATE`` and ``DURATION``, which apply once the workloads are converted."""
         self.is_live = False
         """Whether ``LIVE`` has set the duration."""
+        self.is_search = False
+        """Whether the scenario is loaded for a search for capacity."""
         self.notes: Final[list[str]] = []
 
     def drop_expectations(self, source: Source, settings: Sequence[Setting]) -> None:
@@ -119,7 +121,10 @@ class HandChanges:
             self._document["duration"] = value
             self.is_live = True
             return True
-        if option in (SEARCH, SWEEP):
+        if option == SEARCH:
+            self.is_search = True
+            return True
+        if option == SWEEP:
             return True
         if option == LIMIT:
             self._add_limit(value)

@@ -3,7 +3,11 @@
 They change the *load*: the scenario's first workload that sends transactions at a steady rate. For
 example, ``--rate 500 --duration 20s`` makes it send 500 a second for 20 seconds. The options only
 set ordinary fields, so a saved scenario repeats the run without them. If ``--set`` names the same
-field, ``--set`` wins. The *sandbox* is the built-in scenario that runs if the user names none.
+field, ``--set`` wins.
+
+``--rate`` alone changes only the rate, because a shorter load could miss a fault or other business
+and so pass a limit. The exception is the *sandbox*, the built-in scenario that runs if the user
+names none: it has nothing to miss, and gets a short load.
 
 ``read`` is the result of the previous stage of loading. Its ``by_hand`` has the options from the
 command line and collects notes for the user; its ``overridden`` lists the fields that were set.
@@ -26,10 +30,13 @@ from scenarios.values.units import UnitError, parse_duration, parse_rate, show_d
 from scenarios.workload.steady import MAX_SUBMISSIONS, Steady
 
 DEFAULT_US: Final = 10_000_000
-"""The length of the load without ``--duration``."""
+"""The length of the sandbox's load without ``--duration``."""
 MIN_US: Final = 2_000_000
 """The minimum length of the load. In less time, latency doesn't settle, so even a light load would
 seem too high."""
+MAX_IMPLIED_COUNT: Final = 1_000_000
+"""The maximum number of transactions in a load whose length the user hasn't given. A file's load
+may last for days, so a higher rate could start a run of many hours by accident."""
 SANDBOX_WINDOW: Final = 512
 """The number of unanswered requests that each client of the sandbox may have under ``--rate``. With
 the usual 64, the clients could send only about 800 a second."""
@@ -57,6 +64,16 @@ def load_end_us(scenario: Scenario) -> int:
     return first[1].stop + first[1].lasts_us if first else 0
 
 
+def awaited_end_us(scenario: Scenario, read: Read) -> int:
+    """The end of a load that the run must be lengthened to outlast; 0 if the run keeps its length.
+    A longer run could pass a limit, so ``--rate`` alone lengthens only the sandbox."""
+    first = first_load(scenario)
+    if first is None or not read.by_hand.load:
+        return 0
+    may_change_length = DURATION in read.by_hand.load or read.request.name == SANDBOX
+    return load_end_us(scenario) if may_change_length or first[1].stop > scenario.duration else 0
+
+
 def outlasts_faults(read: Read) -> bool:
     """Whether the load lasts beyond the added faults, because the user has given only its rate."""
     return read.request.name == SANDBOX and read.by_hand.load.keys() == {RATE}
@@ -75,7 +92,7 @@ def apply(scenario: Scenario, read: Read) -> Scenario:
         raise _option_error(read, next(iter(options)), problem)
     index, load = first
     load = _with_options(scenario, load, f"workload[{index}]", read)
-    _require_sensible_size(scenario, load, read)
+    _require_sensible_size(scenario, load, f"workload[{index}]", read)
     workloads = (*scenario.workload[:index], load, *scenario.workload[index + 1 :])
     if others := sum(isinstance(workload, Steady) for workload in workloads) - 1:
         others_keep = "1 other workload keeps its" if others == 1 else f"{others} others keep their"
@@ -99,7 +116,8 @@ def _with_options(scenario: Scenario, load: Steady, path: str, read: Read) -> St
     rate, length_us = _rate_and_length(read)
     if rate and f"{path}.rate" not in read.overridden:
         load = replace(load, rate=rate)
-    if f"{path}.stop" in read.overridden:
+    length_us = length_us or _default_length_us(path, read)
+    if length_us is None or f"{path}.stop" in read.overridden:
         return load
     # A load that starts while the market is closed waits for the opening.
     extended = replace(load, stop=max(load.stop, scenario.duration))
@@ -116,18 +134,31 @@ def _with_options(scenario: Scenario, load: Steady, path: str, read: Read) -> St
     return load
 
 
-def _rate_and_length(read: Read) -> tuple[int | None, int]:
-    """The hourly rate, if it is given, and the load's length. Raises ``ScenarioErrors``."""
+def _default_length_us(path: str, read: Read) -> int | None:
+    """The length of the load at ``path`` without ``--duration``; None if it stays as it is."""
+    if read.request.name != SANDBOX:
+        return None
+    # A short load could miss the faults and the business that ``--set`` has put into the sandbox.
+    for field in read.overridden:
+        if is_within(field, ("faults", "steps", "workload")) and not field.startswith(f"{path}."):
+            return None
+    is_rate_searched = read.by_hand.is_search and f"{path}.rate" in read.overridden
+    # A search lengthens its loads when it must, but they have to meet an added fault at once.
+    return MIN_US if is_rate_searched and not read.by_hand.lines else DEFAULT_US
+
+
+def _rate_and_length(read: Read) -> tuple[int | None, int | None]:
+    """The hourly rate and the length that the options give. Raises ``ScenarioErrors``."""
     options = read.by_hand.load
     try:
         rate = parse_rate(rate_with_unit(options[RATE])) if RATE in options else None
     except UnitError as error:
         raise _option_error(read, RATE, str(error)) from None
     try:
-        length_us = parse_duration(options[DURATION]) if DURATION in options else DEFAULT_US
+        length_us = parse_duration(options[DURATION]) if DURATION in options else None
     except UnitError as error:
         raise _option_error(read, DURATION, str(error)) from None
-    if length_us < MIN_US:
+    if length_us is not None and length_us < MIN_US:
         problem = f"expected at least {show_duration(MIN_US)}; a shorter load shows no steady rate"
         raise _option_error(read, DURATION, problem)
     return rate, length_us
@@ -146,10 +177,15 @@ def _require_reachable(scenario: Scenario, stop_us: int, read: Read) -> None:
         raise _option_error(read, DURATION, problem)
 
 
-def _require_sensible_size(scenario: Scenario, load: Steady, read: Read) -> None:
+def _require_sensible_size(scenario: Scenario, load: Steady, path: str, read: Read) -> None:
     """Raises ``ScenarioErrors`` if a load is too large to run, or too small to have a rate."""
     count = load.steady_count(hours_of(scenario), real_weeks_of(scenario))
     planned = f"at {show_rate(load.rate)}, the load would send"
+    has_given_length = DURATION in read.by_hand.load or f"{path}.stop" in read.overridden
+    # A search runs the whole load only at some of its rates, and checks the size of those runs.
+    if count > MAX_IMPLIED_COUNT and not (has_given_length or read.by_hand.is_search):
+        problem = too_long_problem(load.rate, count)
+        raise _option_error(read, next(iter(read.by_hand.load)), problem)
     if count > MAX_SUBMISSIONS:
         problem = f"{planned} {count:,} transactions, but the limit is {MAX_SUBMISSIONS:,}; lower"
     elif count < 2 * load.each and load.start < load.stop:  # fewer than two transfers or trades
@@ -157,6 +193,15 @@ def _require_sensible_size(scenario: Scenario, load: Steady, read: Read) -> None
     else:
         return
     raise _option_error(read, next(iter(read.by_hand.load)), f"{problem} {RATE} or {DURATION}")
+
+
+def too_long_problem(per_hour: int, count: int) -> str:
+    """The refusal of a load with more than ``MAX_IMPLIED_COUNT`` transactions."""
+    return (
+        f"at {show_rate(per_hour)}, the whole load would send {count:,} transactions; lower "
+        f"{RATE}, or give the load's length with {DURATION}, which allows more than "
+        f"{MAX_IMPLIED_COUNT:,}"
+    )
 
 
 def _option_error(read: Read, option: str, problem: str) -> ScenarioErrors:

@@ -89,10 +89,10 @@ def test_an_added_fault_leaves_the_planned_transactions_as_they_are(name: str, t
     assert plan_of(load(name, [f"--fault=crash v3 {time}"])) == plan_of(load(name))
 
 
-@pytest.mark.parametrize(("name", "stop_s"), [("sandbox", 80), ("programme", 11)])
-def test_under_a_rate_only_the_load_of_the_sandbox_outlasts_a_fault(name: str, stop_s: int) -> None:
-    scenario = load(name, ["--rate=2", "--fault=crash v3 at=70s for=5s"])
-    assert scenario.workload[0].stop == stop_s * 1_000_000
+def test_under_a_rate_only_the_load_of_the_sandbox_outlasts_a_fault() -> None:
+    options = ["--rate=2", "--fault=crash v3 at=70s for=5s"]
+    assert load("sandbox", options).workload[0].stop == 80_000_000
+    assert load("programme", options).workload[0].stop == load("programme").workload[0].stop
 
 
 @pytest.mark.slow

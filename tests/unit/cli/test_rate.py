@@ -5,11 +5,12 @@ import json
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 import chainsim as api
 from chainsim.cli.write_and_run import load_options
 from chainsim.report.wording.summary.rows import load_rows
-from scenarios.loader import load, load_text, resolved_toml
+from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml
 from tests.unit.cli.conftest import SMALL, Chainsim
 from tests.unit.cli.printed import brief_words
 
@@ -36,6 +37,7 @@ def words(text: str) -> str:
         (["--rate=5", "--duration=10s", CRASH], 5, 11, 120),
         (["--rate=5", "--duration=9s", "workload[0].rate=7/s", "workload[0].stop=4s"], 7, 4, 120),
         (["--rate=5", "workload[0].start=100s"], 5, 110, 170),
+        (["--rate=5", "faults=['crash v1 at=15s']"], 5, 20, 120),
     ],
 )
 def test_options_set_plain_fields_of_the_first_load(options, per_second, stop_s, duration_s):
@@ -44,6 +46,29 @@ def test_options_set_plain_fields_of_the_first_load(options, per_second, stop_s,
     assert (first.rate, first.stop) == (3600 * per_second, stop_s * SECOND)
     assert scenario.duration == duration_s * SECOND
     assert resolved_toml(load_text(resolved_toml(scenario))) == resolved_toml(scenario)
+
+
+@pytest.mark.parametrize("stop", ["", "stop = '2s'", "stop = '19s'"])
+def test_rate_changes_neither_the_length_of_a_files_load_nor_that_of_its_run(stop):
+    text = SMALL.replace('stop = "2s"', stop)
+    stated, faster = load_text(text), load_text(text, overrides=["--rate=30"])
+    assert faster.workload == (replace(stated.workload[0], rate=30 * 3600),)
+    assert (faster.duration, faster.lengthened_from) == (stated.duration, None)
+
+
+def test_rate_that_gives_a_million_transactions_needs_a_length():
+    assert load_text(SMALL, overrides=["--rate=1000000"]).load_test
+    assert load_text(SMALL, overrides=["--rate=1000001", "--duration=2s"]).load_test
+    with pytest.raises(ScenarioErrors, match=r"1,000,001 transactions.* with --duration"):
+        load_text(SMALL, overrides=["--rate=1000001"])
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore")
+def test_higher_rate_still_meets_the_late_fault_of_a_file():
+    late = ["workload[0].stop=18s", "faults=['crash node=primary at=14s']", "--limit=p99 < 1s"]
+    text = resolved_toml(load_text(SMALL, overrides=late))
+    assert api.run(text, rate=3).exit_code == 1
 
 
 def test_only_the_sandbox_gets_wider_windows_unless_set_names_them():
@@ -242,11 +267,10 @@ def test_long_load_is_announced_before_it_runs(chainsim: Chainsim, monkeypatch):
     ("options", "load_s"),
     [
         ((), 2),
-        (("--set", 'workload[1]={kind="requests", rate="1/s", start="12s", stop="15s"}'), 14),
-        (("--set", 'workload[1]={kind="requests", rate="1/s", stop="15s"}'), 2),
-        (("--set", 'steps=[{at="9s", pay="1 USD", from="bank-a", to="bank-b"}]'), 8),
-        (("--set", 'faults=["crash node=v3 at=10s for=1s"]'), 15),
-        (("--fault", "crash node=v3 at=30s for=1s"), 35),
+        (("--set", 'workload[1]={kind="requests", rate="1/s", start="12s", stop="15s"}'), 19),
+        (("--set", 'steps=[{at="9s", pay="1 USD", from="bank-a", to="bank-b"}]'), 19),
+        (("--set", 'faults=["crash node=v3 at=10s for=1s"]'), 19),
+        (("--fault", "crash node=v3 at=90s for=1s"), 95),
     ],
 )
 def test_load_of_a_search_still_meets_later_workloads_and_faults(chainsim, options, load_s):
