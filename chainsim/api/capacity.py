@@ -17,9 +17,12 @@ from typing import Final
 
 from chainsim.api.results import Variation
 from chainsim.explore.sweep.executors import OnFallback, require_importable, workers
-from chainsim.studies.planning.capacity import Capacity as OneSeed
-from chainsim.studies.planning.capacity import CapacitySearch, Steps, Trial
-from chainsim.studies.planning.variation import Limit, Point, Search, parse_limit
+from chainsim.studies.planning.capacity.bisection import Bisection
+from chainsim.studies.planning.capacity.limit import Limit, parse_limit
+from chainsim.studies.planning.capacity.search import Capacity as OneSeed
+from chainsim.studies.planning.capacity.search import CapacitySearch
+from chainsim.studies.planning.capacity.trials import Steps, Trial
+from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
 from chainsim.support.stopping import POLL_S, Abandoned, checkpoint, is_interrupted, time_limit
@@ -60,7 +63,7 @@ def search_capacity(
     below the lower end. Raises ``Refused`` or ``SearchInterrupted``.
     """
     try:
-        bound, number = parse_limit(limits[-1], *limits[:-1]), Search(*ends).number
+        bound, number = parse_limit(limits[-1], *limits[:-1]), Bisection(*ends).number
     except ValueError as error:
         raise Refused(str(error)) from None
     fixed = (f"{SEARCH}=",)
@@ -83,14 +86,14 @@ def search_capacity(
     try:
         with time_limit(limit_s), workers(jobs, on_fallback=on_fallback) as (executor, _):
             for result in _run_seed_searches(
-                executor, [seed_search.steps(Search(*ends)) for seed_search in searches.values()]
+                executor, [seed_search.steps(Bisection(*ends)) for seed_search in searches.values()]
             ):
                 finished[result.seed] = result
     except (KeyboardInterrupt, Abandoned) as error:
         # Ctrl-C or the time limit ended the search: report the bounds found so far.
         is_timed_out = isinstance(error, Abandoned) and not is_interrupted()
         so_far = [
-            finished.get(seed) or seed_search.so_far(Search(*ends), seed)
+            finished.get(seed) or seed_search.so_far(Bisection(*ends), seed)
             for seed, seed_search in searches.items()
         ]
         if not any(seed_result.trials for seed_result in so_far):

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from chainsim.api.capacity import Capacity
 from chainsim.api.varying import csv_lines
-from chainsim.studies.planning.capacity import Capacity as OneSeed
+from chainsim.studies.planning.capacity.search import Capacity as OneSeed
 from chainsim.studies.planning.money import Money
 from chainsim.studies.planning.variation import RunRow
 from chainsim.support.text.foreign import sanitise_cell

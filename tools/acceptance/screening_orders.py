@@ -12,7 +12,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 import chainsim
-from chainsim.studies.planning.variation import measure
+from chainsim.studies.planning.measuring import measure
 from chainsim.studies.stress.screening.refusals import NeedsFullRuns
 from chainsim.studies.stress.screening.rows import screen_tasks
 from scenarios.support.rng import Stream

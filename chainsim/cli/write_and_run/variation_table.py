@@ -40,7 +40,7 @@ from chainsim.cli.write_and_run.column_widths import (
     width_of,
 )
 from chainsim.report.wording.network.steady_load import keeps_up_cell, rate
-from chainsim.studies.planning.capacity import Trial
+from chainsim.studies.planning.capacity.trials import Trial
 from chainsim.studies.planning.medians import (
     any_run_fell_behind,
     count_runs_with_outage,

@@ -26,13 +26,8 @@ from chainsim.explore.sweep.executors import LOCAL, OnFallback, workers
 from chainsim.report.wording.variants.settings import Settings
 from chainsim.runs.follow_ups.baseline import SHARED
 from chainsim.runs.follow_ups.needs import for_figures
-from chainsim.studies.planning.variation import (
-    OF_TABLES,
-    Point,
-    RunRow,
-    measure,
-    require_small_grid,
-)
+from chainsim.studies.planning.measuring import OF_TABLES, measure
+from chainsim.studies.planning.variation import Point, RunRow, require_small_grid
 from chainsim.studies.stress.journal import Journal
 from chainsim.studies.stress.outages.grid import OutageGrid
 from chainsim.studies.stress.outages.planned import PlannedOutage, read_outage

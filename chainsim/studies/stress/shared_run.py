@@ -46,7 +46,8 @@ from chainsim.runs.play import Play
 from chainsim.runs.users_code.users_errors import attach_error_origin
 from chainsim.simulation.scheduler import gc_disabled
 from chainsim.simulation.status import OnProgress
-from chainsim.studies.planning.variation import MeteredRun, Point, RunRow, measure
+from chainsim.studies.planning.measuring import MeteredRun, measure
+from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.studies.stress.screening.refusals import screening_obstacle
 from scenarios.schema import Scenario
 

@@ -4,8 +4,10 @@ import pytest
 
 import chainsim
 from chainsim.runs.follow_ups.loads.joint_load import steady_load
-from chainsim.studies.planning.capacity import CapacitySearch
-from chainsim.studies.planning.variation import Search, measure, parse_limit
+from chainsim.studies.planning.capacity.bisection import Bisection
+from chainsim.studies.planning.capacity.limit import parse_limit
+from chainsim.studies.planning.capacity.search import CapacitySearch
+from chainsim.studies.planning.measuring import measure
 from scenarios.loader import load_text
 from scenarios.plan.submissions import plan_of
 
@@ -111,6 +113,6 @@ def test_capacity_search_makes_the_same_runs_as_under_schema_3():
             "workload[0].rate",
             parse_limit("finality_max <= 5s"),
         )
-        return plan_of(next(search.steps(Search("5/s", "20/s"))).args[0])
+        return plan_of(next(search.steps(Bisection("5/s", "20/s"))).args[0])
 
     assert first_run() == first_run("schema=3") != first_run("workload[0].ordered=true")

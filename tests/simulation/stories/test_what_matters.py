@@ -17,7 +17,7 @@ from chainsim.results.judging.outcome import outcome_of
 from chainsim.results.values.summary import from_json, to_json
 from chainsim.runs.build import build
 from chainsim.runs.folder_writing.recorded import summarise
-from chainsim.studies.planning.variation import measure
+from chainsim.studies.planning.measuring import measure
 from tests.simulation.markets.market_day import down, leg, outage, pay, scenario, script, step
 from tests.unit.cli.printed import brief_words, told
 from tests.unit.dashboard.support import finish, live

@@ -6,8 +6,10 @@ from typing import NamedTuple
 from chainsim.api import capacity as api
 from chainsim.explore.sweep.executors import workers
 from chainsim.runs.build import build
-from chainsim.studies.planning.capacity import Capacity, CapacitySearch
-from chainsim.studies.planning.variation import Point, Search, parse_limit
+from chainsim.studies.planning.capacity.bisection import Bisection
+from chainsim.studies.planning.capacity.limit import parse_limit
+from chainsim.studies.planning.capacity.search import Capacity, CapacitySearch
+from chainsim.studies.planning.variation import Point
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
 
@@ -75,7 +77,7 @@ def search(settings: tuple[str, ...], low: str, high: str) -> Capacity:
 def finished(searching: CapacitySearch, low: str, high: str) -> Capacity:
     """Runs a whole search in this process."""
     with workers(1) as (executor, _):
-        [found] = api._run_seed_searches(executor, [searching.steps(Search(low, high))])
+        [found] = api._run_seed_searches(executor, [searching.steps(Bisection(low, high))])
     return found
 
 

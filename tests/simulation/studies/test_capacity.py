@@ -9,9 +9,12 @@ from msgspec.structs import replace
 import chainsim
 from chainsim.results.values.steady_load import Bottleneck, Relief
 from chainsim.runs.follow_ups.loads.joint_load import Backlog, SteadyLoad, steady_load
-from chainsim.studies.planning import capacity as searching
-from chainsim.studies.planning.capacity import Capacity, CapacitySearch
-from chainsim.studies.planning.variation import Point, RunRow, measure, parse_limit
+from chainsim.studies.planning.capacity import prediction
+from chainsim.studies.planning.capacity import trials as searching
+from chainsim.studies.planning.capacity.limit import parse_limit
+from chainsim.studies.planning.capacity.search import Capacity, CapacitySearch
+from chainsim.studies.planning.measuring import measure
+from chainsim.studies.planning.variation import Point, RunRow
 from scenarios.schema import Scenario
 from tests.simulation.studies.capacity_cases import (
     CASES,
@@ -34,7 +37,7 @@ def test_search_finds_the_calculated_capacity_and_it_holds_ten_times_as_long(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A coarse search with short runs; ``tools.acceptance.capacity`` has the full one."""
-    monkeypatch.setattr("chainsim.studies.planning.variation.MAX_RUNS", 0)
+    monkeypatch.setattr("chainsim.studies.planning.capacity.bisection.MAX_RUNS", 0)
     monkeypatch.setattr("chainsim.runs.follow_ups.loads.joint_load.MIN_REQUESTS", 500)
     monkeypatch.setattr("chainsim.runs.follow_ups.loads.joint_load.MIN_BLOCKS", 20)
     case = CASES[name]
@@ -200,7 +203,7 @@ def model(monkeypatch: pytest.MonkeyPatch, template: RunRow) -> Callable[[Model]
             return modelled(growth, load.scenario, (), load).load.served_per_hour
 
         monkeypatch.setattr(searching, "measure", partial(modelled, growth))
-        monkeypatch.setattr(searching, "estimate_hourly_rate", rough_rate)
+        monkeypatch.setattr(prediction, "estimate_hourly_rate", rough_rate)
         monkeypatch.setattr(searching, "bottleneck_by_trial", lambda scenario, load: None)
 
     return use
@@ -382,7 +385,7 @@ def test_search_for_a_rate_needs_one_overload_and_one_confirmation(ends, tried, 
 @pytest.mark.usefixtures("fluid")
 @pytest.mark.parametrize(("high", "least"), [("95.55/s", 95.55), ("100000/s", 90)])
 def test_search_recovers_from_a_probe_that_serves_nothing(monkeypatch, high, least) -> None:
-    monkeypatch.setattr(searching, "estimate_hourly_rate", lambda load: 0)
+    monkeypatch.setattr(prediction, "estimate_hourly_rate", lambda load: 0)
     found = predicted_search("1/s", high)
     assert least <= float(found.passed.value.removesuffix("/s")) <= 100
 

@@ -6,7 +6,7 @@ from matplotlib.figure import Figure
 import chainsim
 from chainsim.cli.write_and_run.variation_table import hold_up_note
 from chainsim.studies.planning.charts.liquidity_chart import plot_liquidity
-from chainsim.studies.planning.variation import measure
+from chainsim.studies.planning.measuring import measure
 from scenarios.loader import load_text, resolved_toml
 from scenarios.market.genesis import make_genesis
 from scenarios.support.keys import Keys

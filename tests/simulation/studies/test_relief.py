@@ -7,7 +7,7 @@ import pytest
 import chainsim
 from chainsim.api.varying import cells
 from chainsim.report.wording.network.steady_load import load_limit_of
-from chainsim.studies.planning.variation import measure
+from chainsim.studies.planning.measuring import measure
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 

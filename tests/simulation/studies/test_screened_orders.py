@@ -5,7 +5,7 @@ from contextlib import closing
 import pytest
 from msgspec.structs import replace
 
-from chainsim.studies.planning.variation import measure
+from chainsim.studies.planning.measuring import measure
 from chainsim.studies.stress.screening.rows import Screening, screen_tasks
 from tests.simulation.studies.order_market import PAYMENT, SALE, market
 

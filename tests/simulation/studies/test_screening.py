@@ -280,7 +280,7 @@ def test_a_killed_worker_or_a_signal_keeps_the_finished_rows(
         os.kill(main_pid if victim == "main" else os.getpid(), number)
         signal.pause()
 
-    monkeypatch.setattr("chainsim.studies.planning.variation.MeteredRun.row", full_run_in_a_child)
+    monkeypatch.setattr("chainsim.studies.planning.measuring.MeteredRun.row", full_run_in_a_child)
     before = signal.signal(signal.SIGHUP, signal.SIG_DFL)  # the suite may run under nohup
     code, rows, notes = run_screened(tmp_path, capsys)
     signal.signal(signal.SIGHUP, before)

@@ -15,7 +15,7 @@ from chainsim.results.history.run_history import History
 from chainsim.results.storage.agreed_chain import AgreedChain
 from chainsim.runs.follow_ups.baseline import SHARED, WITH_BASELINE
 from chainsim.runs.paired_runs.child_processes import Children, Forks, await_readable
-from chainsim.studies.planning.variation import OF_TABLES, MeteredRun, measure
+from chainsim.studies.planning.measuring import OF_TABLES, MeteredRun, measure
 from chainsim.studies.stress import shared_run
 from chainsim.studies.stress.shared_run import SharedRun, can_branch
 from tests.simulation.studies.screened_day import DAY

@@ -12,7 +12,8 @@ import pytest
 
 from chainsim.api.loading import load
 from chainsim.runs.paired_runs.child_processes import Children, Forks
-from chainsim.studies.planning.variation import OF_TABLES, RunRow
+from chainsim.studies.planning.measuring import OF_TABLES
+from chainsim.studies.planning.variation import RunRow
 from chainsim.studies.stress.shared_run import SharedRun
 from chainsim.users_protocols.external import commands
 from tests.simulation.studies.screened_day import DAY

@@ -17,7 +17,7 @@ import chainsim as api
 from chainsim.explore.sweep.pools import WithoutMain, Workers
 from chainsim.runs.paired_runs.child_processes import Forks
 from chainsim.runs.users_code.users_errors import error_origin
-from chainsim.studies.planning.variation import measure
+from chainsim.studies.planning.measuring import measure
 from chainsim.support.guard import TIMEOUT_VARIABLE
 from tests.unit.cli.conftest import Chainsim
 

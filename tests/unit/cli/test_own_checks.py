@@ -14,7 +14,7 @@ from chainsim.explore.sweep.strategies import OFFERED
 from chainsim.explore.sweep.terminal import caveats
 from chainsim.runs.build import build
 from chainsim.runs.users_code.users_errors import error_origin
-from chainsim.studies.planning.variation import measure
+from chainsim.studies.planning.measuring import measure
 from chainsim.testing import CheckFailed, WrongUse, cluster
 from chainsim.trace.records import Executed
 from tests.cases import sized

@@ -14,15 +14,11 @@ from rich.console import Console
 from chainsim.api.results import Variation
 from chainsim.cli.write_and_run.variation_table import COSTS, tables
 from chainsim.runs.build import build
+from chainsim.studies.planning.capacity.bisection import MAX_RUNS, Bisection
+from chainsim.studies.planning.capacity.limit import parse_limit
+from chainsim.studies.planning.measuring import measure
 from chainsim.studies.planning.setting_labels import headings, labels
-from chainsim.studies.planning.variation import (
-    MAX_RUNS,
-    RunRow,
-    Search,
-    measure,
-    parse_limit,
-    setting_combinations,
-)
+from chainsim.studies.planning.variation import RunRow, setting_combinations
 from chainsim.trace.recorder import Recorder
 from scenarios import loader
 from scenarios.tables.metrics import METRICS, WHOLE_RUN_RATES
@@ -64,7 +60,7 @@ def test_a_settings_grid_has_every_combination_of_the_given_values() -> None:
 def test_search_converges_on_the_highest_value_within_the_limit(
     low: str, high: str, bound: float, answer: tuple[str, str]
 ) -> None:
-    search = Search(low, high)
+    search = Bisection(low, high)
     tried = []
     for value in search.open():
         tried.append(value)
@@ -79,7 +75,7 @@ def test_search_converges_on_the_highest_value_within_the_limit(
 @pytest.mark.parametrize("ends", [("1", "2s"), ("2", "1"), ("a", "b"), ("1s", "1s")])
 def test_search_rejects_an_invalid_range(ends: tuple[str, str]) -> None:
     with pytest.raises(ValueError, match="expected"):
-        Search(*ends)
+        Bisection(*ends)
 
 
 @pytest.mark.parametrize("text", ["finality <= 1s", "finality_p99 1s", "finality_p99 <= 1", ""])
@@ -261,7 +257,7 @@ def test_vary_csv_has_one_seed_column_when_the_seed_is_varied(
 
 @pytest.mark.parametrize(("low", "high", "middle"), [("0", "1", "0.5"), ("1s", "2s", "1.5s")])
 def test_search_tries_fractions_for_probabilities_and_durations(low, high, middle) -> None:
-    assert next(Search(low, high).open()) == middle
+    assert next(Bisection(low, high).open()) == middle
 
 
 def remembering(measure):
@@ -282,10 +278,10 @@ def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_forma
 ) -> None:
     monkeypatch.setattr("chainsim.runs.follow_ups.loads.joint_load.MIN_REQUESTS", 40)
     monkeypatch.setattr("chainsim.runs.follow_ups.loads.joint_load.SETTLING", 2)
-    monkeypatch.setattr("chainsim.studies.planning.variation.MAX_RUNS", sized(3, MAX_RUNS))
+    monkeypatch.setattr("chainsim.studies.planning.capacity.bisection.MAX_RUNS", sized(3, MAX_RUNS))
     search = ("run", small, "--set", "cpu.execute=100ms", "--limit", "finality_p99 <= 1s")
     search += ("--vary", "workload[0].rate=8/s..11/s")
-    monkeypatch.setattr("chainsim.studies.planning.capacity.measure", remembering(measure))
+    monkeypatch.setattr("chainsim.studies.planning.capacity.trials.measure", remembering(measure))
     text = " ".join(chainsim(*search, "--seeds", "2").stdout.split())
     assert re.search(r"bottleneck in a separate .* CPU was .*; cpu.execute=50ms serves", text)
     assert re.search(r"\(confirmed for \d+ s\)", text)
@@ -320,7 +316,7 @@ def test_interrupted_search_prints_its_bounds_and_exits_with_130(
             raise KeyboardInterrupt
         return measure(scenario, point, load)
 
-    monkeypatch.setattr("chainsim.studies.planning.capacity.measure", until_the_third_value)
+    monkeypatch.setattr("chainsim.studies.planning.capacity.trials.measure", until_the_third_value)
     search = ("run", small, "--vary", "cpu.execute=1ms..900ms", "--burst")
     search += ("--limit", "finality_p99 <= 1s")
     done = chainsim(*search)

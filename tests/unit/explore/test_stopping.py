@@ -23,7 +23,7 @@ from chainsim.explore.sweep.runner import Sweep, sweep
 from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.runs.build import Simulation
 from chainsim.runs.folder_writing.recorded import run_recorded
-from chainsim.studies.planning.variation import measure
+from chainsim.studies.planning.measuring import measure
 from chainsim.support import stopping, wall_clock
 from scenarios import loader
 from tests.unit.explore.support import QUICK, a_job, quick_base
@@ -250,7 +250,7 @@ def test_capacity_search_gives_its_bounds_when_the_time_is_up(chainsim, clock, m
         clock[0] += HOUR_NS * (point != ("cpu.execute=1ms",))
         return measure(scenario, point, load)
 
-    monkeypatch.setattr("chainsim.studies.planning.capacity.measure", slow_after_the_first)
+    monkeypatch.setattr("chainsim.studies.planning.capacity.trials.measure", slow_after_the_first)
     Path("base.toml").write_text(QUICK)
     search = ("--vary", "cpu.execute=1ms..900ms", "--burst", "--limit", "finality_p99 <= 1s")
     done = chainsim("run", "./base.toml", *search, "--time", "1m", "--json")
