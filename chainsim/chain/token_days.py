@@ -20,7 +20,7 @@ class TokenDay(NamedTuple):
     outstanding: int
     """The face value or quantity issued and not redeemed."""
     cap_used: int | None
-    """Its use of the cap at the day's end, in US cents; empty without a cap."""
+    """Its use of the cap at the day's end, in US cents at issue prices; empty without a cap."""
     cap_used_ppm: int | None
     """``cap_used`` as a share of the cap, rounded up."""
     abroad_ppm: int | None

@@ -31,6 +31,7 @@ from nodes.ledger.conventions.currencies import USD, decimal_places_of
 from nodes.ledger.limit_use import History, HolderLimit
 from nodes.ledger.outcomes.custody import Custody, custody_by_firm
 from nodes.ledger.store import kinds
+from nodes.ledger.values.market_records import Instruction
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Series, Supply
 
 
@@ -58,7 +59,7 @@ class Token(msgspec.Struct, frozen=True, kw_only=True):
     unknown_country: Amount
     """The amount whose owners have no country. It doesn't count as held abroad."""
     trades: int
-    """The number of settled trades. Issues, buy-backs and plain transfers don't count."""
+    """The number of settled secondary trades, in which the issuer is neither seller nor buyer."""
     turnover: tuple[Amount, ...]
     """The cash paid in its settled ``trades``, in each currency."""
     limits: tuple[HolderLimit[Amount], ...] = ()
@@ -88,7 +89,7 @@ class Programme(Shown, frozen=True, kw_only=True):
     cap: Amount | None
     """The cap on issuance, in USD."""
     cap_used: Amount | None
-    """The part of the cap that is used after that block."""
+    """The part of the cap that is used after that block, at issue prices."""
     cap_unused: Amount | None
     """The rest of the cap."""
     tokens: tuple[Token, ...]
@@ -119,7 +120,7 @@ class Programme(Shown, frozen=True, kw_only=True):
 
 
 class _Sums:
-    """The holdings and the settled trades of one series, in minor units."""
+    """The holdings and the settled secondary trades of one series, in minor units."""
 
     def __init__(self) -> None:
         self.owners: set[str] = set()
@@ -194,11 +195,22 @@ def _sums_by_series(state: LedgerState) -> dict[str, _Sums]:
             sums.cap_cents += balance.locked_cents
     # DVP stands for delivery versus payment: a trade.
     for trade in state.entries(kinds.DVP).values():
-        # An exchange of two currencies is a trade without a series.
-        if trade.status == "SETTLED" and (sums := by_series.get(trade.series)):
+        if trade.status == "SETTLED" and _is_secondary(state, trade):
+            sums = by_series[trade.series]
             sums.trades += 1
             sums.paid[trade.payment.asset] += trade.payment.amount
     return by_series
+
+
+def _is_secondary(state: LedgerState, trade: Instruction) -> bool:
+    """Whether a trade is of a series, and not a sale or a purchase by the series' issuer."""
+    series = state.get(kinds.SERIES, trade.series)
+    if series is None:  # The trade exchanges two currencies.
+        return False
+    accounts = state.entries(kinds.ACCOUNT)
+    sides = trade.delivery.source, trade.delivery.target
+    issuer = state.get(kinds.ACCOUNT, series.issuer_account)
+    return not issuer or all(accounts[kinds.ACCOUNT, id_].owner != issuer.owner for id_ in sides)
 
 
 def _token(

@@ -25,7 +25,7 @@ from chainsim.chain.browse.values import Amount
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.chain.token_days import TokenDay
-from chainsim.results.tables.settlements.cap_use import CAP_NOTE, cap_share_ppm
+from chainsim.results.tables.settlements.cap_use import CAP_NOTE, share_ppm_up
 from chainsim.results.values.reserves import backing_of
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD
@@ -138,7 +138,7 @@ class ProgrammeHistory:
             date=self._date(self._day_of[height]),
             height=height,
             first_date=self._first,
-            daily_ppm=tuple(cap_share_ppm(cents, cap_cents) for cents in peaks),
+            daily_ppm=tuple(share_ppm_up(cents, cap_cents) for cents in peaks),
         )
         return CapUse(cap_cents, peak, changes, self._series)
 
@@ -182,7 +182,7 @@ class ProgrammeHistory:
             unit=unit_of(terms),
             outstanding=outstanding,
             cap_used=cents if use else None,
-            cap_used_ppm=cap_share_ppm(cents, use.cap_cents) if use else None,
+            cap_used_ppm=share_ppm_up(cents, use.cap_cents) if use else None,
             abroad_ppm=abroad_ppm,
             backed_ppm=None if stock is None else backing_of(stock, outstanding, int).backed_ppm,
             programme_peak_ppm=None,

@@ -132,14 +132,15 @@ def _cap_lines(value: Programme) -> Iterator[str]:
     used = percent_up(value.cap_used.minor, cap.minor)
     yield (
         f"After block {value.height:,}, {_cash(value.cap_used)} ({used}) of the cap of "
-        f"{_cash(cap)} are used and {_cash(value.cap_unused)} are unused."
+        f"{_cash(cap)} are used at issue prices, and {_cash(value.cap_unused)} are unused."
     )
     if peak is None and cap.minor:
         yield "The peak is unknown, because blocks are missing."
     if not (peak and peak.used.minor):
         return
     when = f"on {peak.date} (block {peak.height:,})" if peak.height else "at the start"
-    yield f"The peak was {_cash(peak.used)} ({percent_up(peak.used.minor, cap.minor)}), {when}."
+    share = percent_up(peak.used.minor, cap.minor)
+    yield f"The peak at issue prices was {_cash(peak.used)} ({share}), {when}."
     if len(peak.daily_ppm) > 1:
         last_date = peak.first_date + datetime.timedelta(len(peak.daily_ppm) - 1)
         days = -(-len(peak.daily_ppm) // MAX_BARS)

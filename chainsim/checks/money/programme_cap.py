@@ -50,7 +50,7 @@ class ProgrammeCap(MoneyProperty):
     def held(self) -> str:
         highest = _dollars(max(self._highest, self.books.opening_cents))
         cap = _dollars(self.books.policies.programme_cap_cents or 0)
-        return f"at most {highest} outstanding, the cap is {cap}{self._uncounted_note()}"
+        return f"at most {highest} at issue prices, the cap is {cap}{self._uncounted_note()}"
 
     def _uncounted_note(self) -> str:
         """A remark that names the series whose opening holdings don't count towards the cap,

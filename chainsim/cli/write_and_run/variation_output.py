@@ -30,6 +30,7 @@ from chainsim.studies.planning.money import PHRASES
 from chainsim.studies.planning.variation import Point, RunRow
 from chainsim.support.text.quantities import plural
 from scenarios.loading.stage1_read.by_hand import RATE
+from scenarios.tables.metrics import PROGRAMME_PEAKS
 
 
 def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_load: bool) -> None:
@@ -85,7 +86,7 @@ def _show_outcome_notes(rows: Sequence[RunRow]) -> None:
     if forks := sum(bool(row.money.story and row.money.story.fork) for row in rows):
         note = "their figures describe only one branch"
         console.print(f"the ledger forked in {forks} of {len(rows)} runs; {note}", style="red")
-    if any(row.rising for row in rows):
+    if any(row.rising.difference(PROGRAMME_PEAKS) for row in rows):
         console.print("at least: a lower bound, because requests were still pending", style="dim")
     for fault, runs in Counter(fault for row in rows for fault in set(row.idle)).items():
         console.print(f"did nothing in {runs} of {len(rows)} runs: {fault}", style="yellow")

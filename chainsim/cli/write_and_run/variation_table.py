@@ -63,6 +63,7 @@ from scenarios.tables.metrics import (
     LOAD_THROUGHPUT,
     METRICS,
     OVERNIGHT,
+    PROGRAMME_PEAKS,
     URGENT_FIGURES,
     WHOLE_RUN_RATES,
 )
@@ -113,7 +114,7 @@ it."""
 BRIEF: Final = (
     *("verdict", "result", *MONEY),
     *(ESCAPED, OVERNIGHT, DELAY, HELD_UP, *URGENT_FIGURES),
-    "outage in",
+    *("outage in", *PROGRAMME_PEAKS),
     *("finality_p99", "finality_p50", "final_rate", LOAD_THROUGHPUT),
     *(KEEPS_UP, "load for"),
     *("time_down", "longest_wait", "view_changes"),
@@ -271,6 +272,10 @@ def _columns(
     if len(rows) > len(points) and count_runs_with_outage(rows):
         counts = [f"{count_runs_with_outage(runs)} of {len(runs)}" for runs in groups]
         figures.append(ResultColumn("outage in", counts))
+    for name in PROGRAMME_PEAKS:
+        cells = _median_cells(name, groups)
+        if len(set(cells)) > 1:  # Most settings don't affect the tokens.
+            figures.append(ResultColumn(name, cells))
     has_served = has_served_rate(rows)
     if has_served:
         figures.append(_throughput_column(groups))

@@ -39,7 +39,7 @@ def money(scene: Scene, width: int, height: int) -> list[Row]:
     if scene.info.has_assets:
         rows += _total_rows(scene.market)
     if ledger.series and scene.register.programme.cap:
-        rows.append(row(f" cap {cap_gauge(scene)}"))
+        rows.append(row(f" cap {cap_gauge(scene, bar_cells=5)}"))
     rows += warnings(scene, width) if ledger.series else []
     rows += [_series_row(series, ledger) for series in ledger.series]
     rows += licences(scene, width)

@@ -30,14 +30,14 @@ LICENCES: Final = {"NONE": "no licence", "NOC_GRANTED": "preliminary approval"}
 MIN_LABEL_CELLS: Final = 10
 
 
-def cap_gauge(scene: Scene) -> str:
+def cap_gauge(scene: Scene, bar_cells: int = 10) -> str:
     """A bar with the used part of the cap on issuance, and both amounts."""
     cap, used = scene.register.programme.cap, scene.register.programme.cap_used
     if not (cap and used):
         return "no cap on issuance"
     units = scene.model.subjects.units
     part, whole = (short_amount(amount.minor, amount.asset, units) for amount in (used, cap))
-    return f"{bar(used.minor, cap.minor, 10)} {part} of {whole}"
+    return f"{bar(used.minor, cap.minor, bar_cells)} {part} of {whole} at issue prices"
 
 
 def licences(scene: Scene, width: int, *, lost: bool | None = None) -> list[Row]:

@@ -25,6 +25,8 @@ from chainsim.support.text.quantities import format_ppm_percent, percent_up
 WIDE: Final = 56
 """The width from which the table has headings and all its columns."""
 METER_CELLS: Final = 10
+METER_WIDTH: Final = 58
+"""The width from which the title has room for a meter and two amounts."""
 
 
 def tokens(scene: Scene, width: int, height: int) -> list[Row]:
@@ -77,8 +79,9 @@ def _cap_note(scene: Scene, width: int) -> Row:
     cap, used = scene.register.programme.cap, scene.register.programme.cap_used
     if not (cap and used):
         return row(span(" no cap ", "dim"))
-    if width < WIDE:
-        return row(f" {percent_up(used.minor, cap.minor, 0)}", span(" of cap ", "dim"))
+    if width < METER_WIDTH:
+        words = " of cap at issue prices " if width >= WIDE else " of cap at issue "
+        return row(f" {percent_up(used.minor, cap.minor, 0)}", span(words, "dim"))
     units = scene.model.subjects.units
     full = min(METER_CELLS, used.minor * METER_CELLS // max(1, cap.minor))
     return row(
@@ -86,7 +89,7 @@ def _cap_note(scene: Scene, width: int) -> Row:
         *(span("■", f"meter.{cell * SHADES // METER_CELLS}") for cell in range(full)),
         span("·" * (METER_CELLS - full), "empty"),
         f" {short_number(used.minor, used.asset, units)}",
-        span(f" of {short_amount(cap.minor, cap.asset, units)} ", "dim"),
+        span(f" of {short_amount(cap.minor, cap.asset, units)} at issue prices ", "dim"),
     )
 
 

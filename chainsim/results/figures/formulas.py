@@ -36,7 +36,8 @@ RECOVERIES_PER_DAY: Final = 12
 
 
 class AtLeast(NamedTuple):
-    """A lower bound on a figure, because a wait hadn't ended; ``at_most`` is an upper bound."""
+    """A lower bound on a figure, mostly because a wait hadn't ended. ``at_most`` is an upper
+    bound."""
 
     value: int
     at_most: int | None = None
@@ -307,6 +308,13 @@ def _lowest_backing(tables: Tables) -> Value:
     return min((shortfall.lowest.backed_ppm for shortfall in tables.shortfalls), default=PPM)
 
 
+def _share_abroad(tables: Tables) -> Value:
+    if tables.share_abroad is None:
+        return None
+    known_ppm, possible_ppm = tables.share_abroad
+    return known_ppm if known_ppm == possible_ppm else AtLeast(known_ppm, possible_ppm)
+
+
 def _count_findings(check: str, category: str, tables: Tables) -> Value:
     """The number of a check's findings in a category, or in all if that is empty."""
     findings = (
@@ -393,6 +401,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     ),
     "lowest_share_backed_ppm": _lowest_backing,
     "cap_used_ppm": lambda t: t.cap_peak_ppm,
+    "share_abroad_ppm": _share_abroad,
     "reverted_blocks": partial(_count_findings, "agreement", ""),
     "half_settled_dvps": partial(_count_findings, "delivery-versus-payment", HALF),
     "stranded_reservations": partial(_count_findings, "delivery-versus-payment", STRANDED),

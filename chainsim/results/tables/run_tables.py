@@ -17,6 +17,7 @@ from chainsim.checks.context import NodeStatus
 from chainsim.results.tables.requests.steady_loads import arrivals_of
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.tables.settlements.share_abroad import ShareAbroad
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.money.obligations import ValueDate
 from chainsim.results.values.reserves import Shortfall
@@ -54,6 +55,8 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     if no vault reported its stock."""
     cap_peak_ppm: int | None = None
     """The highest share of the programme's cap that was used, in a finished run."""
+    share_abroad: ShareAbroad | None = None
+    """The highest share of any token that was held abroad, in a finished run."""
 
     @property
     def service(self) -> Service:

@@ -43,7 +43,12 @@ class Measured(NamedTuple):
 
     def shown(self, bound_prefix: str) -> str:
         """The value with its unit, after ``bound_prefix`` if it is only a lower bound."""
-        return (bound_prefix if self.at_least else "") + self.format(self.value)
+        return (bound_prefix if self.at_least else "") + self.format(self.value) + self.basis
+
+    @property
+    def basis(self) -> str:
+        """The words that must follow the value, so that it isn't taken for a market value."""
+        return " at issue prices" if self.name == CAP_USED else ""
 
     def format(self, value: int) -> str:
         """Format any value in this figure's unit."""

@@ -21,7 +21,7 @@ from chainsim.runs.build import build
 from chainsim.runs.follow_ups.baseline import shared_baseline
 from scenarios.loader import load, load_text
 from scenarios.tables.expect_spec import Expect
-from scenarios.tables.metrics import METRICS
+from scenarios.tables.metrics import METRICS, PROGRAMME_PEAKS
 from tests.properties.sales import auction
 from tests.simulation.markets import market_day
 
@@ -326,7 +326,8 @@ def test_every_key_and_every_figure_has_a_mishap_that_fails_it() -> None:
     # An escape needs an authority, so test_escapes.py has the bound that it breaks.
     # A shortfall needs a vault, so test_shortfall_stories.py has its bound.
     # The use of a cap needs tokens, so test_programme_history.py has its bound.
-    elsewhere = "value_escaped", "lowest_share_backed_ppm", "cap_used_ppm"
+    # The other peaks of the tokens have theirs in test_share_abroad.py and test_market_values.py.
+    elsewhere = "value_escaped", "lowest_share_backed_ppm", *PROGRAMME_PEAKS
     assert {*BOUNDS, *LIQUIDITY_BOUNDS, *LOAD_BOUNDS, *elsewhere} == set(METRICS)
 
 

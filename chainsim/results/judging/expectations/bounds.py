@@ -34,7 +34,15 @@ from scenarios.schema import Scenario
 from scenarios.support.rng import PPM
 from scenarios.tables.expect_spec import ExpectMetric
 from scenarios.tables.metric_text import parse_limit_value, show_figure_value
-from scenarios.tables.metrics import CAP_USED, ESCAPED, LOAD_PERCENTILES, METRICS, OF_SERVICE, Unit
+from scenarios.tables.metrics import (
+    ESCAPED,
+    LOAD_PERCENTILES,
+    METRICS,
+    OF_SERVICE,
+    PROGRAMME_PEAKS,
+    SHARE_ABROAD,
+    Unit,
+)
 from scenarios.values.money import parse_amount
 from scenarios.values.units import show_duration
 
@@ -48,6 +56,8 @@ _MISSES: Final[dict[Unit, tuple[str, str]]] = {
 """The words for a value below its bound, and for one above it."""
 _OF_OUTAGES: Final = ("longest_recovery", "time_down")
 """The figures that are only a lower bound while an outage goes on."""
+_LACKS: Final = {SHARE_ABROAD: "state the country of every holder and issuer"}
+"""The figures that are only a lower bound if the scenario lacks a fact, each with the remedy."""
 
 
 def min_height(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
@@ -140,7 +150,7 @@ def _is_exceeded(figure: Measured | None, sign: str, bound: int) -> bool:
     certain for rates and shares, which can fall again, unless they are a peak."""
     if figure is None or sign.startswith(">"):
         return False
-    if figure.metric.unit in ("rate", "share") and figure.name != CAP_USED:
+    if figure.metric.unit in ("rate", "share") and figure.name not in PROGRAMME_PEAKS:
         return False
     return figure.value >= bound if sign == "<" else figure.value > bound
 
@@ -191,10 +201,12 @@ def _readable(figure: Measured, sign: str, bound: int) -> str:
     unit, excess = figure.metric.unit, figure.value - bound
     rounded = _exact_percent if unit == "share" else figure.format
     prefix = "at least " if figure.at_least else ""
-    value = rounded(figure.value)
+    value = rounded(figure.value) + figure.basis
     if figure.meets(sign, bound):
         return prefix + value if figure.at_most is None else f"{value} to {rounded(figure.at_most)}"
     may_still_meet = excess < 0 or (excess == 0 and sign != "<")
+    if figure.at_least and may_still_meet and figure.name in _LACKS:
+        return f"{prefix}{value}; to know the figure, {_LACKS[figure.name]}"
     if figure.at_least and figure.at_most is None and may_still_meet and figure.name != ESCAPED:
         reason = "an outage is still going on, so " if figure.name in _OF_OUTAGES else ""
         return f"{prefix}{value}; {reason}the figure is not yet known"

@@ -17,10 +17,10 @@ CAP_NOTE: Final = "programme_cents"
 """The name of the total, in US cents, in a receipt's data."""
 
 
-def cap_share_ppm(cents: int, cap_cents: int) -> int:
-    """A share of the cap in millionths. It is rounded up, so that a use just above a limit never
-    appears to be within it."""
-    return -(-PPM * cents // cap_cents)
+def share_ppm_up(part: int, whole: int) -> int:
+    """A share in millionths. It is rounded up, so that a share just above a limit never appears to
+    be within it."""
+    return -(-PPM * part // whole)
 
 
 class CapMeter:
@@ -49,4 +49,4 @@ class CapMeter:
         cap_cents = books.policies.programme_cap_cents
         if not (cap_cents and books.securities) or books.counts["blocks"] < blocks:
             return None
-        return cap_share_ppm(max(self._earlier_peak_cents, self._cents), cap_cents)
+        return share_ppm_up(max(self._earlier_peak_cents, self._cents), cap_cents)

@@ -38,6 +38,7 @@ from chainsim.results.tables.settlements.rows.register import Register
 from chainsim.results.tables.settlements.rows.requested import Requested
 from chainsim.results.tables.settlements.rows.sales import Sales
 from chainsim.results.tables.settlements.rows.verbs import CleanedDeals
+from chainsim.results.tables.settlements.share_abroad import AbroadMeter
 from chainsim.results.values.money.clock import (
     BusinessClock,
     RealCalendar,
@@ -215,7 +216,9 @@ class SettlementLog:
         suite.audit.followers.extend((self._requested.on_receipt, self.liquidity.on_receipt))
         self.credit: Final = CreditMeter(books, clock, plan or ())
         self.cap: Final = CapMeter(books)
-        suite.audit.followers.extend((self.credit.on_receipt, self.cap.on_receipt))
+        self.abroad: Final = AbroadMeter(books)
+        meters = self.credit, self.cap, self.abroad
+        suite.audit.followers.extend(meter.on_receipt for meter in meters)
         self.calendar: RealCalendar | None = None
         """Set for a deployment, whose payment days also end in real time."""
 

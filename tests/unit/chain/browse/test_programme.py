@@ -42,6 +42,22 @@ def test_holders_are_parties_and_one_without_a_country_is_not_abroad(run, golden
     golden("browse-programme.txt", f"{programme!r}\n")
 
 
+def test_turnover_leaves_out_the_issuers_sales_and_purchases():
+    sales = (("mof", "ash", 90), ("ash", "elm", 95), ("elm", "mof", 97))
+    steps = [
+        {"sell": "1 oz GOLD", "from": seller, "to": buyer, "for": f"{cash} USD"}
+        for seller, buyer, cash in sales
+    ]
+    scenario = market({"issue": "1 oz GOLD", "to": "mof"}, *steps)
+    terms = {"id": "GOLD", "instrument": "commodity", "price": 90, "issuer_account": "mof/cash"}
+    scenario["genesis"]["series"].append(terms)
+    scenario["genesis"]["parties"].append({"id": "vault", "role": "vault"})
+    run = chainsim.run(scenario)
+    _, gold, _ = run.chain.programme().tokens
+    assert run.ok
+    assert (gold.trades, [cash.major for cash in gold.turnover]) == (1, [95])
+
+
 def test_shares_are_unknown_without_a_cap_and_an_issuers_country():
     scenario = market(SALE)
     del scenario["genesis"]["policies"], scenario["genesis"]["parties"][0]["country"]
@@ -128,7 +144,7 @@ def test_a_generated_market_with_faults_agrees_with_its_exported_tables(tmp_path
         assert token.abroad.minor == abroad
         query = (
             "SELECT currency, sum(amount) FROM settlements WHERE kind = 'trade' AND series = ? "
-            "AND settled_us IS NOT NULL GROUP BY currency"
+            "AND settled_us IS NOT NULL AND 'mof' NOT IN (payer, payee) GROUP BY currency"
         )
         paid = execute(run.folder, query, token.id)
         assert [(cash.asset, cash.minor) for cash in token.turnover] == paid

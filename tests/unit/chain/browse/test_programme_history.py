@@ -209,7 +209,7 @@ def test_pages_round_the_share_of_the_cap_up(tmp_path):
     ("bound", "miss"), [(58, "2 percentage points"), (59, "1 percentage point")]
 )
 def test_a_share_misses_its_limit_by_percentage_points(run, bound, miss):
-    with pytest.raises(AssertionError, match=f"60 %, which is {miss} too high"):
+    with pytest.raises(AssertionError, match=f"60 % at issue prices, which is {miss} too high"):
         run.check(f"cap used <= {bound}%")
 
 

@@ -1,0 +1,99 @@
+"""Measures the highest share of any token that was held abroad during a run.
+
+A holding is *abroad* if its owner has another country than the token's issuer. If either has no
+country, the holding may be abroad or not, so the share is only known to lie between two bounds.
+``Books`` is the checks' own copy of the ledger's state.
+"""
+
+from collections import Counter, defaultdict
+from typing import Final, NamedTuple
+
+from chainsim.checks.money.books import Books
+from chainsim.results.tables.settlements.cap_use import share_ppm_up
+from chainsim.trace.records import Executed
+from consensus.messages import Request
+from nodes.ledger.values.codes import OK
+from nodes.ledger.values.receipts import Receipt
+from nodes.ledger.values.records import UNKNOWN_COUNTRY
+from scenarios.values.units import PPM
+
+
+class ShareAbroad(NamedTuple):
+    """The bounds of a share in millionths, rounded up."""
+
+    known_ppm: int
+    possible_ppm: int
+    """The share if all holdings of unknown country are abroad too."""
+
+
+class AbroadMeter:
+    """Tracks the highest share abroad of any token, at the start or after any block."""
+
+    def __init__(self, books: Books) -> None:
+        self._books: Final = books
+        self._held: Final = defaultdict[str, Counter[str]](Counter)
+        """Token -> country -> the amount that its owners hold."""
+        self._changed: Final[set[str]] = set()
+        """The tokens whose holdings have changed since ``_peak`` was brought up to date."""
+        self._repaid: Final[set[str]] = set()
+        self._peak: ShareAbroad | None = None
+        self._height = 0
+        for (account, asset, _), amount in books.balances.items():
+            if asset in books.securities:
+                self._post(account, asset, amount)
+
+    def on_receipt(self, record: Executed, receipt: Receipt, _request: Request | None) -> None:
+        securities = self._books.securities
+        if not securities:
+            return
+        # A block takes effect as a whole, so its holdings count once the next block begins.
+        if self._changed and record.sequence != self._height:
+            self._peak = self._peak_so_far()
+            self._changed.clear()
+        self._height = record.sequence
+        # A repayment can take several blocks, and its last holder would seem to own everything.
+        if receipt.type == "REDEEM" and receipt.code == OK:
+            self._repaid.update(asset for asset, _ in receipt.minted)
+        for posting in receipt.postings:
+            if posting.asset in securities:
+                self._post(posting.account, posting.asset, posting.delta)
+
+    def peak(self, blocks: int) -> ShareAbroad | None:
+        """The peak in a chain of so many ``blocks``. Returns None if no issuer with a country ever
+        had a token outstanding, or if the checks have not seen all blocks."""
+        books = self._books
+        issuers = (books.securities[token].terms.issuer_account for token in self._held)
+        has_home = any(self._country(account) != UNKNOWN_COUNTRY for account in issuers)
+        return self._peak_so_far() if has_home and books.counts["blocks"] >= blocks else None
+
+    def _post(self, account: str, token: str, change: int) -> None:
+        self._held[token][self._country(account)] += change
+        self._changed.add(token)
+
+    def _country(self, account: str) -> str:
+        # A faulty ledger may post to an account that doesn't exist; the checks report that.
+        record = self._books.accounts.get(account)
+        owner = self._books.parties.get(record.owner) if record else None
+        return owner.country if owner else UNKNOWN_COUNTRY
+
+    def _peak_so_far(self) -> ShareAbroad | None:
+        shares = [self._share(token) for token in self._changed - self._repaid]
+        known = [share for share in (self._peak, *shares) if share]
+        if not known:
+            return None
+        return ShareAbroad(
+            max(share.known_ppm for share in known), max(share.possible_ppm for share in known)
+        )
+
+    def _share(self, token: str) -> ShareAbroad | None:
+        """The token's present share abroad; None if none of it is outstanding."""
+        held = self._held[token]
+        outstanding = held.total()
+        if outstanding <= 0:
+            return None
+        home = self._country(self._books.securities[token].terms.issuer_account)
+        if home == UNKNOWN_COUNTRY:
+            return ShareAbroad(0, PPM)
+        possible = outstanding - held[home]
+        known = possible - held[UNKNOWN_COUNTRY]
+        return ShareAbroad(share_ppm_up(known, outstanding), share_ppm_up(possible, outstanding))
