@@ -43,6 +43,8 @@ class Fixings:
             # current day.
             if (
                 isinstance(body, tx.PriceFixing)
+                and body.metal
+                and body.price_e4
                 and self._names.roles.get(sender) == "sbp"
                 and body.date == self._surroundings.date_at(at_us)
             ):

@@ -11,10 +11,7 @@ from typing import Final
 
 from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.genesis import Genesis
-from nodes.ledger.instruments import bonds
-from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
-from nodes.ledger.instruments.pricing import UNIT_E4, round_half_up
-from nodes.ledger.instruments.schedule import ex_coupons
+from nodes.ledger.instruments.quotes import cost_of
 from nodes.ledger.transactions import Money
 from nodes.ledger.values.records import Series
 
@@ -33,16 +30,5 @@ def cost(
     price_e4: Fraction | int,
     day: datetime.date,
 ) -> Money:
-    """The cash for ``quantity`` minor units of a series that are delivered on ``day``.
-
-    For debt, ``price_e4`` is per 100 of face value, and accrued interest is added. For a commodity,
-    it is per unit, in the home currency. Both are in ten-thousandths. ``closed`` has the market's
-    weekend and holidays.
-    """
-    if series.metal:  # set for every commodity
-        minor = genesis.minor_per_unit(genesis.currency)
-        cash = round_half_up(Fraction(quantity * price_e4 * minor, UNITS_PER_OUNCE * UNIT_E4))
-        return Money(genesis.currency, cash)
-    if series.issue_date <= day < series.maturity_date:  # No interest accrues on other days.
-        price_e4 += bonds.accrued_e4(series, day, ex_coupons(series, closed, day))
-    return Money(series.currency, bonds.cash_value(series, quantity, price_e4))
+    """The cash for ``quantity`` minor units that are delivered on ``day``; see ``cost_of``."""
+    return Money(*cost_of(genesis, closed, series, quantity, price_e4, day))

@@ -99,7 +99,7 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         scripted = defaultdict[date, list[tuple[int, int]]](list)
         for at_us, sender, body, *_ in changes:
             if isinstance(body, tx.PriceFixing) and body.metal == metal and sender in banks:
-                scripted[body.date].append((at_us, body.price_e4))
+                scripted[body.date].append((at_us, body.price_e4 or 0))
         fixings, price_e4 = {}, ten_thousandths(self.price)
         for at_us, day in islice(context.days(self.start), self.count):
             if timely := [each for each in scripted[day] if 0 <= each[0] - at_us < context.day_us]:

@@ -113,6 +113,8 @@ class Books:
         """The metal prices and exchange rates, keyed by (metal or ``rate_name``, date)."""
         self.latest_fixing: Final = dict(sorted(self.fixings))
         """The date of the latest fixing of each metal or rate."""
+        self.debt_fixings: Final[dict[str, tuple[object, ...]]] = {}
+        """The date, price and yield of the latest fixing of each bond or bill."""
 
         self.accounts: Final = {account.id: account for account in genesis.accounts}
         self.accounts_of: Final = defaultdict[str, list[str]](list)

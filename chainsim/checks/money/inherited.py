@@ -85,6 +85,8 @@ def _load_calendar(books: Books, entries: Entries) -> None:
         books.fixings[books.rate_name(fix.currency or ""), fix.date] = fix.rate_e4
     for fix in entries["price"].values():
         books.fixings[fix.metal, fix.date] = fix.price_e4
+    for (series,), fix in entries["debt-price"].items():
+        books.debt_fixings[series] = astuple(fix)
     books.latest_fixing.update(sorted(books.fixings))
 
 

@@ -265,17 +265,32 @@ def _fix(step: AuditStep, body: FxFixing | PriceFixing) -> Objections:
             yield Objection(REGISTERS, "{} has no rate against the dollar", currency)
         is_used = currency in books.genesis.currencies
     else:
-        name, value = body.metal, body.price_e4
+        name, value = body.metal or "", body.price_e4 or 0
         is_used = any(security.terms.metal == name for security in books.securities.values())
     if books.rules.known_subjects and not is_used:
         yield Objection(REGISTERS, "fixes a rate or price of nothing that the ledger has")
     if body.date != books.day():
         yield Objection(REGISTERS, "fixes a rate for {} on {}", body.date, books.day())
-    if (name, body.date) in books.fixings:
+    if (name, body.date) in books.fixings and not books.rules.market_prices:
         yield Objection(REGISTERS, "the rate of {} is fixed already", body.date)
     if step.succeeded:
         books.fixings[name, body.date] = value
         books.latest_fixing[name] = body.date
+
+
+def _fix_price(step: AuditStep, body: PriceFixing) -> Objections:
+    """Audit the fixing of a price. A bond or bill can have one until it matures."""
+    if not body.series:
+        yield from _fix(step, body)
+        return
+    books = step.books
+    series = books.security(body.series).terms
+    if series.metal or body.date >= series.maturity_date:
+        yield Objection(REGISTERS, "prices {}, which is no live bond or bill", series.id)
+    if body.date != books.day():
+        yield Objection(REGISTERS, "fixes a price for {} on {}", body.date, books.day())
+    if step.succeeded:
+        books.debt_fixings[series.id] = body.date, body.price_e4, body.yield_e4
 
 
 RULES: Final[dict[type, Rule]] = {
@@ -292,6 +307,6 @@ RULES: Final[dict[type, Rule]] = {
     DayOpen: _open_day,
     HolidaysAdd: _add_holidays,
     FxFixing: _fix,
-    PriceFixing: _fix,
+    PriceFixing: _fix_price,
     Noop: lambda step, body: iter(()),
 }

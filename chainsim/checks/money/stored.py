@@ -73,6 +73,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "coupon": lambda coupon: (coupon.last, coupon.paid_on is not None),
     "day": attrgetter("date"),
     "debt": int,
+    "debt-price": astuple,
     "dvp": lambda trade: (
         (trade.status, trade.clock_us, trade.delivery.amount, trade.payment.amount)
         if trade.status in ("PROPOSED", "ACCEPTED", "MATCHED")
@@ -226,6 +227,7 @@ def _expected_market(books: Books) -> Iterator[tuple[Key, object]]:
         yield (*key, day.isoformat()), value
         if books.latest_fixing[metal] == day:
             yield key, value
+    yield from ((("debt-price", id_), fixing) for id_, fixing in books.debt_fixings.items())
     yield from ((("dvp", id_), "ended") for id_ in books.trade_ids.difference(books.trades))
     for id_, trade in books.trades.items():
         unreserved = "MATCHED" if id_ in books.matched else "PROPOSED"

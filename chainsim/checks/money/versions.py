@@ -21,6 +21,7 @@ from nodes.ledger.transactions import (
     FxFixing,
     OfferOpen,
     PaymentQueue,
+    PriceFixing,
     RulesUpgrade,
     SeriesDefine,
     SeriesHalt,
@@ -91,6 +92,7 @@ class AuditRules:
 
         self.lifting_frees_all: Final = version >= RULES_V13
         self.strong_keys: Final = version >= RULES_V13
+        self.market_prices: Final = version >= RULES_V13
 
 
 rules_of: Final = cache(AuditRules)
@@ -123,6 +125,8 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
+        case PriceFixing(series=str()):
+            return RULES_V13
         case VaultAttest(redeemed=int()) | SeriesHalt(redemptions=str()):
             return RULES_V12
         case SeriesDefine() if has_limits(body.rules):

@@ -226,6 +226,11 @@ def price_at_yield_e4(
     if is_exact and terms.yield_basis == "simple":
         days, year = _time_to_maturity(series, settlement)
         return Fraction(PER_100_E4**2 * year, PER_100_E4 * year + yield_e4 * days)
-    scale = 10**terms.price_decimals
     price = clean_price(series, settlement, Decimal(yield_e4).scaleb(-4), ex_coupons)
+    return rounded_price_e4(series, price)
+
+
+def rounded_price_e4(series: Series, price: Decimal) -> Fraction:
+    """A price per 100 in 10^-4, rounded half up to the series' ``price_decimals``."""
+    scale = 10 ** conventions(series).price_decimals
     return Fraction(ROUNDINGS["half-up"](Fraction(price) * scale) * UNIT_E4, scale)

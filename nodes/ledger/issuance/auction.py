@@ -14,6 +14,7 @@ be made from blocks alone; ``note`` adds such data to the receipt. ``Body`` docu
 attributes of the transaction classes.
 """
 
+from datetime import date
 from typing import Annotated, Final
 
 import msgspec
@@ -23,6 +24,7 @@ from nodes.ledger.compliance.conditions import check_denomination, verified_acco
 from nodes.ledger.compliance.halts import check_not_halted
 from nodes.ledger.context import TxContext
 from nodes.ledger.conventions.calendar import next_business_day
+from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.conventions.currencies import PKR
 from nodes.ledger.instruments.bonds import MAX_COUPON_E4
 from nodes.ledger.instruments.presets import conventions
@@ -91,6 +93,13 @@ class AuctionOpen(Body, frozen=True, kw_only=True, tag="AUCTION_OPEN"):
         )
 
 
+def settlement_date(body: AuctionOpen, day: date, closed: ClosedDays) -> date:
+    """The date on which an auction settles if it opens on ``day``."""
+    for _ in range(1 if body.settlement_days is msgspec.UNSET else body.settlement_days):
+        day = next_business_day(day, closed)
+    return day
+
+
 def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
     """AUCTION_OPEN: opens an auction today that settles ``settlement_days`` later."""
     if ctx.get((AUCTION, body.id)) is not None:
@@ -99,9 +108,8 @@ def open_auction(ctx: TxContext, body: AuctionOpen) -> None:
     if series is None or instrument_of(series).AUCTION is None:
         raise Refused(E_TERMS, f"no security {body.series} is auctioned")
     check_not_halted(ctx, series.id)
-    today = settlement = ctx.today()
-    for _ in range(1 if body.settlement_days is msgspec.UNSET else body.settlement_days):
-        settlement = next_business_day(settlement, ctx.closed)
+    today = ctx.today()
+    settlement = settlement_date(body, today, ctx.closed)
     if not series.issue_date <= settlement < series.maturity_date:
         raise Refused(E_TERMS, f"{series.id} can't settle on {settlement}")
     check_denomination(ctx, series.id, body.target)

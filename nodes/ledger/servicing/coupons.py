@@ -72,10 +72,17 @@ def fix_rate(ctx: TxContext, body: RateFixing) -> None:
         raise Refused(E_LATE, f"its record date was {record_date}")
     if (start - ctx.today()).days > MAX_FIXING_LEAD_DAYS:
         raise Refused(E_DATE, f"its period starts on {start}")
-    added = sorted((*fixings, Fixing(body.number, body.rate_e4)), key=lambda fixing: fixing.number)
-    series = replace(series, terms=replace(series.terms, fixings=tuple(added)))
+    series = with_rate_fixing(series, body)
     ctx.put((SERIES, series.id), series)
     ctx.note("coupon_e4", rate_e4(series, body.number))
+
+
+def with_rate_fixing(series: Series, body: RateFixing) -> Series:
+    """A floating-rate series, with one more of its coupons fixed."""
+    assert series.terms
+    fixings = *(series.terms.fixings or ()), Fixing(body.number, body.rate_e4)
+    in_order = tuple(sorted(fixings, key=lambda fixing: fixing.number))
+    return replace(series, terms=replace(series.terms, fixings=in_order))
 
 
 class CouponDeclare(Body, frozen=True, kw_only=True, tag="COUPON_DECLARE"):

@@ -1,7 +1,8 @@
-"""Opens business days, and sets each day's exchange rates and commodity prices.
+"""Opens business days, and sets each day's exchange rates and prices.
 
 The transactions are DAY_OPEN, FX_FIX and PRICE_FIX. A *fixing* is the official rate or price of one
-day. Names that end in ``_e4`` hold a value times 10,000, so that it is an integer.
+day. From version 13 of the ledger's rules, a later fixing replaces that day's earlier one; before,
+it is refused. Names that end in ``_e4`` hold a value times 10,000, so that it is an integer.
 
 Each ``Body`` class is a transaction type, and the function below it executes that type. The class
 constants (``DEAL``, ``LINE``, ``TRAITS`` and so on) are labels for reports, which ``Body``
@@ -20,12 +21,12 @@ from nodes.ledger.conventions.calendar import (
     previous_business_day,
 )
 from nodes.ledger.conventions.currencies import CURRENCIES, PKR, USD
-from nodes.ledger.instruments.pricing import UNIT_E4
+from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.entitlement import create_market_claims
-from nodes.ledger.store.kinds import DAY, PRICE
+from nodes.ledger.store.kinds import DAY, DEBT_PRICE, PRICE
 from nodes.ledger.store.state import latest_fx_key
-from nodes.ledger.values.bodies import Body, NewName
+from nodes.ledger.values.bodies import MIN_YIELD_E4, Body, Name, NewName
 from nodes.ledger.values.codes import (
     E_CALENDAR,
     E_DATE,
@@ -35,7 +36,7 @@ from nodes.ledger.values.codes import (
     E_TERMS,
     Refused,
 )
-from nodes.ledger.values.records import MAX_RATE_E4, Day, FxFix, PriceFix
+from nodes.ledger.values.records import MAX_RATE_E4, Day, DebtFix, FxFix, PriceFix
 
 __all__ = ["DayOpen", "FxFixing", "PriceFixing"]
 
@@ -98,7 +99,7 @@ class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
 
 
 def fix_fx(ctx: TxContext, body: FxFixing) -> None:
-    """FX_FIX: set today's exchange rate of a currency; E_DUP if it is already set."""
+    """FX_FIX: set today's exchange rate of a currency."""
     currency = body.currency or ctx.genesis.currency
     if currency == USD or not (currency in CURRENCIES or currency in ctx.genesis.currencies):
         raise Refused(E_TERMS, f"currency: {currency} has no rate against {USD}")
@@ -106,7 +107,7 @@ def fix_fx(ctx: TxContext, body: FxFixing) -> None:
         raise Refused(E_TERMS, f"currency: {currency} is not a currency of this chain")
     latest = latest_fx_key(ctx.genesis, currency)
     key = (*latest, _date_of_fixing(ctx, body.date))
-    if ctx.get(key) is not None:
+    if ctx.get(key) is not None and not ctx.rules.market_prices:
         raise Refused(E_DUP, f"the rate of {body.date} is fixed")
     fix = FxFix(date=body.date, rate_e4=body.rate_e4, currency=body.currency)
     # The fixing is stored twice: under its date, and as the currency's latest.
@@ -115,29 +116,65 @@ def fix_fx(ctx: TxContext, body: FxFixing) -> None:
 
 
 class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
-    """Sets a commodity's price on the current business day: home currency per unit, 10^-4."""
+    """Sets the price of a commodity, bond or bill on the current business day."""
 
     DEAL = None
-    LINE = "set the price of {metal} on {date} to {price_e4}"
+    LINE = (
+        "set the price of [{metal}][{series}] on {date}[ to {price_e4}]"
+        "[ to a yield of {yield_e4} %]"
+    )
     TRAITS = ("dated", "operator", "neutral")
     NOUN = RESTRAINT = None
 
     date: datetime.date
-    metal: NewName
+    metal: NewName | msgspec.UnsetType = msgspec.UNSET
     """The ``metal`` of an existing commodity series, such as gold; not the series' id."""
-    price_e4: Annotated[int, msgspec.Meta(gt=0, le=10**13)]
+    price_e4: Annotated[int, msgspec.Meta(gt=0, le=10**13)] | msgspec.UnsetType = msgspec.UNSET
+    """For a commodity: home currency per unit. For debt: per 100, without accrued interest."""
+    series: Name | msgspec.UnsetType = msgspec.UNSET
+    """From rules version 13, in place of ``metal``: a bond or bill that has not matured."""
+    yield_e4: Annotated[int, msgspec.Meta(ge=MIN_YIELD_E4, le=PER_100_E4)] | msgspec.UnsetType = (
+        msgspec.UNSET
+    )
+    """With ``series``, in place of the price: the yield in percent."""
+
+    def __post_init__(self) -> None:
+        if (self.metal is msgspec.UNSET) == (self.series is msgspec.UNSET):
+            raise ValueError("Expected either `metal` for a commodity, or `series` for debt")
+        has_yield = self.yield_e4 is not msgspec.UNSET
+        if bool(self.price_e4) == has_yield or (self.metal and has_yield):
+            raise ValueError("Expected a `price`, or else a `yield` if `series` names debt")
+
+    def rules_needed(self) -> int:
+        return self.SINCE if self.series is msgspec.UNSET else RuleSet.market_prices.since
 
 
 def fix_price(ctx: TxContext, body: PriceFixing) -> None:
-    """PRICE_FIX: set today's price of a metal; E_DUP if it is already set."""
+    """PRICE_FIX: set today's price of a commodity or of debt."""
+    if body.series is not msgspec.UNSET:
+        _fix_debt(ctx, body.series, body)
+        return
+    assert body.metal is not msgspec.UNSET
+    assert body.price_e4 is not msgspec.UNSET
     key = (PRICE, body.metal, _date_of_fixing(ctx, body.date))
-    if ctx.get(key) is not None:
+    if ctx.get(key) is not None and not ctx.rules.market_prices:
         raise Refused(E_DUP, f"the price of {body.metal} on {body.date} is fixed")
     if ctx.rules.known_subjects and not any(ctx.group("commodity", body.metal)):
         raise Refused(E_TERMS, f"metal: no series has the metal {body.metal}")
     fix = PriceFix(date=body.date, metal=body.metal, price_e4=body.price_e4)
     ctx.put(key, fix)
     ctx.put((PRICE, body.metal), fix)
+
+
+def _fix_debt(ctx: TxContext, id_: str, body: PriceFixing) -> None:
+    _date_of_fixing(ctx, body.date)
+    series = ctx.series(id_)
+    if series is None or series.metal:
+        raise Refused(E_TERMS, f"series: there is no bond or bill {id_}")
+    if body.date >= series.maturity_date:
+        raise Refused(E_TERMS, f"series: {id_} has matured")
+    fix = DebtFix(date=body.date, price_e4=body.price_e4, yield_e4=body.yield_e4)
+    ctx.put((DEBT_PRICE, id_), fix)
 
 
 def _date_of_fixing(ctx: TxContext, day: datetime.date) -> str:

@@ -66,8 +66,8 @@ def issues_in_plan(context: Context) -> Iterator[Issue]:
                 today = body.date
             case tx.FxFixing() if body.date == today:
                 fixed[body.currency or home] = body.date
-            case tx.PriceFixing() if body.date == today:
-                fixed[body.metal] = body.date
+            case tx.PriceFixing(metal=str(metal)) if body.date == today:
+                fixed[metal] = body.date
             case tx.AuctionOpen():
                 auctions[body.id] = body.series
             case tx.OfferOpen(buyback=False):

@@ -55,8 +55,11 @@ def _problems(path: str, body: tx.Body, at_us: int, context: Context) -> Iterato
     match body:
         case tx.FxFixing(currency=str(currency)):
             yield from unknown(f"{path}.currency", "currency", currency, context.genesis.currencies)
-        case tx.PriceFixing():
-            yield from _price_problems(f"{path}.metal", body.metal, at_us, context)
+        case tx.PriceFixing(metal=str(metal)):
+            yield from _price_problems(f"{path}.metal", metal, at_us, context)
+        case tx.PriceFixing(series=str(id_)):
+            debts = {key: it for key, it in context.definitions().items() if not it.series.metal}
+            yield from _unknown_by(f"{path}.series", "bond or bill", id_, debts, at_us, context)
         case tx.ClaimAdd() if body.topic != APPROVAL:
             if body.scope:
                 yield ScenarioError(f"{path}.scope", "only an approval has a scope; remove it")

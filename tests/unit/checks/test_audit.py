@@ -116,6 +116,7 @@ FROZEN_BILLS = play(
     genesis=BILLS,
 )
 AUCTION = play(contested_auction)
+FIX_BOND = tx("sbp", "PRICE_FIX", date=date(2021, 3, 3), series=PIB.id, yield_e4=130_000)
 DAY = tx("sbp", "DAY_OPEN", date=AUCTION_DAY)
 NEXT_DAY = tx("sbp", "DAY_OPEN", date=SETTLEMENT_DAY)
 RATE = tx("sbp", "FX_FIX", date=SETTLEMENT_DAY, rate_e4=1_570_000)
@@ -209,7 +210,10 @@ BUGS: dict[str, list[tuple[Edit, Script]]] = {
         (drop(licensing, "set_licence", 'E_EDGE, f"{party.licence'),
          play(sample(s.grant_noc, state="LICENSED"))),
         (drop(days, "open_day", "E_DATE"), play(NEXT_DAY)),
-        (drop(days, "fix_fx", "E_DUP"), play(sample(s.fix_fx, times=2))),
+        (drop(days, "fix_fx", "E_DUP"),
+         play(sample(s.fix_fx, times=2), genesis=replace(GENESIS, rules_version=12))),
+        ((days, "_fix_debt", "ctx.put(", "("), play(DAY, FIX_BOND)),
+        ((days, "_fix_debt", "_date_of_fixing(", "("), play(DAY, NEXT_DAY, FIX_BOND)),
         (drop(parties, "register", "E_LEI"), play(sample(s.register_vasp, lei="1" * 20))),
         ((days, "fix_fx", "ctx.put(key", "(key"), play(sample(s.fix_fx))),
         ((parties, "bar", "ctx.put(", "("), play(sample(s.bar))),

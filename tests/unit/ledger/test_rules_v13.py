@@ -1,4 +1,5 @@
-"""Rules version 13: lifting an order frees all that it froze, and weak keys count for nothing."""
+"""Rules version 13: lifting an order frees all that it froze, weak keys count for nothing, and
+fixings price debt and replace each other."""
 
 from datetime import date
 from typing import Any
@@ -11,9 +12,12 @@ from consensus.messages import CoSignature
 from nodes.ledger.execution import Ledger
 from nodes.ledger.settlement.restraint import lifted_accounts
 from nodes.ledger.transactions import Approval, Approvals, KeyRotate, Noop, Transaction
+from nodes.ledger.values.records import DebtFix, FxFix, PriceFix
 from tests.unit.checks.ledger_story import TracedDesk
 from tests.unit.ledger.coupon_steps import COUPON, LOT, QUORUM, on_record_day, pay_coupon
+from tests.unit.ledger.samples import define_gold
 from tests.unit.ledger.support import (
+    AUCTION_DAY,
     COUPON_DAY,
     GENESIS,
     MILLION,
@@ -229,3 +233,31 @@ def test_only_a_genesis_of_earlier_rules_may_have_weak_keys() -> None:
     paths = [path for path, _ in genesis.problems_by_path()]
     assert paths == ["validators.public_key", "parties.public_key"]
     assert replace(genesis, rules_version=12).problems() == []
+
+
+@pytest.mark.parametrize(("version", "code", "kept_e4"), [(12, "E_DUP", 10), (13, "OK", 20)])
+def test_a_later_fixing_replaces_the_days_first(version: int, code: str, kept_e4: int) -> None:
+    desk = Desk(replace(GENESIS, rules_version=version))
+    desk.open_day()
+    define_gold(desk)
+    for value_e4, expected in ((10, "OK"), (20, code)):
+        price = desk.do("sbp", "PRICE_FIX", date=AUCTION_DAY, metal="gold", price_e4=value_e4)
+        rate = desk.do("sbp", "FX_FIX", date=AUCTION_DAY, rate_e4=value_e4)
+        assert (price.code, rate.code) == (expected, expected)
+    assert desk.ledger.get("price", "gold") == PriceFix(
+        date=AUCTION_DAY, metal="gold", price_e4=kept_e4
+    )
+    assert desk.ledger.get("fx") == FxFix(date=AUCTION_DAY, rate_e4=kept_e4)
+
+
+@pytest.mark.parametrize(
+    ("version", "series", "code"),
+    [(13, PIB.id, "OK"), (13, "gold", "E_TERMS"), (13, "x", "E_TERMS"), (12, PIB.id, "E_SCHEMA")],
+)
+def test_a_fixing_can_state_the_yield_of_debt(version: int, series: str, code: str) -> None:
+    desk = Desk(replace(GENESIS, rules_version=version))
+    desk.open_day()
+    define_gold(desk)
+    receipt = desk.do("sbp", "PRICE_FIX", date=AUCTION_DAY, series=series, yield_e4=130_000)
+    stored = DebtFix(date=AUCTION_DAY, yield_e4=130_000) if code == "OK" else None
+    assert (receipt.code, desk.ledger.get("debt-price", series)) == (code, stored)

@@ -1,0 +1,122 @@
+"""Derives a token's price, yield and value on any day from its latest quote.
+
+A *quote* is a price or a yield as it was stated for one day, for example by an auction. A *series*
+is one bond, bill or commodity token. Until the next quote:
+
+- A commodity keeps its price, and a bond its clean price (without accrued interest).
+- Debt without coupons, such as a bill, keeps the yield of its price, and so rises to par.
+- Debt that was quoted as a yield keeps that yield.
+
+Prices of debt are per 100 of face value. Those of a commodity are per unit, in the home currency.
+Names that end in ``_e4`` are scaled by 10,000. ``closed`` has the market's weekend and holidays.
+"""
+
+import datetime
+from decimal import Decimal
+from fractions import Fraction
+from typing import NamedTuple
+
+import msgspec
+
+from nodes.ledger.conventions.closed_days import ClosedDays
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments import bonds
+from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
+from nodes.ledger.instruments.presets import conventions
+from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, decimal_of, round_half_up, to_e4
+from nodes.ledger.instruments.schedule import ex_coupons
+from nodes.ledger.values.records import Series
+from nodes.ledger.versions import LATEST_RULES
+
+type PriceE4 = Fraction | int
+"""A price in ten-thousandths. One that follows from a yield may have more decimal places."""
+
+
+class PriceQuote(msgspec.Struct, frozen=True):
+    """A price or else a yield in percent, for delivery on ``date``."""
+
+    date: datetime.date
+    price_e4: PriceE4 | None = None
+    yield_e4: int | None = None
+
+
+class Cash(NamedTuple):
+    """An amount of a currency, in minor units."""
+
+    currency: str
+    amount: int
+
+
+def opening_quote(
+    series: Series, price: Decimal | None, first_day: datetime.date
+) -> PriceQuote | None:
+    """The quote of a series before any issue or fixing. It is the ``price`` that a scenario states
+    for the series, or else par for debt, and None for a commodity."""
+    if price is not None:
+        return PriceQuote(first_day, to_e4(price))
+    return None if series.metal else PriceQuote(first_day, PER_100_E4)
+
+
+def price_on(series: Series, quote: PriceQuote, day: datetime.date, closed: ClosedDays) -> PriceE4:
+    """The price for delivery on ``day``, without accrued interest.
+
+    Debt is at par from its maturity on, and has the price of its issue date before that date. A
+    price that follows from a yield is rounded to the series' ``price_decimals``.
+    """
+    if not series.metal and day >= series.maturity_date:
+        return PER_100_E4
+    day = max(day, series.issue_date)
+    if quote.yield_e4 is not None:
+        ex = ex_coupons(series, closed, day)
+        return bonds.price_at_yield_e4(series, day, quote.yield_e4, ex, LATEST_RULES)
+    assert quote.price_e4 is not None
+    if series.metal or conventions(series).coupon_type != "zero":
+        return quote.price_e4
+    yield_pct = yield_on(series, quote, day, closed)
+    if yield_pct is None or day == max(quote.date, series.issue_date):
+        return quote.price_e4
+    return bonds.rounded_price_e4(series, bonds.clean_price(series, day, yield_pct))
+
+
+def yield_on(
+    series: Series, quote: PriceQuote, day: datetime.date, closed: ClosedDays
+) -> Decimal | None:
+    """The yield in percent for delivery on ``day``. It is None for a commodity, for debt that has
+    matured, and for a price that no yield gives."""
+    if series.metal or day >= series.maturity_date:
+        return None
+    if quote.yield_e4 is not None:
+        return Decimal(quote.yield_e4).scaleb(-4)
+    assert quote.price_e4 is not None
+    if conventions(series).coupon_type == "zero":
+        day = quote.date
+    day = max(day, series.issue_date)
+    price = decimal_of(Fraction(quote.price_e4, UNIT_E4))
+    try:
+        return bonds.yield_of(series, day, price, ex_coupons(series, closed, day))
+    except ValueError:
+        return None
+
+
+def value_of(genesis: Genesis, series: Series, quantity: int, price_e4: PriceE4) -> Cash:
+    """The value of ``quantity`` minor units at a price, rounded as the ledger rounds a payment."""
+    if series.metal:
+        minor = genesis.minor_per_unit(genesis.currency)
+        value = Fraction(quantity * price_e4 * minor, UNITS_PER_OUNCE * UNIT_E4)
+        return Cash(genesis.currency, round_half_up(value))
+    return Cash(series.currency, bonds.cash_value(series, quantity, price_e4))
+
+
+def cost_of(
+    genesis: Genesis,
+    closed: ClosedDays,
+    series: Series,
+    quantity: int,
+    price_e4: PriceE4,
+    day: datetime.date,
+) -> Cash:
+    """What a buyer pays for delivery on ``day``: the ``value_of``, with accrued interest."""
+    # No interest accrues outside the life of a series.
+    if not series.metal and series.issue_date <= day < series.maturity_date:
+        price_e4 += bonds.accrued_e4(series, day, ex_coupons(series, closed, day))
+    return value_of(genesis, series, quantity, price_e4)

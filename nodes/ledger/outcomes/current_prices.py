@@ -1,0 +1,159 @@
+"""Follows a chain's transactions to know each token's current price, and its value in US dollars.
+
+The current price of a *series* (a bond, bill or commodity token) comes from its latest *quote*:
+
+- the price that the scenario states for the series, or else par for debt;
+- the cut-off of an auction that accepts a bid, from the auction's close;
+- the price of a fixed-price sale, from its first delivery;
+- a *fixing*, which is the central bank's PRICE_FIX.
+
+Trades set no price. ``nodes.ledger.instruments.quotes`` derives a day's price from a quote. Plans
+pass this module the transactions that they expect to succeed, and reports those that did. Names
+that end in ``_e4`` are scaled by 10,000.
+"""
+
+import datetime
+from collections.abc import Iterable, Mapping
+from decimal import Decimal
+from fractions import Fraction
+from typing import Final
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from nodes.ledger import transactions as tx
+from nodes.ledger.conventions.currencies import USD
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments import quotes
+from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, round_half_up
+from nodes.ledger.instruments.quotes import PriceE4, PriceQuote
+from nodes.ledger.instruments.registry import auction_rules
+from nodes.ledger.issuance.auction import settlement_date
+from nodes.ledger.issuance.series import series_from_body
+from nodes.ledger.servicing.coupons import with_rate_fixing
+from nodes.ledger.values.records import Series
+
+FOLLOWED_TYPES: Final = frozenset((
+    "DAY_OPEN", "HOLIDAYS_ADD", "FX_FIX", "PRICE_FIX", "RATE_FIX", "SERIES_DEFINE",
+    "AUCTION_OPEN", "AUCTION_CLOSE", "OFFER_OPEN", "OFFER_SETTLE",
+))  # fmt: skip
+"""The transaction types that ``CurrentPrices.note`` needs; it ignores all others."""
+
+
+def priced_name(series: Series) -> str:
+    """The name under which a series is quoted. All series of one commodity share their price."""
+    return _commodity_name(series.metal) if series.metal else series.id
+
+
+def _commodity_name(metal: str) -> str:
+    return f"metal:{metal}"
+
+
+class CurrentPrices:
+    """The prices and exchange rates after the transactions that have been noted so far."""
+
+    def __init__(self, genesis: Genesis, stated: Mapping[str, Decimal]) -> None:
+        """``stated`` has the ``price`` of each series for which the scenario gives one."""
+        self._genesis: Final = genesis
+        self._stated: Final = stated
+        self.today = genesis.first_business_day
+        self.closed = genesis.closed
+        self.series: Final = {series.id: series for series in genesis.series}
+        self.latest: Final[dict[str, PriceQuote]] = {}
+        """The latest quote that a transaction has set, by ``priced_name``."""
+        fixings = sorted(genesis.fx_fixes, key=lambda fixing: fixing.date)
+        self._rates_e4: Final = {fix.currency or genesis.currency: fix.rate_e4 for fix in fixings}
+        self._auctions: Final[dict[str, tuple[str, datetime.date]]] = {}
+        """The series and the settlement date of each open auction."""
+        self._offers: Final[dict[str, tx.OfferOpen]] = {}
+        """The fixed-price sales that have delivered nothing yet."""
+
+    def note(self, body: tx.Body, data: Iterable[tuple[str, str]] = ()) -> str:
+        """Take account of a successful transaction, with its receipt's ``data`` if it has run.
+        Returns the ``priced_name`` for which it sets a quote, or else ""."""
+        match body:
+            case tx.DayOpen():
+                self.today = body.date
+            case tx.HolidaysAdd():
+                self.closed = self.closed.union(body.dates)
+            case tx.FxFixing():
+                self._rates_e4[body.currency or self._genesis.currency] = body.rate_e4
+            case tx.SeriesDefine():
+                self.series[body.id] = series_from_body(body)
+            case tx.RateFixing() if body.series in self.series:
+                self.series[body.series] = with_rate_fixing(self.series[body.series], body)
+            case tx.AuctionOpen() if body.series in self.series:
+                self._auctions[body.id] = (
+                    body.series,
+                    settlement_date(body, self.today, self.closed),
+                )
+            case tx.OfferOpen() if not body.buyback and body.amount.asset in self.series:
+                self._offers[body.id] = body
+            case tx.PriceFixing():
+                name = _commodity_name(body.metal) if body.metal else body.series or ""
+                yield_e4 = None if body.yield_e4 is UNSET else body.yield_e4
+                return self._set(name, PriceQuote(body.date, body.price_e4 or None, yield_e4))
+            case tx.AuctionClose() if body.auction in self._auctions:
+                return self._close_auction(body)
+            case tx.OfferSettle() if body.offer in self._offers and ("settled", "0") not in data:
+                return self._deliver_offer(self._offers.pop(body.offer))
+        return ""
+
+    def _set(self, name: str, quote: PriceQuote) -> str:
+        self.latest[name] = quote
+        return name
+
+    def _close_auction(self, close: tx.AuctionClose) -> str:
+        id_, day = self._auctions.pop(close.auction)
+        series = self.series[id_]
+        if not close.amount:
+            return ""
+        rules = auction_rules(series)
+        price_e4: PriceE4 = close.cutoff_e4
+        if rules.by_yield:
+            cutoff = PriceQuote(day, yield_e4=close.cutoff_e4)
+            price_e4 = quotes.price_on(series, cutoff, day, self.closed)
+        elif rules.sets_coupon and not series.coupon_e4:
+            # The bids were coupon rates. The cut-off becomes the coupon, and the winners pay par.
+            self.series[id_] = replace(series, coupon_e4=close.cutoff_e4)
+            price_e4 = PER_100_E4
+        return self._set(id_, PriceQuote(day, price_e4))
+
+    def _deliver_offer(self, offer: tx.OfferOpen) -> str:
+        series = self.series[offer.amount.asset]
+        if series.metal and series.currency != self._genesis.currency:
+            return ""  # A commodity is quoted in the home currency, and this price is in another.
+        return self._set(priced_name(series), PriceQuote(offer.settlement_date, offer.price_e4))
+
+    def quote(self, id_: str) -> PriceQuote | None:
+        """The latest quote of a series; None for a commodity that has had no price."""
+        series, first_day = self.series[id_], self._genesis.first_business_day
+        latest = self.latest.get(priced_name(series))
+        return latest or quotes.opening_quote(series, self._stated.get(id_), first_day)
+
+    def price_e4(self, id_: str) -> PriceE4 | None:
+        """Today's price of a series, without accrued interest; None if it has no quote."""
+        quote = self.quote(id_)
+        return quote and quotes.price_on(self.series[id_], quote, self.today, self.closed)
+
+    def yield_pct(self, id_: str) -> Decimal | None:
+        """Today's yield of a series in percent; None if it has none."""
+        quote = self.quote(id_)
+        return quote and quotes.yield_on(self.series[id_], quote, self.today, self.closed)
+
+    def per_usd_e4(self, currency: str) -> int | None:
+        """The latest rate of a currency, in units for a US dollar; None if it has had none."""
+        return UNIT_E4 if currency == USD else self._rates_e4.get(currency)
+
+    def value_cents(self, id_: str, quantity: int) -> int | None:
+        """Today's value of ``quantity`` minor units of a series, in US cents and without accrued
+        interest. It is None if the price or the exchange rate is unknown."""
+        price_e4 = self.price_e4(id_)
+        if price_e4 is None:
+            return None
+        currency, amount = quotes.value_of(self._genesis, self.series[id_], quantity, price_e4)
+        rate_e4 = self.per_usd_e4(currency)
+        if rate_e4 is None:
+            return None
+        minor = self._genesis.minor_per_unit(currency)
+        return round_half_up(Fraction(100 * amount * UNIT_E4, rate_e4 * minor))
