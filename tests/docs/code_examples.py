@@ -189,10 +189,11 @@ def e_denom() -> str:
 
 
 def e_dup() -> str:
-    """an id, LEI or ISIN that exists; a second rate for a day; a coupon paid twice"""
+    """an id, LEI or ISIN that exists; a coupon paid twice"""
     desk = Desk()
-    _send(desk, samples.fix_fx(desk))
-    return desk.do("sbp", "FX_FIX", date=AUCTION_DAY, rate_e4=1_580_000).code
+    sender, body, cosigners = samples.open_account(desk)
+    desk.send(sender, body, *cosigners)
+    return desk.send(sender, body, *cosigners).code
 
 
 def e_edge() -> str:

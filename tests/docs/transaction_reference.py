@@ -28,7 +28,8 @@ E4_UNITS = {
     "max_share": "percent",
     "cutoff": "per 100 of face value, or percent if bids are rates",
     "FX_FIX.rate": "units per US dollar",
-    "PRICE_FIX.price": "home currency per unit",
+    "PRICE_FIX.price": "per 100 of face value, or per unit of a commodity",
+    "yield": "percent",
 }
 """The unit of each field with four decimals. A new such field needs an entry."""
 SHORT_LIST = 3

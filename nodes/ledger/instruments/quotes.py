@@ -23,7 +23,7 @@ from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.instruments.presets import conventions
-from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, decimal_of, round_half_up, to_e4
+from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, decimal_of, round_half_up
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.values.records import Series
 from nodes.ledger.versions import LATEST_RULES
@@ -45,16 +45,6 @@ class Cash(NamedTuple):
 
     currency: str
     amount: int
-
-
-def opening_quote(
-    series: Series, price: Decimal | None, first_day: datetime.date
-) -> PriceQuote | None:
-    """The quote of a series before any issue or fixing. It is the ``price`` that a scenario states
-    for the series, or else par for debt, and None for a commodity."""
-    if price is not None:
-        return PriceQuote(first_day, to_e4(price))
-    return None if series.metal else PriceQuote(first_day, PER_100_E4)
 
 
 def price_on(series: Series, quote: PriceQuote, day: datetime.date, closed: ClosedDays) -> PriceE4:

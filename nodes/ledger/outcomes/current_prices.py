@@ -2,7 +2,7 @@
 
 The current price of a *series* (a bond, bill or commodity token) comes from its latest *quote*:
 
-- the price that the scenario states for the series, or else par for debt;
+- the series' price in the genesis, or else par for debt;
 - the cut-off of an auction that accepts a bid, from the auction's close;
 - the price of a fixed-price sale, from its first delivery;
 - a *fixing*, which is the central bank's PRICE_FIX.
@@ -25,7 +25,7 @@ from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments import quotes
-from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, round_half_up
+from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, round_half_up, to_e4
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.auction import settlement_date
@@ -52,14 +52,16 @@ def _commodity_name(metal: str) -> str:
 class CurrentPrices:
     """The prices and exchange rates after the transactions that have been noted so far."""
 
-    def __init__(self, genesis: Genesis, stated: Mapping[str, Decimal]) -> None:
-        """``stated`` has the ``price`` of each series for which the scenario gives one."""
+    def __init__(self, genesis: Genesis, stated: Mapping[str, Decimal] | None = None) -> None:
+        """``stated`` has the scenario's ``price`` of each series. Only a genesis before rules
+        version 13 lacks those."""
         self._genesis: Final = genesis
-        self._stated: Final = stated
+        self._opening_e4: Final = {id_: to_e4(price) for id_, price in (stated or {}).items()}
+        self._opening_e4.update(genesis.prices or ())
         self.today = genesis.first_business_day
         self.closed = genesis.closed
         self.series: Final = {series.id: series for series in genesis.series}
-        self.latest: Final[dict[str, PriceQuote]] = {}
+        self._latest: Final[dict[str, PriceQuote]] = {}
         """The latest quote that a transaction has set, by ``priced_name``."""
         fixings = sorted(genesis.fx_fixes, key=lambda fixing: fixing.date)
         self._rates_e4: Final = {fix.currency or genesis.currency: fix.rate_e4 for fix in fixings}
@@ -100,7 +102,7 @@ class CurrentPrices:
         return ""
 
     def _set(self, name: str, quote: PriceQuote) -> str:
-        self.latest[name] = quote
+        self._latest[name] = quote
         return name
 
     def _close_auction(self, close: tx.AuctionClose) -> str:
@@ -127,9 +129,12 @@ class CurrentPrices:
 
     def quote(self, id_: str) -> PriceQuote | None:
         """The latest quote of a series; None for a commodity that has had no price."""
-        series, first_day = self.series[id_], self._genesis.first_business_day
-        latest = self.latest.get(priced_name(series))
-        return latest or quotes.opening_quote(series, self._stated.get(id_), first_day)
+        return self._latest.get(priced_name(self.series[id_])) or self.opening_quote(id_)
+
+    def opening_quote(self, id_: str) -> PriceQuote | None:
+        """The quote of a series before any issue or fixing."""
+        price_e4 = self._opening_e4.get(id_, None if self.series[id_].metal else PER_100_E4)
+        return PriceQuote(self._genesis.first_business_day, price_e4) if price_e4 else None
 
     def price_e4(self, id_: str) -> PriceE4 | None:
         """Today's price of a series, without accrued interest; None if it has no quote."""
