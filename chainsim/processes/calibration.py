@@ -48,7 +48,9 @@ duration = "30s"
 validators = {size}
 consensus = {{ protocol = "{protocol}", signatures = "ed25519" }}
 network = {{ latency = {{ kind = "uniform", low = "10ms", high = "20ms" }} }}
-workload = [{{ kind = "transfers", rate = "6/s", start = "0s", stop = "{seconds}s" }}]
+workload = [
+  {{ kind = "transfers", rate = "6/s", arrivals = "even", start = "0s", stop = "{seconds}s" }},
+]
 """
 """The scenario that ``calibrate_scenario`` runs both as real processes and simulated."""
 TRIAL_S: Final = 8

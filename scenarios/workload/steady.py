@@ -35,11 +35,10 @@ class Steady(Workload, frozen=True, kw_only=True):
     """When the load begins. With ``calendar.hours``, the default is the first opening."""
     stop: Time
     """When the load ends. Left out: ``duration``."""
-    arrivals: Literal["even", "random"] | None = None
-    """``"even"`` sends at equal intervals from ``start``. ``"random"`` sends equally many
-    transactions at random times. Left out: even, with a warning if transactions would keep arriving
-    at the same point between two blocks. Use ``"random"`` to measure finality, because evenly
-    spaced requests can bias the result."""
+    arrivals: Literal["even", "random"] = "random"
+    """``"random"`` sends at random times, as independent users do. ``"even"`` sends equally many
+    transactions at equal intervals from ``start``; they can fall into step with the blocks, which
+    biases latency."""
     within_hours: bool | None = None
     """Whether the load pauses outside ``calendar.hours``. Left out: false if both ``start`` and
     ``stop`` are given, otherwise true. The load always pauses on weekends and holidays. ``dvp`` and

@@ -164,12 +164,13 @@ def with_traffic(
     scenario: Scenario, timeout_us: int, start_us: int, stop_us: int, senders: tuple[str, ...] = ()
 ) -> Scenario:
     """Add three requests for every two time-outs, from the accounts or clients ``senders``, or else
-    from all. Returns ``scenario`` itself if it can't have such traffic."""
+    from all. They are evenly spaced, so that one arrives within every time-out. Returns
+    ``scenario`` itself if it can't have such traffic."""
     rate = HOUR_US * 3 // (2 * timeout_us)  # per hour
     steady = (
-        Transfers(rate=rate, start=start_us, stop=stop_us, between=senders)
+        Transfers(rate=rate, start=start_us, stop=stop_us, arrivals="even", between=senders)
         if has_assets(scenario)
-        else Requests(rate=rate, start=start_us, stop=stop_us, senders=senders)
+        else Requests(rate=rate, start=start_us, stop=stop_us, arrivals="even", senders=senders)
     )
     busier = msgspec.structs.replace(scenario, workload=(*scenario.workload, steady))
     return scenario if problems(msgspec.structs.replace(busier, faults=())) else busier

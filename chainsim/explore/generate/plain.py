@@ -69,7 +69,7 @@ def plain_cluster(
         observers=(),
         # A user's check may rely on the scenario's parties and opening balances.
         genesis=base.genesis if base.expect.checks else GenesisSpec(include="clients"),
-        workload=(Requests(rate=max(1, rate), start=1_000, stop=2_000),),
+        workload=(Requests(rate=max(1, rate), start=1_000, stop=2_000, arrivals="even"),),
         expect=Expect(
             safety=base.expect.safety,
             liveness=base.expect.liveness,

@@ -223,7 +223,7 @@ def probe_scenario(
             parties=(PartySpec(id=CLIENT, role="dealer", city=city),),
             accounts=accounts,
         ),
-        workload=(Transfers(rate=rate, start=start_us, stop=stop_us),),
+        workload=(Transfers(rate=rate, start=start_us, stop=stop_us, arrivals="even"),),
         faults=(Crash(nodes=victims, at=crash_us),),
     )
     return loader.load_text(loader.resolved_toml(probe))

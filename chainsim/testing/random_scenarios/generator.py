@@ -281,7 +281,7 @@ def _draw_traffic(
             stream, 10 * MILLISECOND_US, 20 * MINUTE_US if index else 10 * SECOND_US
         )
         now_us = start + (count - 1) * HOUR_US // rate + 1
-        bursts.append(Transfers(rate=rate, start=start, stop=now_us))
+        bursts.append(Transfers(rate=rate, start=start, stop=now_us, arrivals="even"))
     return tuple(bursts)
 
 

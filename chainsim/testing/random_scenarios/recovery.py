@@ -98,6 +98,7 @@ def _with_state_transfer_load(stream: Stream, scenario: Scenario, node: str) -> 
     away_us = period_us * stream.between(4 * checkpoint_blocks, blocks // 2)
     stop = start + away_us + LOAD_INTERVALS * status_us
     rate = 10 * max(1, per_block * HOUR_US // period_us // 10)  # per hour, a multiple of ten
+    load = Transfers(rate=rate, start=start, stop=stop, arrivals="even")
     # A validator that forgets its votes in a crash would count as Byzantine.
     forgets = not (conduct(scenario).remembers_votes and protocol_declaration(scenario).has_disk)
     away: dict[str, Any] = {"node": node, "at": start, "for_": away_us}
@@ -109,7 +110,7 @@ def _with_state_transfer_load(stream: Stream, scenario: Scenario, node: str) -> 
         scenario,
         consensus=consensus,
         genesis=replace(scenario.genesis, crowds=(crowd,)),
-        workload=(*scenario.workload, Transfers(rate=rate, start=start, stop=stop)),
+        workload=(*scenario.workload, load),
         faults=(*scenario.faults, outage),
         duration=max(scenario.duration, stop + status_us),
     )

@@ -16,7 +16,6 @@ from consensus.types import Committee
 from scenarios.derived_facts import conduct
 from scenarios.errors import ScenarioErrors
 from scenarios.loading.cross_field_rules.retuning import change_problems
-from scenarios.loading.stage4_warn.even_load import even_load_warnings
 from scenarios.loading.stage4_warn.few_leaders import few_leaders_warnings, list_warnings
 from scenarios.plan.retuning import (
     TIMEOUTS,
@@ -31,8 +30,7 @@ from scenarios.values.units import show_duration
 
 
 def settings_warnings(scenario: Scenario) -> Iterator[tuple[str, str]]:
-    """Yield the path and the text of each warning about a list of leaders, a short time-out or a
-    changed block interval."""
+    """Yield the path and the text of each warning about a list of leaders or a short time-out."""
     yield from few_leaders_warnings(scenario)
     yield from (("consensus", text) for text in _short_timeout_warnings(scenario))
     current = scenario
@@ -42,9 +40,6 @@ def settings_warnings(scenario: Scenario) -> Iterator[tuple[str, str]]:
             texts = _new_timeout_warnings(current, changed)
             yield from ((retuning.path, text) for text in texts)
             current = changed
-        if retuning.sent.block_interval_us not in (None, scenario.consensus.block_interval):
-            texts = even_load_warnings(with_changes(scenario, retuning.sent))
-            yield from ((f"{retuning.path}.block_interval", text) for text in texts)
 
 
 def _short_timeout_warnings(scenario: Scenario) -> Iterator[str]:

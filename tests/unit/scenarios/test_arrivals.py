@@ -1,19 +1,30 @@
-"""Even and random arrivals, and the warning about even load that locks onto the block timer."""
+"""Even and random arrivals, and the default that new, saved and older files get."""
 
+import json
 import math
+import tomllib
 from collections import Counter
+from collections.abc import Callable
 from itertools import pairwise
+from pathlib import Path
 from statistics import mean, variance
+from typing import Any
 
 import pytest
 
 from chainsim.runs.build import build
-from scenarios.loader import ScenarioErrors, load, load_text, resolved_toml, shipped
-from scenarios.loading.stage4_warn.even_load import even_load_warnings
+from scenarios.loader import ScenarioErrors, brief_toml, load_text, resolved_toml
+from scenarios.loading.stage1_read.saved_by import COPY_HEADER, with_release_header
+from scenarios.loading.stage1_read.sources import Source
+from scenarios.loading.stage3_check.stage import is_saved_run
 from scenarios.schema import Scenario
+from scenarios.workload.steady import Steady
 from tests.unit.scenarios.bare_market import plan
 
+Write = Callable[[Scenario], str]
+
 SECOND_US = 1_000_000
+EVEN = "workload[0].arrivals=even"
 RANDOM = "workload[0].arrivals=random"
 KINDS = {
     "requests": "",
@@ -29,7 +40,7 @@ SLOW_PBFT = ("consensus.block_interval=2s", "consensus.request_timeout=6s")
 
 def scenario(*overrides: str, kind: str = "requests") -> Scenario:
     text = f"""
-        schema = 2
+        schema = 6
         name = "arrivals"
         duration = "2h"
         validators = 4
@@ -44,12 +55,26 @@ def times_us(*overrides: str) -> list[int]:
     return [it.at_us for it in plan(scenario(*overrides))]
 
 
+def saved_without_arrivals(write: Write, kind: str = "requests") -> str:
+    """A scenario as releases up to 0.19.0 saved it."""
+    return write(scenario(kind=kind)).replace('arrivals = "random"\n', "")
+
+
+def arrivals_and_warnings(
+    text: str, name: str = "old.toml", **options: Any
+) -> tuple[str, list[str]]:
+    reports: list[object] = []
+    load = load_text(text, name, report=reports.append, **options).workload[0]
+    assert isinstance(load, Steady)
+    return load.arrivals, [str(report) for report in reports if "arrivals =" in str(report)]
+
+
 @pytest.mark.parametrize("kind", KINDS)
 def test_random_arrivals_change_the_times_but_not_the_number_or_the_senders(kind: str) -> None:
     first = {"requests": "NOOP", "transfers": "TRANSFER", "dvp": "DVP_PROPOSE"}[kind]
     even, random = (
         [it for it in plan(scenario(*overrides, kind=kind)) if it.type == first]
-        for overrides in ((), (RANDOM,))
+        for overrides in ((EVEN,), (RANDOM,))
     )
     assert len(even) == 28  # 234 s at 7 a minute are 27.3 intervals
     assert [it.party for it in random] == [it.party for it in even]
@@ -59,10 +84,10 @@ def test_random_arrivals_change_the_times_but_not_the_number_or_the_senders(kind
     assert not set(times) & {it.at_us for it in even}
 
 
-def test_arrivals_are_even_unless_the_scenario_says_otherwise() -> None:
+def test_arrivals_are_random_unless_the_scenario_or_its_schema_says_otherwise() -> None:
     expected = [6 * SECOND_US + index * 60 * SECOND_US // 7 for index in range(28)]
-    assert times_us() == times_us("workload[0].arrivals=even") == expected
-    assert "arrivals =" not in resolved_toml(scenario())
+    assert times_us(EVEN) == times_us("schema=5") == expected
+    assert times_us() == times_us(RANDOM) == times_us("schema=5", RANDOM) != expected
 
 
 def test_random_arrivals_depend_on_the_seed_and_round_trip_through_resolved_toml() -> None:
@@ -88,39 +113,51 @@ def test_an_unknown_kind_of_arrivals_is_refused_with_the_choices() -> None:
         scenario("workload[0].arrivals=poisson")
 
 
+@pytest.mark.parametrize("write", [brief_toml, resolved_toml])
+@pytest.mark.parametrize("arrivals", ["even", "random"])
+def test_a_saved_scenario_states_its_arrivals(write: Write, arrivals: str) -> None:
+    text = write(scenario(f"workload[0].arrivals={arrivals}"))
+    assert tomllib.loads(text)["workload"][0]["arrivals"] == arrivals
+    assert arrivals_and_warnings(with_release_header(text, "0.19.0")) == (arrivals, [])
+
+
+@pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize(
-    ("consensus", "load_", "warns"),
-    [
-        (BESU, "10/m", True),
-        (BESU, "100/h", True),
-        (BESU, "97/h", False),
-        (BESU, "20/m", True),  # two phases
-        (BESU, "1/s", True),
-        (BESU, "1799/h 2m", True),  # the phase drifts by 63 ms in all
-        (BESU, "1799/h", False),
-        (BESU, "10/s", False),
-        (BESU, "9/s 7s", False),  # a burst is shorter than a block however it is spread
-        (BESU, "10/m 30s", False),
-        (SLOW_PBFT, "1/s", True),
-        (SLOW_PBFT, "20/m", True),  # no request ever waits for the timer
-        (SLOW_PBFT, "4100/h", False),
-        (SLOW_PBFT, "100/h", False),
-        ((), "10/s", False),
-    ],
+    ("release", "arrivals"), [("0.7.0", "even"), ("0.19.0", "even"), ("0.20.0", "random")]
 )
-def test_evenly_spaced_load_gets_a_warning_only_if_it_is_in_step_with_the_block_interval(
-    consensus: tuple[str, ...], load_: str, warns: bool
+def test_a_find_or_run_folder_has_the_default_of_its_release(
+    tmp_path: Path, kind: str, release: str, arrivals: str
 ) -> None:
-    rate, _, stop = load_.partition(" ")
-    settings = (*consensus, f"workload[0].rate={rate}", f"workload[0].stop={stop or '1h'}")
-    assert len(list(even_load_warnings(scenario(*settings)))) == warns
-    for stated in ("even", "random"):
-        assert not list(even_load_warnings(scenario(*settings, f"workload[0].arrivals={stated}")))
+    text = saved_without_arrivals(brief_toml, kind)
+    assert arrivals_and_warnings(with_release_header(text, release))[0] == arrivals
+    (tmp_path / "summary.json").write_text(json.dumps({"digest": "", "version": release}), "utf-8")
+    assert arrivals_and_warnings(text, "scenario.toml", folder=tmp_path)[0] == arrivals
 
 
-@pytest.mark.slow
-def test_no_shipped_scenario_has_a_load_in_step_with_the_block_interval() -> None:
-    assert [name for name in shipped() if list(even_load_warnings(load(name)))] == []
+def test_a_stored_copy_without_a_summary_keeps_even_arrivals_but_a_new_load_is_random() -> None:
+    text = saved_without_arrivals(resolved_toml)
+    assert arrivals_and_warnings(text, stored=True) == ("even", [])
+    new = ['workload=[{kind="requests", rate="1/s"}]']
+    assert arrivals_and_warnings(text, stored=True, overrides=new) == ("random", [])
+
+
+@pytest.mark.parametrize("write", [brief_toml, resolved_toml])
+def test_an_old_save_that_names_no_release_is_random_with_a_warning(write: Write) -> None:
+    text = saved_without_arrivals(write)
+    warning = (
+        'workload[0] arrives at random; add arrivals = "even" to repeat a run or failure that a '
+        "release before 0.20.0 saved"
+    )
+    assert arrivals_and_warnings(text) == ("random", [warning])
+    assert is_saved_run(Source(text, "old.toml", Path()), load_text(text))
+    assert arrivals_and_warnings(COPY_HEADER + text) == ("random", [])
+
+
+def test_even_arrivals_in_step_with_the_blocks_pass_a_limit_that_the_default_fails() -> None:
+    in_step = (*SLOW_PBFT, "workload[0].rate=30/m", "workload[0].stop=66s")
+    even, default = (build(scenario(*in_step, *more)).run().metrics for more in ([EVEN], []))
+    assert even["finality_p99"] < 300_000
+    assert default["finality_p99"] > 1_500_000
 
 
 @pytest.mark.slow

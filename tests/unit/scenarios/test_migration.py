@@ -67,6 +67,7 @@ OLD_DEFAULTS = [
     (5, REGISTRATION, "workload[0].steps[0].body.country", "PK"),
     (5, REGISTRATION, "expect.refusals", "report"),
     (5, MARKET % "5.00 EUR", "genesis.parties[b].balance", "none"),
+    (5, TRANSFERS, "workload[0].arrivals", "even"),
     (3, REAL_DAYS + TRANSFERS, "workload[0].ordered", False),
     (3, CITY_FAULT + TRANSFERS, "validators[0].city", "islamabad"),
     (2, REAL_DAYS, "calendar.skip_closed_days", True),

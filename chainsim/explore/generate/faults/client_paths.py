@@ -119,7 +119,10 @@ def with_backlog(draw: Draw, scenario: Scenario) -> Scenario:
         return scenario
     start_us, length_us = draw.moment_us(), max(1, timeout_us // 16)
     burst = Transfers(
-        rate=BACKLOG * HOUR_US // length_us, start=start_us, stop=start_us + length_us
+        rate=BACKLOG * HOUR_US // length_us,
+        start=start_us,
+        stop=start_us + length_us,
+        arrivals="even",
     )
     max_txs = max(consensus.block_max_txs, LOADED_BLOCK_TXS)
     return replace(

@@ -133,6 +133,6 @@ def _with_growing_chain(draw: Draw, scenario: Scenario, desertion_us: int) -> Sc
     interval, timeout_us = draw.stream.pick((1, 1, 2)), draw.cast.timeout_us
     scenario = with_short_window(scenario, draw.model, interval)
     stop_us = desertion_us + (2 * interval + 4) * timeout_us
-    load = Transfers(rate=HOUR_US // timeout_us, start=timeout_us, stop=stop_us)
+    load = Transfers(rate=HOUR_US // timeout_us, start=timeout_us, stop=stop_us, arrivals="even")
     scenario = replace(scenario, workload=(*scenario.workload, load))
     return with_small_pieces(scenario, draw.model)

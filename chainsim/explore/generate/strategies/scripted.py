@@ -154,6 +154,7 @@ def _with_requests(draw: Draw, cluster: Scenario, count: int, interval_us: int) 
         rate=HOUR_US // interval_us,
         start=start_us,
         stop=start_us + count * interval_us,
+        arrivals="even",
         senders=(sender,),
     )
     return replace(cluster, workload=(requests,))
