@@ -45,8 +45,9 @@ def json_schema() -> dict[str, Any]:
     for cls in _structs([Scenario, *members]):
         _write_defaults(cls, definitions[cls.__name__])
         _add_descriptions(cls, definitions[cls.__name__])
-        if issubclass(cls, Steady):  # the loader derives a missing ``stop`` from the duration
-            definitions[cls.__name__]["required"].remove("stop")
+        if issubclass(cls, Steady):  # the loader derives these from the duration or the stages
+            for name in ("rate", "stop"):
+                definitions[cls.__name__]["required"].remove(name)
     _allow_shorthands(definitions["Scenario"])
     # A limit or a fault may also be written as one string.
     limits = definitions["Expect"]["properties"]["metric"]

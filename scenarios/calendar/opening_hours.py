@@ -99,6 +99,14 @@ def total_us(periods: Iterable[tuple[int, int]]) -> int:
     return sum(until_us - from_us for from_us, until_us in periods)
 
 
+def clipped_to(
+    periods: Iterable[tuple[int, int]], from_us: int, until_us: int
+) -> list[tuple[int, int]]:
+    """The parts of some periods that lie between two times."""
+    parts = ((max(start_us, from_us), min(end_us, until_us)) for start_us, end_us in periods)
+    return [(start_us, end_us) for start_us, end_us in parts if start_us < end_us]
+
+
 def placed(offsets_us: Iterable[int], periods: Iterable[tuple[int, int]]) -> Iterator[int]:
     """Convert ascending offsets, which count only time within ``periods``, to virtual times.
     With the periods (10, 20) and (50, 60), the offsets 3 and 12 become 13 and 52."""

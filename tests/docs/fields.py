@@ -23,7 +23,11 @@ PLAIN = {
 }
 """The page's word for each type without a unit or bounds. A new kind of type needs an entry."""
 FIELD_COLUMNS = ("field", "type", "default", "meaning")
-UNIT_WORDS = {"share-limit": "percent or `none`", "signed-duration": "signed duration"}
+UNIT_WORDS = {
+    "rate-or-zero": "rate or zero",
+    "share-limit": "percent or `none`",
+    "signed-duration": "signed duration",
+}
 """The page's words for the units whose names are internal."""
 LATEST_DEFAULT = re.compile(r" From schema 6, the default is `(.+)`\.$")
 """Matches the end of the description of a field whose struct keeps the default of older schemas."""

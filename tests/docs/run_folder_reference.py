@@ -19,6 +19,7 @@ from chainsim.results.history.evidence import EvidenceFile
 from chainsim.results.tables.log_table import LogLine
 from chainsim.results.values import checks, fork, nodes, work
 from chainsim.results.values.changes import Cause, Changes
+from chainsim.results.values.load_stages import BacklogSpell, ServedStage
 from chainsim.results.values.money.market import Queues, Settlement
 from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements
@@ -47,6 +48,8 @@ SUMMARY = {
     "faults.censored": nodes.Censored,
     "load": work.Load,
     "load.steady": ServedLoad,
+    "load.steady.stages": ServedStage,
+    "load.steady.spells": BacklogSpell,
     "service": Service,
     "service.clients.absences": Absence,
     "settlement": Settlement,

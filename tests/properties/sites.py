@@ -65,6 +65,7 @@ def site_market(
         "workload": list(_business(draw)),
         "expect": {"beside": "undisturbed", "refusals": "ignore"},
     }
+    _add_stages(Stream(seed, "sites/stages"), market["workload"][1])
     if not draw.below(3):
         market["clients"] = {"via": draw.pick(("nearest", nodes[-1:], nodes[-1:], nodes[-2:]))}
     if not draw.below(5):
@@ -373,6 +374,13 @@ def _genesis(draw: Stream, nodes: list[Table]) -> Table:
         "accounts": accounts,
         "series": [bond],
     }
+
+
+def _add_stages(draw: Stream, load: Table) -> None:
+    """Lets the load of some markets rise and fall during the three opening hours."""
+    if not draw.below(4):
+        del load["rate"]
+        load["stages"] = [{"for": "1h", "rate": f"{draw.between(2, 12)}/h"} for _ in range(3)]
 
 
 def _business(draw: Stream) -> Iterator[Table]:

@@ -22,8 +22,8 @@ from rich.table import Table
 from rich.text import Text
 
 from chainsim.explore.sweep.pools import executor_for
-from chainsim.results.figures.formulas import percentile
 from chainsim.results.figures.run_result import RunResult
+from chainsim.results.values.percentiles import percentile
 from chainsim.runs.build import build
 from chainsim.runs.follow_ups.needs import for_expectations
 from chainsim.support import wall_clock

@@ -1,6 +1,6 @@
-"""The options ``--rate`` and ``--duration`` of ``chainsim run``, which set a steady load.
+"""The options ``--rate``, ``--duration`` and ``--stage`` of ``chainsim run``, which set a load.
 
-Both become *overrides*, the ``PATH=VALUE`` texts of ``--set``. A list of rates (``200,1000``) also
+They become *overrides*, the ``PATH=VALUE`` texts of ``--set``. A list of rates (``200,1000``) also
 becomes a ``--vary``, and a range (``500..5000``) a search for the highest rate that meets a limit.
 """
 
@@ -16,7 +16,7 @@ from chainsim.cli.write_and_run.run_request import Request
 from chainsim.runs.assembly.memory_limit import require_memory, steady_transaction_count
 from chainsim.support.exit_codes import Refused
 from chainsim.support.text.quantities import plural
-from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SEARCH
+from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SEARCH, STAGE
 from scenarios.loading.stage2_convert.load_options import (
     first_load,
     rate_with_unit,
@@ -30,6 +30,15 @@ _THOUSANDS: Final = re.compile(r"[0-9],0[0-9]")
 """Matches a number such as 3,000, whose second part can't be meant as a further rate."""
 _MAYBE_THOUSANDS: Final = re.compile(r"(?<![0-9.])[0-9]{1,3}(,[0-9]{3})+(?![0-9])")
 """Matches a list such as 2,500, which could also be one number."""
+
+
+def with_stages(request: Request, stages: Sequence[str]) -> Request:
+    """Add the values of ``--stage`` to the overrides of a run request. Raises ``Refused``."""
+    for text in stages:
+        if "," in text:
+            raise Refused(f"{STAGE} {text}: write a rate without commas, and repeat {STAGE}")
+    overrides = (f"{STAGE}={','.join(stages)}", *request.overrides)
+    return replace(request, overrides=overrides, tests_load=True)
 
 
 def with_load_options(

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 LEVELS = ("off", "milestones", "messages")
 
 OPTION_GROUPS = {
-    "Test throughput and latency": ["--rate", "--duration"],
+    "Test throughput and latency": ["--rate", "--duration", "--stage"],
     "Change the scenario": [
         "--validators",
         "--fault",
@@ -77,6 +77,14 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
     metavar="20s",
     help="Length of the steady load: at least 2s, and at most 10 million transactions.  "
     "[default: that of the scenario's load; with --rate and no scenario, 10s]",
+)
+@click.option(
+    "--stage",
+    "stages",
+    metavar="20s:100",
+    multiple=True,
+    help="In place of --rate: move evenly to this rate within this time. Repeat it for a ramp or a "
+    "spike; the first stage is level.",
 )
 @click.option("--validators", metavar="N", help="Add or remove validators. 4,7,10 compares sizes.")
 @click.option(
@@ -159,7 +167,9 @@ _PANELS = [{"name": purpose, "options": names} for purpose, names in OPTION_GROU
     help="Number of consecutive seeds for each scenario or value.  [default: 1]",
 )
 @click.option("--csv", "as_csv", is_flag=True, help="With --vary: print one CSV row per run.")
-@options.file("--chart", "With --vary: also draw a .svg, .png or .pdf, or a stress test's .html.")
+@options.file(
+    "--chart", "With --vary or stages: also draw a .svg, .png or .pdf, or a stress test's .html."
+)
 @options.jobs_per_core_option("With --vary: worker processes.")
 @options.junit
 @options.external
@@ -170,6 +180,7 @@ def command(
     protocol: str | None,
     rate: str | None,
     duration: str | None,
+    stages: tuple[str, ...],
     **given: Any,
 ) -> int:
     """Run a scenario and print a summary.
@@ -181,6 +192,7 @@ def command(
     \b
     chainsim run --rate 200/s --duration 20s
     chainsim run --rate 200,1000,3000 --validators 4,16 --duration 2s
+    chainsim run --stage 5s:100 --stage 20s:2000
     chainsim run --rate 500..5000 --limit "p99 < 1s"
     chainsim run --validators 10 --fault "crash node=primary at=5s for=10s"
     chainsim run --validators 10 --fault "crash nodes=v8,v9"
@@ -195,14 +207,16 @@ def command(
     """
     from chainsim.api.junit import suite_of_run
     from chainsim.cli.common.junit_file import collect_junit_suites
-    from chainsim.cli.write_and_run import batch, by_hand, load_options
+    from chainsim.cli.write_and_run import batch, by_hand, load_options, stage_chart
     from scenarios.loading.stage1_read.by_hand import LIMIT, SANDBOX
 
     request = Request(sources=scenario or (SANDBOX,), **given)
     sources, overrides, vary = request.sources, request.overrides, request.vary
     with collect_junit_suites(request.junit, " ".join(scenario) or SANDBOX) as suites:
         sizes = [] if validators is None else by_hand.parse_validator_counts(validators)
-        sets_load = rate is not None or duration is not None
+        sets_level_load = rate is not None or duration is not None
+        if stages and sets_level_load:
+            raise Refused("--stage gives the rate and the length; leave out --rate and --duration")
         by_hand.refuse_unquoted_fault(sources, faults)
         if {"help", "list"}.intersection(faults):
             by_hand.print_fault_help(sources[0], by_hand.with_options(overrides, sizes, ()))
@@ -219,7 +233,7 @@ def command(
         if (
             request.live
             and sources[0] in by_hand.LIVE_MARKETS
-            and not (request.as_json or sets_load)
+            and not (request.as_json or sets_level_load or stages)
         ):
             stated, overrides = overrides, by_hand.lengthen_for_dashboard(overrides)
             request = replace(request, is_lengthened=overrides != stated)
@@ -230,6 +244,8 @@ def command(
         overrides = by_hand.with_options(overrides, sizes, faults)
         request = replace(request, overrides=overrides, vary=vary, resizes=len(sizes) > 1)
         request = load_options.with_load_options(request, rate, duration, sizes)
+        if stages:
+            request = load_options.with_stages(request, stages)
         several = len(sources) > 1 or batch.is_folder(sources[0])
         if (request.burst or request.time is not None) and not (request.limits and request.vary):
             raise Refused(f"{'--burst' if request.burst else '--time'} requires --limit and --vary")
@@ -242,13 +258,18 @@ def command(
         limits = (f"{LIMIT}={text}" for text in request.limits)
         request = replace(request, overrides=(*request.overrides, *limits))
         if several or request.seeds > 1:
-            if request.live:
-                raise Refused("--live shows one run: name one scenario, and leave out --seeds")
+            if request.live or request.chart is not None:
+                option = "--live" if request.live else "--chart"
+                raise Refused(f"{option} shows one run: name one scenario, and leave out --seeds")
             return batch.command(request, partial(_load, request), partial(_run, request), suites)
         loaded = _load(request, sources[0])
+        if request.chart is not None:
+            stage_chart.check(request.chart, loaded)
         summary = _run(request, sources[0], loaded)
         suites.append(suite_of_run(batch.suite_name(sources[0], loaded), summary, loaded.expect))
     show(summary, loaded, as_json=request.as_json)
+    if request.chart is not None:
+        stage_chart.draw(request.chart, summary)
     if _has_no_arguments():
         output.note("\n" + FIRST_STEPS.format(chainsim=output.invocation()))
     return summary.exit_code
@@ -278,8 +299,8 @@ def _check_vary_options(request: Request, *, several: bool) -> None:
 
 def _check_single_run_options(request: Request) -> None:
     """Raises ``Refused`` for options that need ``--vary``, or that contradict each other."""
-    if request.as_csv or request.chart is not None:
-        raise Refused("--csv and --chart require --vary, or a list such as --rate 200,1000")
+    if request.as_csv:
+        raise Refused("--csv requires --vary, or a list such as --rate 200,1000")
     if request.rank is not None or request.screen:
         raise Refused(f"{'--screen' if request.screen else '--rank'} requires --vary")
     if request.jobs is not None and request.jobs > 1:

@@ -24,7 +24,7 @@ class Request:
     as_json: bool
     junit: Path | None
     tests_load: bool = False
-    """Whether ``--rate`` or ``--duration`` is given."""
+    """Whether ``--rate``, ``--duration`` or ``--stage`` is given."""
 
     # Single runs
     out: Path

@@ -1,16 +1,46 @@
-"""Draws the HTML report's Bokeh charts of a run's message traffic and CPU load."""
+"""Draws the HTML report's Bokeh charts of a run's staged loads, message traffic and CPU load."""
 
 from typing import Any, Final
 
 import numpy as np
 from bokeh.layouts import column
-from bokeh.models import BasicTicker, ColorBar, LinearColorMapper, Range1d
+from bokeh.models import BasicTicker, ColorBar, LinearColorMapper, Range1d, Span
 
-from chainsim.report.drawing import style
+from chainsim.report.drawing import load_series, style
 from chainsim.report.drawing.style import Strokes, seconds
 from chainsim.report.replay.observed import Observed
 
 WORK: Final = ("sign", "verify", "execute")
+
+
+def stages(observed: Observed) -> Any:
+    """Plots the rates and the latency of each load with stages; None if there is no such load."""
+    loads = [load for load in observed.summary.load.steady if load.stages]
+    if not loads:
+        return None
+    first_us = min(load.stages[0].from_us for load in loads)
+    shown = Range1d(seconds(first_us), seconds(max(load.curve[-1].until_us for load in loads)))
+    plots = []
+    for load in loads:
+        of_load = f" of workload[{load.workload}]" if loads[1:] else ""
+        for panel in load_series.panels(load):
+            drawn = style.timed(210, panel.label, observed.summary, x_range=shown)
+            strokes = ((style.VERMILION, "dashed"), (style.BLUE, "solid"))
+            for (name, values), (colour, dash) in zip(panel.lines.items(), strokes, strict=True):
+                drawn.line(
+                    load_series.times_s(load),
+                    np.array(values),
+                    legend_label=name + of_load,
+                    line_color=colour,
+                    line_dash=dash,
+                    line_width=2,
+                )
+            for end_s in load_series.stage_ends_s(load):
+                drawn.add_layout(Span(location=end_s, dimension="height", line_dash="dotted"))
+            drawn.y_range.start = 0
+            style.place_legend(drawn)
+            plots.append(drawn)
+    return column(*plots, sizing_mode="stretch_width", name="stages")
 
 
 def traffic(observed: Observed) -> Any:

@@ -39,6 +39,7 @@ from chainsim.report.pages.explorer import explorer_of
 from chainsim.report.pages.money import money_table
 from chainsim.report.replay.observed import Observed
 from chainsim.report.wording.names import Names
+from chainsim.report.wording.network.load_stages import stage_tables
 from chainsim.report.wording.outcome.alarms import holdings
 from chainsim.report.wording.outcome.plain_words import ASSUMED
 from chainsim.report.wording.settlements import money as money_wording
@@ -115,6 +116,7 @@ def page(observed: Observed) -> str:
     figures = {
         "cap": plot_cap_use(measures.cap_use) if measures.cap_use else None,
         "waits": charts.waits(observed) if has_timeline else None,
+        "stages": load_charts.stages(observed),
         "diagram": diagram.model,
         "heights": charts.heights(observed) if has_timeline else None,
         "finality": charts.plot_finality(observed),
@@ -144,6 +146,7 @@ def page(observed: Observed) -> str:
             business_events=money_tables.event_table(summary, observed.names),
             money_tables=money_tables,
             network_tables=network_tables,
+            stage_tables=list(stage_tables(summary)),
             max_rows=MAX_ROWS,
             scope=scope,
             assumed=ASSUMED[summary.world],

@@ -20,7 +20,8 @@ from chainsim.report.terminal.fork import branches_view
 from chainsim.report.terminal.lanes import timeline_lines
 from chainsim.report.terminal.layout import ASCII, UNICODE, shown_rows, verdict_line
 from chainsim.report.terminal.stall import render_observations
-from chainsim.report.terminal.tables import row_grid
+from chainsim.report.terminal.tables import row_grid, table_view
+from chainsim.report.wording.network.load_stages import stage_tables
 from chainsim.report.wording.summary.overview import Overview
 from chainsim.report.wording.summary.table import NOUNS, Row, Topic
 from chainsim.results.values.summary import RunSummary
@@ -36,6 +37,8 @@ STEP_LINES: Final = 4
 """The maximum height of the table of steps."""
 MIN_FIGURE_LINES: Final = 5
 """The lines that the table of steps must leave to the table of figures."""
+MAX_STAGES: Final = 8
+"""The maximum number of rows in the table of a load's stages."""
 DROPPED_FIRST: Final = (Topic.PERFORMANCE, Topic.BACKGROUND_LOAD)
 """The topics whose rows are left out first, to make room for rows on losses and their causes."""
 
@@ -60,7 +63,10 @@ class ShortSummary:
         self._may_scroll: Final = bool(fork or overview.story.outcome.violated)
         self.verdict: Final = verdict_line(summary, marks, overview.verdict)
         implied = [Text(overview.implied, style="dim")] if overview.implied else []
+        stages = [table_view(table, console) for table in stage_tables(summary, MAX_STAGES)]
         free_lines = SHARED_LINES - len(lanes) - self._height(implied)
+        # The table of stages is the answer to such a run, but it must not crowd out a loss.
+        free_lines = max(free_lines - self._height(stages), min(free_lines, MIN_FIGURE_LINES + 2))
         if not self._may_scroll:  # A long verdict or opening takes its lines from the tables.
             free_lines -= self._height([self.verdict]) - 1
             free_lines -= max(0, self._height([Text(overview.opening)]) - OPENING_LINES)
@@ -78,6 +84,7 @@ class ShortSummary:
             [Text.assemble((summary.scenario, "bold"), f": {overview.setting}"), *implied],
             [Text(overview.opening)] if overview.opening else [],
             lanes,
+            stages,
             self._grid(steps.shown),
             self._grid(figures.shown),
             # Failures come last, so that they stay on the screen if the summary scrolls.

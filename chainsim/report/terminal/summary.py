@@ -17,10 +17,11 @@ from chainsim.report.terminal.account import account_lines, is_brief
 from chainsim.report.terminal.auction import auction_sections
 from chainsim.report.terminal.layout import ASCII, COLOURS, UNICODE, Marks, section, verdict_line
 from chainsim.report.terminal.settlements import settlements_view
-from chainsim.report.terminal.short_summary import ShortSummary
+from chainsim.report.terminal.short_summary import MAX_STAGES, ShortSummary
 from chainsim.report.terminal.tables import row_grid, table_section
 from chainsim.report.terminal.traffic import traffic_table
 from chainsim.report.wording.names import Ids, names_of
+from chainsim.report.wording.network.load_stages import stage_tables
 from chainsim.report.wording.network.schedule import describe_ending
 from chainsim.report.wording.outcome.verdict import counted, notes, verdict
 from chainsim.report.wording.summary import money_tables, network_tables
@@ -120,6 +121,7 @@ def _tables_and_sections(
     """Yields the tables that the HTML report has too, mixed with sections for the terminal only."""
     # Most tables name parties by id, because full names would crowd out the other columns.
     ids, labelled = Ids(summary), with_party_labels(summary, summary.party_names)
+    yield from (table for table in stage_tables(summary) if len(table.rows) > MAX_STAGES)
     yield money_tables.objective_table(summary, overview.story.recovery)
     yield money_tables.event_table(summary, names_of(summary, scenario))
     yield network_tables.node_table(summary, "nodes")

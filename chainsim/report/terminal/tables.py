@@ -43,8 +43,16 @@ def row_grid(rows: Sequence[Row], console: Console) -> RenderableType:
 
 def table_section(table: Table, console: Console) -> Iterator[RenderableType]:
     """Yield a table below its title, unless it has no rows."""
-    if not table.rows:
-        return
+    if table.rows:
+        yield section(table.title, _lines_and_note(table, console))
+
+
+def table_view(table: Table, console: Console) -> RenderableType:
+    """Renders a table without its title, indented like ``row_grid``."""
+    return Padding(_lines_and_note(table, console), (0, 0, 0, 2))
+
+
+def _lines_and_note(table: Table, console: Console) -> Group:
     shown = [place for place, name in enumerate(table.columns) if name not in table.page_only]
     headings = [table.columns[place] for place in shown]
     lines = borderless_table(*headings, header=any(headings))
@@ -55,4 +63,4 @@ def table_section(table: Table, console: Console) -> Iterator[RenderableType]:
     for row in table.rows:
         lines.add_row(*(cell_text(row[place], console) for place in shown))
     notes = [Text(table.note, "dim")] if table.note else []
-    yield section(table.title, Group(lines, *notes))
+    return Group(lines, *notes)

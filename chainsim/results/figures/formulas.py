@@ -27,6 +27,7 @@ from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import MONEY_FORMULAS, money_figure
 from chainsim.results.values.money.obligations import Outcome
+from chainsim.results.values.percentiles import percentile
 from chainsim.results.values.service.periods import OUTAGE_STATES, UP_STATES, Service, State
 from chainsim.results.values.spans import NEVER_US
 from scenarios.values.units import CLOCK_DAY_US, HOUR_US, PPM
@@ -64,12 +65,6 @@ def measure_all(tables: Tables) -> dict[str, Measured]:
     }
 
 
-def percentile(ordered: Sequence[int], percent: int) -> int:
-    """The nearest-rank percentile: the smallest value that ``percent`` % don't exceed."""
-    rank = -(-len(ordered) * percent // 100)  # rounded up
-    return ordered[max(0, rank - 1)]
-
-
 # Waits
 
 
@@ -101,8 +96,8 @@ def _finality_percentile(percent: int, tables: Tables) -> int | AtLeast | None:
 
 
 def _load_percentile(percent: int, tables: Tables) -> Value:
-    """The highest percentile of any steady load, so that a limit on it covers them all. Without a
-    load, it is that of all transactions."""
+    """The highest percentile of any load or stage, so that a limit on it covers them all. Without
+    a load, it is that of all transactions."""
     if not tables.loads:
         return _finality_percentile(percent, tables)
     lows, highs = [], []

@@ -11,9 +11,10 @@ from typing import Any, Final
 
 import msgspec
 
-from chainsim.results.figures.formulas import measure, measure_all, percentile
+from chainsim.results.figures.formulas import measure, measure_all
 from chainsim.results.figures.highlights.fault_lines import fault_periods, with_untested
 from chainsim.results.tables.run_tables import Tables
+from chainsim.results.values.percentiles import percentile
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
 from chainsim.results.values.summary import (
     MAX_CLIENTS,

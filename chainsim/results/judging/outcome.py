@@ -28,6 +28,7 @@ _LONG_WAITS: Final = (
     "unserved",
     "held",
     "behind",
+    "backlog",
     "liveness-not-judged",
 )
 """The concerns that already tell of requests that waited long."""
@@ -91,6 +92,7 @@ def _derive_outcome(run: RunResult | RunSummary) -> Outcome:
         "dropped": run.transactions.dropped > 0,
         "held": run.transactions.held > 0,
         "behind": bool(loads_that_fell_behind(run)),
+        "backlog": bool(loads_with_a_passing_backlog(run)),
         "untested-order": run.has_untested_order,
         "liveness-not-judged": _is_liveness_unjudged(run),
         "idle-faults": not violated and bool(idle_faults(run)),
@@ -123,10 +125,19 @@ def serious_censorship(fault: FaultLine) -> list[Censored]:
     return [entry for entry in entries if entry.faked or entry.waited_us >= LONG_OUTAGE_US]
 
 
+def loads_of(run: RunResult | RunSummary) -> Sequence[ServedLoad]:
+    """The outcome of each workload with a rate."""
+    return run.load.steady if isinstance(run, RunSummary) else run.measures.tables.loads
+
+
 def loads_that_fell_behind(run: RunResult | RunSummary) -> list[ServedLoad]:
     """Return the constant-rate workloads with which the network failed to keep up."""
-    loads = run.load.steady if isinstance(run, RunSummary) else run.measures.tables.loads
-    return [load for load in loads if load.keeps_up is False]
+    return [load for load in loads_of(run) if load.keeps_up is False]
+
+
+def loads_with_a_passing_backlog(run: RunResult | RunSummary) -> list[ServedLoad]:
+    """Return the loads in whose stages a backlog grew, apart from those that fell behind."""
+    return [load for load in loads_of(run) if load.spells and load.keeps_up is not False]
 
 
 def is_undecided(run: RunResult | RunSummary) -> bool:

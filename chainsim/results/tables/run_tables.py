@@ -14,6 +14,8 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult
 from chainsim.checks.context import NodeStatus
+from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.load_stages import Arrivals
 from chainsim.results.tables.requests.steady_loads import arrivals_of
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.movement import Movement
@@ -85,11 +87,17 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @cached_property
     def of_loads(self) -> list[Tables]:
-        """For each steady load, a copy of the tables with only its requests. A trade takes several
-        requests, but counts as one."""
-        requests = self.requests
-        arrivals = (arrivals_of(requests.rows, load.workload) for load in self.loads)
-        return [replace(self, requests=replace(requests, rows=rows)) for rows in arrivals]
+        """For each level load and each stage of another, a copy of the tables with only its
+        requests. A trade takes several requests, but counts as one."""
+        requests, parts = self.requests, list[Sequence[RequestRow]]()
+        for load in self.loads:
+            rows = arrivals_of(requests.rows, load.workload)
+            if load.stages:
+                arrivals = Arrivals(requests, rows)
+                parts += (arrivals.due(stage.from_us, stage.until_us) for stage in load.stages)
+            else:
+                parts.append(rows)
+        return [replace(self, requests=replace(requests, rows=rows)) for rows in parts]
 
     @cached_property
     def by_workload(self) -> Counter[int | None]:

@@ -32,6 +32,7 @@ Concern = Literal[
     "unserved",
     "held",
     "behind",
+    "backlog",
     "unmet",
     "doubt",
     "untested-order",
@@ -60,6 +61,7 @@ Concern = Literal[
 - ``unserved``: A party's business waited for over a minute because the party had no service.
 - ``held``: At the end, requests still wait for an earlier step.
 - ``behind``: The network fell behind a steady load.
+- ``backlog``: A backlog grew in the stages of a load, but the last stage is no overload.
 - ``unmet``: An expectation about the business was missed, without affecting the exit code.
 - ``doubt``: A check or an expectation passed with a warning.
 - ``untested-order``: The run can't show whether money would escape a delayed order. Either the

@@ -1,6 +1,6 @@
 """The outcome of a steady load: the rate served, the backlog and the bottleneck.
 
-A *steady load* is a workload that offers requests at a fixed rate. If the network falls behind, a
+A *steady load* is a workload that offers requests at a given rate. If the network falls behind, a
 *trial* can test a suspected bottleneck: it runs an overload again with one setting doubled or
 halved, which is called a *relief*. These structs are part of a run's summary, and the manual is
 generated from their docstrings. Names ending in ``_ppm`` are in parts per million.
@@ -11,6 +11,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from chainsim.results.values.load_stages import BacklogSpell, LoadPoint, ServedStage
 from consensus.types import NodeId
 from scenarios.values.units import HOUR_US
 
@@ -144,6 +145,22 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     it, unless it was too short to tell as well."""
     is_tested: bool = False
     """Whether the run is a load test."""
+    stages: tuple[ServedStage, ...] = ()
+    """If the workload has ``stages``: a row for each that began. The rates above are then means
+    over all stages, and the verdict is that of the last one."""
+    spells: tuple[BacklogSpell, ...] = ()
+    """If it has stages: the times in which its backlog grew."""
+    curve: tuple[LoadPoint, ...] = ()
+    """If it has stages: up to 120 intervals of equal length, from its start to its last result.
+    Each is an array of the interval's end, the offered and the served rate, and p50 and p99."""
+
+    @property
+    def ends_with_backlog(self) -> bool:
+        """Whether a backlog that grew in the stages was still there when the load ended."""
+        if not self.spells:
+            return False
+        cleared_us = self.spells[-1].cleared_us
+        return cleared_us is None or cleared_us > self.stages[-1].until_us
 
     @property
     def arrivals(self) -> int:

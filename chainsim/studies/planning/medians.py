@@ -8,8 +8,8 @@ from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
-from chainsim.results.figures.formulas import percentile
 from chainsim.results.values.measured import Measured
+from chainsim.results.values.percentiles import percentile
 from chainsim.studies.planning.variation import Point, RunRow
 from scenarios.tables.metrics import METRICS
 

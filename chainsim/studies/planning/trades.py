@@ -72,8 +72,7 @@ class Trades:
         count = max(MIN_SAMPLE, min(SAMPLE, per_hour), -(-shortest_us * per_hour // HOUR_US))
         stop_us = self.since_us + count * HOUR_US // per_hour
         workload = replace(
-            template,
-            rate=per_hour,
+            template.at_rate(per_hour),
             start=start_us,
             stop=stop_us,
             arrivals="even",

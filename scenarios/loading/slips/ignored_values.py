@@ -12,6 +12,8 @@ from scenarios.loading.slips.slip import Slip
 from scenarios.loading.stage3_check.stage import Valid
 from scenarios.plan.clients import fault_selectors
 from scenarios.syntax.conversion import entries
+from scenarios.values.units import show_duration
+from scenarios.workload.steady import Steady
 
 
 def lost_node_slips(valid: Valid) -> Iterator[Slip]:
@@ -75,6 +77,14 @@ def _ignored_option_message(fault: ByzantineFault, option: str, protocol: Declar
         return message
     names = ", ".join(kind.NAME for kind in readers)
     return f"{message}, or use a behaviour that reads it: {names}"
+
+
+def cut_stage_slips(valid: Valid) -> Iterator[Slip]:
+    """Find the loads whose ``stop`` comes before the end of their stages."""
+    for path, load in entries("workload", valid.scenario.workload, Steady):
+        if (profile := load.profile()) and load.stop < profile.end_us:
+            end = show_duration(profile.end_us)
+            yield Slip((f"{path}.stop",), f"this cuts the stages, which end at {end}; remove stop")
 
 
 def ignored_order_slips(valid: Valid) -> Iterator[Slip]:

@@ -11,6 +11,7 @@ from typing import Final
 from scenarios.errors import ScenarioError, ScenarioErrors
 from scenarios.loading.slips.country_codes import country_code_slips
 from scenarios.loading.slips.ignored_values import (
+    cut_stage_slips,
     ignored_balance_slips,
     ignored_option_slips,
     ignored_order_slips,
@@ -40,6 +41,7 @@ RULES: Final[tuple[Callable[[Valid], Iterable[Slip]], ...]] = (
     owner_slips,
     city_slips,
     lost_node_slips,
+    cut_stage_slips,
     ignored_balance_slips,
     ignored_option_slips,
     ignored_order_slips,

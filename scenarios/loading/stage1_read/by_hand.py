@@ -37,7 +37,9 @@ VALIDATORS: Final = "--validators"
 FAULT: Final = "--fault"
 RATE: Final = "--rate"
 DURATION: Final = "--duration"
-"""``RATE`` and ``DURATION`` change the first workload that has a rate; see ``load_options``."""
+STAGE: Final = "--stage"
+LOAD_OPTIONS: Final = (RATE, DURATION, STAGE)
+"""These change the first workload that has a rate; see ``load_options``."""
 LIMIT: Final = "--limit"
 """``--limit=TEXT`` adds an expectation."""
 TYPED: Final = "--typed"
@@ -64,7 +66,7 @@ def changed_by_hand(scenario: Scenario) -> Scenario:
 def as_option(override: str) -> str:
     """An override as the command line has it."""
     setting = parse_setting(override)
-    if setting.path in (VALIDATORS, FAULT, RATE, DURATION):
+    if setting.path in (VALIDATORS, FAULT, *LOAD_OPTIONS):
         return shell.join((setting.path, setting.value))
     return f"--set {quote_override(override)}"
 
@@ -93,7 +95,7 @@ class HandChanges:
         self._limits: Final[dict[str, str]] = {}
         """The path of each added limit -> its text."""
         self.load: Final[dict[str, str]] = {}
-        """The values of ``RATE`` and ``DURATION``, which apply once the workloads are converted."""
+        """The values of ``LOAD_OPTIONS``, which apply once the workloads are converted."""
         self.is_live = False
         """Whether ``LIVE`` has set the duration."""
         self.is_search = False
@@ -103,7 +105,7 @@ class HandChanges:
     def drop_expectations(self, source: Source, settings: Sequence[Setting]) -> None:
         """If one of the overrides changes the run by hand, drop the shipped expectations."""
         fields = [setting.field for setting in settings]
-        by_hand = (FAULT, VALIDATORS, RATE, DURATION, TYPED, SEARCH)
+        by_hand = (FAULT, VALIDATORS, *LOAD_OPTIONS, TYPED, SEARCH)
         options = [field for field in fields if field in by_hand]
         if options and (keys := drop_shipped_expectations(source, fields)):
             cause = "A search" if SEARCH in options else options[0]
@@ -133,7 +135,7 @@ class HandChanges:
             self._add_fault(value)
         elif option == VALIDATORS and value.isdecimal():
             self._resize_validators(int(value))
-        elif option in (RATE, DURATION):
+        elif option in LOAD_OPTIONS:
             self.load[option] = value
         elif option != TYPED:
             return False

@@ -94,7 +94,9 @@ class ImpliedMarket:
 def _has_own_end(workload: Raw) -> bool:
     """Whether a workload ends by itself. Others run for as long as they are given, so they need a
     stated duration."""
-    return workload.get("kind") in _STEP_KINDS or (is_steady(workload) and "stop" in workload)
+    if is_steady(workload):
+        return "stop" in workload or "stages" in workload
+    return workload.get("kind") in _STEP_KINDS
 
 
 def _conflicts(read: Read) -> Iterator[ScenarioError]:

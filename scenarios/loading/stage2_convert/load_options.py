@@ -1,4 +1,4 @@
-"""Applies the options ``--rate`` and ``--duration``, which turn a run into a load test.
+"""Applies the options ``--rate``, ``--duration`` and ``--stage``, which make a run a load test.
 
 They change the *load*: the scenario's first workload that sends transactions at a steady rate. For
 example, ``--rate 500 --duration 20s`` makes it send 500 a second for 20 seconds. The options only
@@ -21,12 +21,20 @@ from msgspec.structs import replace
 from nodes.ledger.instruments.registry import LATEST_YEAR
 from scenarios.calendar.opening_hours import total_us
 from scenarios.errors import ScenarioError, ScenarioErrors, quoted
-from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SANDBOX
+from scenarios.loading.stage1_read.by_hand import DURATION, RATE, SANDBOX, STAGE
 from scenarios.loading.stage1_read.stage import Read, is_within
 from scenarios.loading.stage2_convert.run_length import length_problem
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
-from scenarios.values.units import UnitError, parse_duration, parse_rate, show_duration, show_rate
+from scenarios.values.units import (
+    UnitError,
+    parse_duration,
+    parse_rate,
+    parse_rate_or_zero,
+    show_duration,
+    show_rate,
+)
+from scenarios.workload.rate_profile import LoadStage
 from scenarios.workload.steady import MAX_SUBMISSIONS, Steady
 
 DEFAULT_US: Final = 10_000_000
@@ -70,8 +78,13 @@ def awaited_end_us(scenario: Scenario, read: Read) -> int:
     first = first_load(scenario)
     if first is None or not read.by_hand.load:
         return 0
-    may_change_length = DURATION in read.by_hand.load or read.request.name == SANDBOX
+    may_change_length = _gives_length(read) or read.request.name == SANDBOX
     return load_end_us(scenario) if may_change_length or first[1].stop > scenario.duration else 0
+
+
+def _gives_length(read: Read) -> bool:
+    """Whether an option says how long the load lasts."""
+    return DURATION in read.by_hand.load or STAGE in read.by_hand.load
 
 
 def outlasts_faults(read: Read) -> bool:
@@ -104,10 +117,13 @@ def apply(scenario: Scenario, read: Read) -> Scenario:
     if read.request.name == SANDBOX and not is_whole_run_chosen:
         # The sandbox idles for most of its two minutes, which would dilute uptime and costs.
         scenario = replace(scenario, ends_with_load=True, stop_early=True)
-    if RATE in options and read.request.name == SANDBOX and not is_within(WINDOW, read.overridden):
+    sets_rate = next((option for option in (RATE, STAGE) if option in options), None)
+    if sets_rate and read.request.name == SANDBOX and not is_within(WINDOW, read.overridden):
         policies = replace(scenario.genesis.policies, request_window=SANDBOX_WINDOW)
         scenario = replace(scenario, genesis=replace(scenario.genesis, policies=policies))
-        read.by_hand.notes.append(f"{RATE} lets each client have {SANDBOX_WINDOW} open requests.")
+        read.by_hand.notes.append(
+            f"{sets_rate} lets each client have {SANDBOX_WINDOW} open requests."
+        )
     return scenario
 
 
@@ -115,15 +131,22 @@ def _with_options(scenario: Scenario, load: Steady, path: str, read: Read) -> St
     """Return ``load`` with the rate and length from the options. ``path`` is its field path."""
     rate, length_us = _rate_and_length(read)
     if rate and f"{path}.rate" not in read.overridden:
-        load = replace(load, rate=rate)
+        load = load.at_rate(rate)
+    if stages := _stages(read):
+        length_us = sum(stage.for_ for stage in stages)
     length_us = length_us or _default_length_us(path, read)
-    if length_us is None or f"{path}.stop" in read.overridden:
+    if length_us is None or (f"{path}.stop" in read.overridden and not stages):
         return load
     # A load that starts while the market is closed waits for the opening.
     extended = replace(load, stop=max(load.stop, scenario.duration))
     first = next(extended.each_period(hours_of(scenario), real_weeks_of(scenario)), None)
     start_us = first[0] if first else load.start
     load = replace(load, stop=start_us + length_us)
+    if stages:
+        load = replace(load, start=start_us, stages=stages, rate=max(each.rate for each in stages))
+    elif (profile := load.profile()) and load.stop < profile.end_us:
+        stated = show_duration(profile.end_us - start_us)
+        raise _option_error(read, DURATION, f"the stages last {stated}; replace them with {STAGE}")
     _require_reachable(scenario, load.stop, read)
     open_us = total_us(load.periods(hours_of(scenario), real_weeks_of(scenario)))
     if 0 < open_us < length_us:
@@ -136,7 +159,7 @@ def _with_options(scenario: Scenario, load: Steady, path: str, read: Read) -> St
 
 def _default_length_us(path: str, read: Read) -> int | None:
     """The length of the load at ``path`` without ``--duration``; None if it stays as it is."""
-    if read.request.name != SANDBOX:
+    if read.request.name != SANDBOX or f"{path}.stages" in read.overridden:
         return None
     # A short load could miss the faults and the business that ``--set`` has put into the sandbox.
     for field in read.overridden:
@@ -164,24 +187,46 @@ def _rate_and_length(read: Read) -> tuple[int | None, int | None]:
     return rate, length_us
 
 
+def _stages(read: Read) -> tuple[LoadStage, ...]:
+    """The stages of ``--stage``, whose values are joined by commas. Raises ``ScenarioErrors``."""
+    if STAGE not in read.by_hand.load:
+        return ()
+    stages = []
+    for text in read.by_hand.load[STAGE].split(","):
+        length, colon, rate = text.partition(":")
+        try:
+            if not (colon and parse_duration(length)):
+                raise UnitError("expected a length above zero and a rate, like 20s:100")
+            per_hour = parse_rate_or_zero(rate_with_unit(rate))
+            stages.append(LoadStage(for_=parse_duration(length), rate=per_hour))
+        except UnitError as error:
+            problem = ScenarioError(f"{STAGE} {quoted(text)}", str(error))
+            raise ScenarioErrors(read.request.name, [problem]) from None
+    return tuple(stages)
+
+
 def _require_reachable(scenario: Scenario, stop_us: int, read: Read) -> None:
     """Raise ``ScenarioErrors`` if ``stop_us`` is later than any run can last. Call this before
     listing the load's periods of opening hours, of which there would be too many."""
-    if DURATION not in read.by_hand.load:
+    if not _gives_length(read):
         return
+    option = STAGE if STAGE in read.by_hand.load else DURATION
     weeks = real_weeks_of(scenario)
     if weeks and weeks.date_at(stop_us).year > LATEST_YEAR:
         problem = f"the load must end by the year {LATEST_YEAR}; shorten it, as in {DURATION} 20s"
-        raise _option_error(read, DURATION, problem)
+        raise _option_error(read, option, problem)
     if problem := length_problem(replace(scenario, duration=stop_us, plan_until=None)):
-        raise _option_error(read, DURATION, problem)
+        raise _option_error(read, option, problem)
 
 
 def _require_sensible_size(scenario: Scenario, load: Steady, path: str, read: Read) -> None:
     """Raises ``ScenarioErrors`` if a load is too large to run, or too small to have a rate."""
     count = load.steady_count(hours_of(scenario), real_weeks_of(scenario))
     planned = f"at {show_rate(load.rate)}, the load would send"
-    has_given_length = DURATION in read.by_hand.load or f"{path}.stop" in read.overridden
+    remedy = f"{RATE} or {DURATION}"
+    if load.stages:
+        planned, remedy = "the load would send", "the rates or the lengths of its stages"
+    has_given_length = _gives_length(read) or f"{path}.stop" in read.overridden
     # A search runs the whole load only at some of its rates, and checks the size of those runs.
     if count > MAX_IMPLIED_COUNT and not (has_given_length or read.by_hand.is_search):
         problem = too_long_problem(load.rate, count)
@@ -192,7 +237,7 @@ def _require_sensible_size(scenario: Scenario, load: Steady, path: str, read: Re
         problem = f"{planned} too little to measure a rate; raise"
     else:
         return
-    raise _option_error(read, next(iter(read.by_hand.load)), f"{problem} {RATE} or {DURATION}")
+    raise _option_error(read, next(iter(read.by_hand.load)), f"{problem} {remedy}")
 
 
 def too_long_problem(per_hour: int, count: int) -> str:

@@ -277,3 +277,22 @@ def test_load_of_a_search_still_meets_later_workloads_and_faults(chainsim, optio
     search = ("run", "--rate", "1..2", "--limit", "p99 < 10s", "--burst", "--json")
     answer = json.loads(chainsim(*search, *CHEAP, *options).stdout)
     assert (answer["holds_up_to"], answer["load_us"]) == ("2/s", load_s * SECOND)
+
+
+def test_stage_prints_a_row_for_each_stage_and_draws_them(chainsim: Chainsim, tmp_path: Path):
+    stages = ("--stage", "2s:2", "--stage", "4s:6/s", *CHEAP)
+    printed = words(chainsim("run", *stages, "--chart", str(tmp_path / "ramp.svg")).stdout)
+    assert "stage for offered served p50 p99 backlog 1 2 s 2/s" in printed
+    assert "2 4 s 2/s to 6/s" in printed
+    assert "no backlog grew keeps up with the last stage" in printed
+    assert "seconds until final" in (tmp_path / "ramp.svg").read_text(encoding="utf-8")
+    load = json.loads(chainsim("run", *stages, "--json").stdout)["load"]["steady"][0]
+    assert [stage["offered_per_hour"] for stage in load["stages"]] == [2 * 3600, 4 * 3600]
+
+
+@pytest.mark.parametrize(
+    "options",
+    ["--stage 2s:2 --rate 3", "--stage 2s:2,000", "--chart x.svg", "--stage 2s:2 --chart x.txt"],
+)
+def test_stage_and_its_chart_refuse_what_they_cannot_mean(chainsim: Chainsim, options: str):
+    assert chainsim("run", *options.split()).returncode == 2

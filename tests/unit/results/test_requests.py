@@ -4,8 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from chainsim.results.figures.formulas import FORMULAS, percentile
+from chainsim.results.figures.formulas import FORMULAS
 from chainsim.results.values.money.figures import MONEY_FORMULAS
+from chainsim.results.values.percentiles import percentile
 from chainsim.results.values.spans import Spans
 from chainsim.results.values.summary import ClientLine, Finality, Wait
 from chainsim.trace.records import (

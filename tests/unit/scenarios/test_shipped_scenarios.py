@@ -47,7 +47,7 @@ PROMISED: Final = """
     colluders-fork central-bank-down-at-maturity ministry-censors-bids primary-reorders-bids
     cap-race wrong-allotment freeze-races-transfer crash-while-paying-10000 deciding-seat-revoked
     stale-vault-attestation primary-crash cascading-primary-crashes partition-heal asymmetric-cut
-    slow-primary lossy-wan all-restart amnesia-beyond-f late-joiner add-and-remove-validator
+    spike slow-primary lossy-wan all-restart amnesia-beyond-f late-joiner add-and-remove-validator
     key-rotation chaotic-start only-the-primary-committed lone-prepared-is-discarded
     missed-two-view-changes checkpoint-lag-state-transfer state-transfer-source-lies
     equivocating-primary twins future-flood lossy-100-validators

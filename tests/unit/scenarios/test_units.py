@@ -116,6 +116,7 @@ NEARLY_VALID = {
     "days": "[0-9]{1,4}(d|w)",
     "hours": r"0[0-9]:[0-6][0-9]-[12][0-4]:[0-6][0-9]",
     "rate": NUMBER + "/(s|m|h)",
+    "rate-or-zero": NUMBER + "/(s|m|h)",
     "bandwidth": NUMBER + "(k|M|G)?bit",
     "probability": r"[01](\.[0-9]{1,7})?%?",
     "factor": NUMBER,

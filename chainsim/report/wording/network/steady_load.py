@@ -94,7 +94,7 @@ def load_text(
     times = [f"{label} {figures[key]}" for label, key in LOAD_PERCENTILES.items() if key in figures]
     if times and not is_only:
         times[-1] += " (the highest of all loads)"
-    lines += [GAP.join(times), GAP.join(_failure_counts(load)), _verdict(load, moment)]
+    lines += [GAP.join(times), GAP.join(failure_counts(load)), _verdict(load, moment)]
     if load.probed_us:  # the run was repeated with a longer load, to get a clear verdict
         length = long_duration(load.probed_us)
         if load.needs_us:
@@ -109,12 +109,16 @@ def load_text(
 def brief_load_text(load: ServedLoad) -> str:
     """Returns the shorter text for a run that is no load test: the rates, and any limit."""
     doubt = f"{TOO_SHORT} whether it keeps up" if load.was_served_slowly and load.needs_us else ""
-    return "\n".join(filter(None, (_rates(load), _falls_behind_text(load), doubt)))
+    return "\n".join(filter(None, (_rates(load), falls_behind_text(load), doubt)))
 
 
 def offer(load: ServedLoad) -> str:
-    """The offered rate, such as ``30/s`` or ``10 trades/s``."""
-    return rate(load.offered_per_hour, "trades" if load.transactions_each > 1 else "")
+    """The offered rate, such as ``30/s`` or ``10 trades/s``. With stages, it is the highest rate
+    of the last one, since the verdict is about that stage."""
+    per_hour = load.offered_per_hour
+    if load.stages:
+        per_hour = max(load.stages[-1].from_per_hour, load.stages[-1].to_per_hour)
+    return rate(per_hour, "trades" if load.transactions_each > 1 else "")
 
 
 def _rates(load: ServedLoad) -> str:
@@ -126,7 +130,8 @@ def _rates(load: ServedLoad) -> str:
     return f"{offered}{GAP}served {served}"
 
 
-def _falls_behind_text(load: ServedLoad) -> str:
+def falls_behind_text(load: ServedLoad) -> str:
+    """Says that the network falls behind a load, and why; empty if it doesn't."""
     if (limit := load_limit_of(load)) is None:
         return ""
     verdict = f"falls behind{GAP}limit: {limit.name}" if limit.name else "falls behind"
@@ -138,13 +143,13 @@ def _verdict(load: ServedLoad, moment: Callable[[int], str]) -> str:
     if load.needs_us:
         return f"{TOO_SHORT} whether it keeps up; try {DURATION} {load.needs_us // SECOND_US}s"
     if not load.kept_up_us:
-        return _falls_behind_text(load)
+        return falls_behind_text(load)
     is_after_fault = load.kept_up_us < (load.probed_us or load.length_us)
     text = f"kept up for {'the last ' if is_after_fault else ''}{long_duration(load.kept_up_us)}"
     return text + (f"{GAP}backlog cleared at {moment(load.cleared_us)}" if load.cleared_us else "")
 
 
-def _failure_counts(load: ServedLoad) -> Iterator[str]:
+def failure_counts(load: ServedLoad) -> Iterator[str]:
     """Yields counts of the arrivals that did not succeed. They are shown because a refusal counts
     as served, so the rate alone would look healthy."""
     if load.lacked_funds:

@@ -9,12 +9,14 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
+from chainsim.report.wording.network.load_stages import onset
 from chainsim.report.wording.network.steady_load import offer
 from chainsim.report.wording.outcome.shortfalls import shortfall_clause
 from chainsim.results.figures.run_result import RunResult
 from chainsim.results.judging.outcome import (
     idle_faults,
     loads_that_fell_behind,
+    loads_with_a_passing_backlog,
     outcome_of,
     serious_censorship,
     untested_faults,
@@ -92,6 +94,8 @@ def concerns(run: RunResult | RunSummary) -> Iterator[Phrase]:
         elif concern == "behind":
             offers = join_with_and(first_few(map(offer, loads_that_fell_behind(run))))
             yield Phrase(concern, f"the network falls behind a load of {offers}")
+        elif concern == "backlog":
+            yield Phrase(concern, f"a backlog {onset(loads_with_a_passing_backlog(run)[0])}")
         elif concern == "unmet":
             yield unmet(run)
         elif concern == "doubt":

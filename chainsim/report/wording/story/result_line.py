@@ -43,6 +43,7 @@ REASONS: Final[dict[Concern, str]] = {
     "unserved": "a party had to wait for service",
     "held": "{held} waited for an earlier one",
     "behind": "the network falls behind the load",
+    "backlog": "a backlog grew under the load",
     "unmet": "the run misses {missed}",
     "doubt": "{doubt}",
     "untested-order": "the delay of an order is untested",

@@ -51,6 +51,7 @@ from msgspec import UNSET
 from chainsim.report.wording.names import Names
 from chainsim.report.wording.network.faults import format_moment
 from chainsim.report.wording.network.fork import side
+from chainsim.report.wording.network.load_stages import staged_load_text
 from chainsim.report.wording.network.permissions import holdings
 from chainsim.report.wording.network.steady_load import brief_load_text, load_text
 from chainsim.report.wording.outcome.concerns import UNTESTED, business_wait
@@ -115,6 +116,7 @@ SHOWN_ELSEWHERE: Final = (
     "shortfall",
     "unserved",
     "behind",
+    "backlog",
     "idle-faults",
     "untested-faults",
     "liveness-not-judged",
@@ -205,7 +207,9 @@ def load_rows(summary: RunSummary) -> Iterator[Row]:
         is_notable = is_behind or is_tested or load.was_served_slowly
         if is_behind or load.was_served_slowly or (is_first and load.arrivals > 1):
             text = brief_load_text(load)
-            if is_tested:
+            if load.stages:
+                text = staged_load_text(load, partial(format_moment, summary))
+            elif is_tested:
                 moment = partial(format_moment, summary)
                 text = load_text(load, summary.measured, moment, is_only=len(loads) == 1)
             if len(loads) > 1:

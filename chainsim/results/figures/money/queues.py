@@ -11,8 +11,8 @@ from typing import Final
 
 import msgspec
 
-from chainsim.results.figures.formulas import percentile
 from chainsim.results.values.money.market import Liquidity, QueueLine, Queues
+from chainsim.results.values.percentiles import percentile
 from nodes.ledger.transactions import types_with_trait
 from nodes.ledger.values.codes import E_DUP, E_NONCE
 from nodes.ledger.values.receipts import (

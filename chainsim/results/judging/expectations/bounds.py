@@ -128,8 +128,20 @@ def limit_line(
     if ok and behind and metric.name in LOAD_PERCENTILES.values() and "<" in metric.op:
         reason = f", but the network falls behind {join_with_and(first_few(behind))}"
         ok, got, words = False, got + reason, words + reason
+    elif not ok and figure and (stage := _stage_with(figure, loads)):
+        words += f" (in stage {stage})"
     wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
     return line(f"metric {metric.name}", ok, wanted, got, "", readable)
+
+
+def _stage_with(figure: Measured, loads: Sequence[ServedLoad]) -> int | None:
+    """The number of the stage from which a percentile of the loads comes, if it comes from one."""
+    for load in loads:
+        for number, stage in enumerate(load.stages, 1):
+            values = (stage.p50_us, stage.p95_us, stage.p99_us)
+            if (figure.name, figure.value) in zip(LOAD_PERCENTILES.values(), values, strict=True):
+                return number
+    return None
 
 
 def unless_untested(

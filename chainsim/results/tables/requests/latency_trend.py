@@ -23,12 +23,14 @@ network's latency rose for 25 s and then stayed flat.
 Latency excludes the time in which a request's own client was down.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from fractions import Fraction
+from itertools import pairwise
 from math import ceil
 from statistics import median_low
 from typing import Final, NamedTuple
 
+from chainsim.results.history.request_log import RequestRow
 from chainsim.results.values.spans import NEVER_US
 from scenarios.values.units import HOUR_US, SECOND_US
 from scenarios.workload.steady import drain_us
@@ -84,6 +86,13 @@ def long_load_us(requests_per_hour: int, block_interval_us: int) -> int:
     """The duration that a load at this rate needs to show a mild overload; see ``LONG_US``."""
     wanted_us = max(LONG_US, LONG_BLOCKS * block_interval_us)
     return min(wanted_us, LONG_REQUESTS * HOUR_US // requests_per_hour)
+
+
+def median_block_gap_us(rows: Iterable[RequestRow]) -> int:
+    """The median time between the blocks that executed ``rows``; 0 with fewer than two blocks."""
+    times_us = {row.batch.executed_us for row in rows if row.batch and row.batch.executed_us}
+    gaps_us = [later - earlier for earlier, later in pairwise(sorted(times_us))]
+    return median_low(gaps_us) if gaps_us else 0
 
 
 def trend_of(

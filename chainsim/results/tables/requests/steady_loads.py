@@ -1,6 +1,7 @@
 """Measures whether the network kept up with each steady load, and at which rate it served it.
 
-A *steady load* is a workload that offers *arrivals*, such as payments or trades, at a fixed rate.
+A *steady load* is a workload that offers *arrivals*, such as payments or trades, at a given rate.
+If that rate has stages, only the last one is judged here, and ``load_stages`` measures the others.
 ``latency_trend`` measures their *growth* of latency, in seconds per second, and gives a verdict on
 whether the network kept up. It judges all arrivals together, and those of each client; the worst
 verdict counts. The served rate depends on it:
@@ -17,7 +18,6 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from fractions import Fraction
 from functools import partial
 from itertools import pairwise
-from statistics import median_low
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -28,15 +28,17 @@ from chainsim.results.tables.requests.latency_trend import (
     RequestWait,
     Trend,
     long_load_us,
+    median_block_gap_us,
     trend_of,
 )
+from chainsim.results.tables.requests.load_stages import with_stages
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.values.nodes import FaultLine
 from chainsim.results.values.spans import NEVER_US, Spans
 from chainsim.results.values.steady_load import Delay, ServedLoad
 from nodes.client import QUEUE_FULL
 from nodes.ledger.values.codes import E_FREE_BAL, E_FUNDS, OK
-from scenarios.calendar.opening_hours import total_us
+from scenarios.calendar.opening_hours import clipped_to, total_us
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.values.units import HOUR_US
@@ -90,6 +92,11 @@ def served_loads(scenario: Scenario, requests: Requests, end_us: int) -> Iterato
             load = served_load(scenario, requests, index, end_us)
             if load.open and load.served_per_hour is None and load.keeps_up is None:
                 load = _before_last_requests(scenario, requests, index) or load
+            if workload.stages:
+                planned = workload.periods(hours_of(scenario), real_weeks_of(scenario))
+                offered = clipped_to(planned, 0, end_us - workload.last_step_us)
+                rows = arrivals_of(requests.rows, index)
+                load = with_stages(load, requests, workload, rows, offered)
             yield load
 
 
@@ -115,7 +122,7 @@ def served_load(scenario: Scenario, requests: Requests, index: int, end_us: int)
     periods = list(_periods(scenario, requests, workload, rows, planned, end_us))
     unplanned = 0
     if workload.SKIPS:
-        wanted = workload.rate * total_us(planned) // HOUR_US
+        wanted = workload.volume(planned) // HOUR_US
         unplanned = max(0, wanted - len(arrivals_of(requests.planned, index)))
     served = _summarise_load(requests, index, workload, periods)
     return replace(served, unplanned=unplanned, is_tested=bool(scenario.load_test))
@@ -146,6 +153,8 @@ def _periods(
     for old, new in pairwise(settings.epochs):
         if old.committee.members == new.committee.members or old.parameters != new.parameters:
             changes_us.append(new.at_us)
+    level_from_us = workload.last_stage_us
+    changes_us.append(level_from_us + lag_us)
     groups: list[list[RequestRow]] = [[] for _ in planned]
     for row in rows:
         groups[max(0, bisect_right(starts_us, row.due_us) - 1)].append(row)
@@ -161,19 +170,14 @@ def _periods(
             end_us=requests.end_us,
             long_us=long_load_us(workload.requests_per_hour, interval_us),
             block_interval_us=interval_us,
-            block_gap_us=_median_block_gap_us(period_rows),
+            block_gap_us=median_block_gap_us(period_rows),
         )
-        trend = _worst_trend(requests, period_rows, judge)
+        trend = Trend(True, (stop_us, stop_us))  # Earlier stages answer only to limits.
+        if planned_stop_us > level_from_us:
+            trend = _worst_trend(requests, period_rows, judge)
         if any(row.reason == QUEUE_FULL for row in period_rows):  # The backlog can grow no further.
             trend = Trend(False, trend.judged_us, trend.growth or None)
         yield LoadPeriod((start_us, stop_us), period_rows, trend)
-
-
-def _median_block_gap_us(rows: Iterable[RequestRow]) -> int:
-    """The median time between the blocks that executed ``rows``; 0 with fewer than two blocks."""
-    times_us = {row.batch.executed_us for row in rows if row.batch and row.batch.executed_us}
-    gaps_us = [later - earlier for earlier, later in pairwise(sorted(times_us))]
-    return median_low(gaps_us) if gaps_us else 0
 
 
 def _worst_trend(
@@ -218,11 +222,14 @@ def _summarise_load(
     rows = [row for period in periods for row in period.rows]
     codes = Counter(row.code for row in rows if row.final_us is not None)
     results, still_open = codes.total(), sum(row.open for row in rows)
+    offered = [period.planned_us for period in periods]
     load = ServedLoad(
         workload=index,
         transactions_each=workload.each,
-        offered_per_hour=workload.rate,
-        length_us=total_us([period.planned_us for period in periods]),
+        offered_per_hour=workload.volume(offered) // total_us(offered)
+        if offered
+        else workload.rate,
+        length_us=total_us(offered),
         results=results,
         served_per_hour=None,
         keeps_up=None,

@@ -217,6 +217,9 @@ def as_pure_load(scenario: Scenario) -> Scenario:
 
 
 def _first_period(workload: Steady, hours: OpeningHours | None, weeks: RealWeeks | None) -> Steady:
-    """A copy of the workload that stops when the market first closes."""
+    """A copy of the workload that stops when the market first closes. Stages are tied to their
+    times, so a load that has them keeps its start and its stop."""
+    if workload.stages:
+        return replace(workload, within_hours=None)
     start_us, stop_us = workload.periods(hours, weeks)[0]
     return replace(workload, start=start_us, stop=stop_us, within_hours=None)

@@ -51,7 +51,8 @@ def with_longer_loads(
     """Returns the ``loads`` of a finished run, with the findings of a longer load where needed.
 
     A load that was too short to judge needs one if it shows signs of an overload, or ``for_all``.
-    The first load of a load test also needs one if it fell behind, to measure the capacity.
+    The first load of a load test also needs one if it fell behind, to measure the capacity, unless
+    its stages show that.
     """
     completed = []
     for load in loads:
@@ -59,13 +60,15 @@ def with_longer_loads(
         is_undecided = load.needs_us is not None and (
             for_all or is_tested or _seems_behind(scenario, requests, load)
         )
-        is_needed = is_undecided or (is_tested and load.metered_us is not None)
+        is_needed = is_undecided or (is_tested and load.metered_us is not None and not load.stages)
         completed.append(_lengthened(scenario, requests, load, progress) if is_needed else load)
     return completed
 
 
 def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> bool:
     """Whether a load was served clearly below its rate, and some of its requests queued."""
+    if load.stages:
+        return load.ends_with_backlog
     if load.length_us < SECOND_US and load.arrivals < MIN_BURST:
         return False
     if load.served_per_hour is None:
@@ -110,6 +113,9 @@ def _lengthened(
     load = steady_load(replace(scenario, faults=faults), f"workload[{tested.workload}]")
     assert load is not None
     load = _without_later_loads(load)
+    if tested.stages:  # They are repeated, and then the load stays at the last one's rate.
+        changes_us.append(load.stop_us)
+        drained_us = max(drained_us, load.stop_us + 1)
 
     # Run for `long_us` after the last fault began or ended, but add at most twice that to the load.
     per_hour = load.workloads[tested.workload].requests_per_hour
@@ -122,7 +128,9 @@ def _lengthened(
     probed = _run_prefixes(load.lasting(stop_us - load.start_us), since_us, span_us, progress)
     served_per_hour = probed.served_per_hour
     # Report the full load's rate: with random arrivals, that of a prefix differs by chance.
-    if probed.keeps_up:
+    if tested.stages:
+        served_per_hour = tested.served_per_hour
+    elif probed.keeps_up:
         served_per_hour = tested.counted_per_hour
     elif probed.needs_us and tested.needs_us:  # Neither has a verdict, so keep the run's own rate.
         served_per_hour = tested.served_per_hour or served_per_hour
@@ -132,7 +140,7 @@ def _lengthened(
         keeps_up=probed.keeps_up,
         served_per_hour=served_per_hour,
         kept_up_us=probed.kept_up_us,
-        cleared_us=probed.cleared_us,
+        cleared_us=None if tested.stages else probed.cleared_us,
         needs_us=probed.needs_us,
         behind_us=probed.behind_us,
         outage_us=probed.outage_us,

@@ -78,7 +78,8 @@ def try_reliefs(
     """Run a trial for ``load``. Returns the probe of the unchanged network, and each relief tried.
     Returns None if two probes would exceed ``MAX_REQUESTS``, or if the network was not
     overloaded."""
-    offer = max(load.offered_per_hour, round(OVERLOAD * (load.served_per_hour or 0)))
+    offered_last = load.stages[-1].to_per_hour if load.stages else 0
+    offer = max(load.offered_per_hour, offered_last, round(OVERLOAD * (load.served_per_hour or 0)))
     requests_left = MAX_REQUESTS
     # A relief can show a gain only if the offer is well above what the network serves. The run's
     # served rate was an estimate, so if the first offer turns out too low, try one higher offer.
@@ -117,7 +118,10 @@ def _overload(scenario: Scenario, load: ServedLoad, per_hour: int) -> tuple[Stea
     """The load of a probe at the rate ``per_hour``, and the time from which to measure it: when the
     original run began to fall behind, or else the load's start."""
     workloads: list[Any] = list(scenario.workload)
-    workloads[load.workload] = replace(workloads[load.workload], rate=per_hour, arrivals="even")
+    level = replace(workloads[load.workload].at_rate(per_hour), arrivals="even")
+    if load.stages and load.behind_us:  # The earlier stages were no overload, so skip them.
+        level = replace(level, start=load.behind_us[0], stop=load.behind_us[1])
+    workloads[load.workload] = level
     steady = steady_load(replace(scenario, workload=tuple(workloads)), f"workload[{load.workload}]")
     assert steady is not None
     since_us = load.behind_us[0] if load.behind_us else steady.start_us

@@ -1,0 +1,109 @@
+"""Describes a load whose rate rises and falls in stages: a table of them, and its backlogs.
+
+A load *offers* arrivals, and the network has *served* one once it has a result. The *backlog* is
+the arrivals that are due but not served, and a *spell* is a time in which it grew.
+"""
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from chainsim.report.wording.network.steady_load import (
+    GAP,
+    TOO_SHORT,
+    failure_counts,
+    falls_behind_text,
+    rate,
+)
+from chainsim.report.wording.summary.table import Cell, Table, left_out
+from chainsim.results.values.load_stages import BacklogSpell, ServedStage
+from chainsim.results.values.steady_load import ServedLoad
+from chainsim.results.values.summary import RunSummary
+from chainsim.support.text.quantities import long_duration, seconds
+
+_COLUMNS: Final = (">for", ">offered", ">served", ">p50", ">p99", ">backlog")
+
+
+def stage_tables(summary: RunSummary, limit: int | None = None) -> Iterator[Table]:
+    """Yields a table for each load with stages. Of more than ``limit`` stages, it shows those with
+    the highest latency."""
+    loads = summary.load.steady
+    for place, load in enumerate(loads):
+        stages = list(enumerate(load.stages))
+        slowest = sorted(stages, key=lambda numbered: numbered[1].p99_us or 0, reverse=True)
+        rows = [
+            _stage_row(index, stage, f"load.steady.{place}.stages.{index}")
+            for index, stage in sorted(slowest[:limit])
+        ]
+        if rows:
+            name = f"workload[{load.workload}]" if loads[1:] else "the load"
+            # The short summary omits the title, so a heading names one of several loads too.
+            columns = (f">{name} stage" if loads[1:] else ">stage", *_COLUMNS)
+            note = left_out(len(stages) - len(rows), "--verbose prints all")
+            yield Table(f"Stages of {name}", columns, rows, note)
+
+
+def _stage_row(index: int, stage: ServedStage, path: str) -> list[Cell | str]:
+    offered = _rate_or_zero(stage.to_per_hour)
+    if stage.from_per_hour != stage.to_per_hour:
+        offered = f"{_rate_or_zero(stage.from_per_hour)} to {offered}"
+    row: list[Cell | str] = [
+        str(index + 1),
+        long_duration(stage.until_us - stage.from_us),
+        offered,
+        _rate_or_zero(stage.served_per_hour),
+    ]
+    for name, latency_us in (("p50_us", stage.p50_us), ("p99_us", stage.p99_us)):
+        if latency_us is None:
+            row.append("-")
+        else:
+            text = f"{'>= ' if stage.open else ''}{seconds(latency_us)}"
+            row.append(Cell(text, "", f"{path}.{name}", latency_us))
+    return [*row, Cell(f"{stage.backlog:,}", "", f"{path}.backlog", stage.backlog)]
+
+
+def _rate_or_zero(per_hour: int) -> str:
+    return rate(per_hour) if per_hour else "0/s"
+
+
+def staged_load_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
+    """Says when a load's backlog grew and cleared, and whether the network keeps up with its last
+    stage. ``moment`` formats a time."""
+    lines = [_backlog_text(load, moment), GAP.join(failure_counts(load))]
+    last_rate = _rate_or_zero(load.stages[-1].to_per_hour)
+    if load.keeps_up:
+        lines.append("keeps up with the last stage")
+    elif load.keeps_up is False:
+        lines.append(f"in the last stage, it {falls_behind_text(load)}")
+    elif load.needs_us:
+        lines.append(f"{TOO_SHORT} whether it keeps up with {last_rate}; add a level stage")
+    if load.probed_us:
+        longer = f"a longer load that stayed at {last_rate}"
+        lines.append(f"{longer} gave no verdict" if load.needs_us else f"tested with {longer}")
+    return "\n".join(filter(None, lines))
+
+
+def onset(load: ServedLoad) -> str:
+    """Says at which offered rate the backlog of a load first began to grow."""
+    first = load.spells[0]
+    offered = rate(first.offered_per_hour, "trades" if load.transactions_each > 1 else "")
+    return f"began to grow{' during a fault,' if first.in_fault else ''} at an offered {offered}"
+
+
+def _backlog_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
+    if not load.spells:
+        return "no backlog grew" if load.keeps_up is not False else ""
+    first, *later = load.spells
+    text = f"backlog {onset(load)} ({moment(first.from_us)}), and {_clearing(load, first, moment)}"
+    if later:
+        times = "once more" if len(later) == 1 else f"{len(later):,} more times"
+        text += f"; it grew {times}, and then {_clearing(load, later[-1], moment)}"
+    return text
+
+
+def _clearing(load: ServedLoad, spell: BacklogSpell, moment: Callable[[int], str]) -> str:
+    if spell.cleared_us is None:
+        return "had not cleared when the run ended"
+    cleared = moment(spell.cleared_us)
+    if spell.cleared_us > load.stages[-1].until_us:
+        return f"cleared only after the load had ended, at {cleared}"
+    return f"cleared at {cleared}"
