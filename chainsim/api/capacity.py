@@ -15,13 +15,15 @@ from decimal import Decimal
 from functools import partial
 from typing import Final
 
+from msgspec.structs import replace
+
 from chainsim.api.results import Variation
 from chainsim.explore.sweep.executors import OnFallback, require_importable, workers
 from chainsim.studies.planning.capacity.bisection import Bisection
 from chainsim.studies.planning.capacity.limit import Limit, parse_limit
 from chainsim.studies.planning.capacity.search import Capacity as OneSeed
 from chainsim.studies.planning.capacity.search import CapacitySearch
-from chainsim.studies.planning.capacity.trials import Steps, Trial
+from chainsim.studies.planning.capacity.trials import Steps, Trial, Trials
 from chainsim.studies.planning.variation import Point
 from chainsim.studies.stress.runs import seeded
 from chainsim.support.exit_codes import ExitCode, Refused
@@ -52,6 +54,7 @@ def search_capacity(
     seeds: int,
     jobs: int,
     burst: bool,
+    has_size_limit: bool = False,
     limit_s: float | None = None,
     progress: Callable[[str], None] = lambda _line: None,
     on_fallback: OnFallback = None,
@@ -60,7 +63,8 @@ def search_capacity(
 
     ``load`` builds the scenario from a seed (None for the scenario's own) and overrides. After
     ``limit_s`` seconds, the result has only the bounds so far. The safety margin may put the result
-    below the lower end. Raises ``Refused`` or ``SearchInterrupted``.
+    below the lower end. With ``has_size_limit``, it refuses to run a load of over a million
+    requests. Raises ``Refused`` or ``SearchInterrupted``.
     """
     try:
         bound, number = parse_limit(limits[-1], *limits[:-1]), Bisection(*ends).number
@@ -75,12 +79,11 @@ def search_capacity(
         progress(f"seed {seed}: {point[0]}")
         return load(seed, (*point, *fixed))
 
-    searches = {
-        scenario.seed: CapacitySearch(
-            partial(load_and_say, scenario.seed), path, bound, burst=burst
-        )
-        for scenario in seeded(first, seeds)
-    }
+    searches: dict[int, CapacitySearch] = {}
+    for scenario in seeded(first, seeds):
+        load_seed = partial(load_and_say, scenario.seed)
+        trials = Trials(load_seed, path, bound, burst=burst, has_size_limit=has_size_limit)
+        searches[scenario.seed] = CapacitySearch(trials)
     capacity_from = partial(Capacity, path, bound, number=number, has_faults=bool(first.faults))
     finished: dict[int, OneSeed] = {}
     try:
@@ -130,7 +133,7 @@ def _run_seed_searches(executor: Executor, searches: Sequence[Steps[OneSeed]]) -
 
 class Capacity(Variation):
     """The result of a capacity search over several seeds; the lowest capacity is reported. As with
-    ``run --limit``, only an unexpected violation of safety is a failure."""
+    ``run --limit``, it fails if no value passes, or after an unexpected violation of safety."""
 
     def __init__(
         self,
@@ -151,7 +154,7 @@ class Capacity(Variation):
             seeds, key=lambda seed: number(seed.passed.value) if seed.passed else Decimal(-1)
         )
         self.lowest: Final = self._ranked[0]
-        trials = (trial for seed in seeds for trial in seed.trials)
+        trials = (_with_limit(trial, limit) for seed in seeds for trial in seed.trials)
         self.trials: Final = sorted(trials, key=lambda trial: number(trial.value))
         self.is_finished: Final = all(seed.is_finished for seed in seeds)
         self.passed: Final = self.lowest.passed
@@ -166,7 +169,13 @@ class Capacity(Variation):
         self.table["failure"] = [trial.failure for trial in self.trials]
         unsafe = [row for row in rows if row.exit_code == ExitCode.SAFETY]
         self.failures = tuple(f"{row.title}: {line}" for row in unsafe for line in row.failures)
-        self.exit_code = ExitCode.SAFETY if unsafe else ExitCode.OK
+        self.exit_code = ExitCode.OK
+        if unsafe:
+            self.exit_code = ExitCode.SAFETY
+        elif self.passed is None:
+            self.exit_code = ExitCode.EXPECTATION
+            if self.failed is not None:
+                self.failures = (f"{self.failed.row.title}: {self._reason(self.failed)}",)
         self.verdict = self._conclusion()
         if not self.is_finished:
             self.exit_code = self.exit_code if is_timed_out else ExitCode.INTERRUPTED
@@ -259,6 +268,12 @@ class Capacity(Variation):
         if low == high:
             return f"the same result with all {len(self.seeds)}"
         return f"{low} to {high} with {len(self.seeds)} seeds; the lowest counts"
+
+
+def _with_limit(trial: Trial, limit: Limit) -> Trial:
+    """The trial, whose row also names the figures of the search's limit."""
+    limited = dict.fromkeys((*limit.figures, *trial.row.limited))
+    return replace(trial, row=replace(trial.row, limited=tuple(limited)))
 
 
 def _passed_trial_text(trial: Trial) -> str:

@@ -117,8 +117,8 @@ def capacity(
 
     In the result, ``holds_up_to`` is the highest value that met the limit, such as "152/s", and
     ``fails_at`` is the lowest that didn't. ``details`` names the bottleneck, and ``table`` lists
-    the runs, each with any ``failure``. ``holds_up_to`` is None if even the lowest value misses the
-    limit, which leaves ``ok`` true, or if ``time`` runs out, which makes ``is_finished`` false.
+    the runs, each with any ``failure``. If no value passes, ``holds_up_to`` is None and the result
+    is false. It is also None if ``time`` runs out, which makes ``is_finished`` false.
     """
     seeds = whole_number("seeds", seeds, MAX_VARIED_SEEDS)
     jobs = whole_number("jobs", jobs, MAX_JOBS)

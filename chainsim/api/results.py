@@ -17,7 +17,7 @@ from chainsim.explore.sweep.terminal import caveats, headline
 from chainsim.report.terminal.layout import UNICODE
 from chainsim.studies.planning.medians import count_runs_with_outage, group_by_point, median_figure
 from chainsim.studies.planning.money import PHRASES
-from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.studies.planning.variation import Point, RunRow, limited_figures
 from chainsim.studies.stress.ranking import Ranking
 from chainsim.support.exit_codes import ExitCode, decisive_exit_code
 from scenarios.syntax.overrides import parse_setting
@@ -60,7 +60,8 @@ class Variation(Outcome):
             lines.append({_with_unit(name): given.get(name, value) for name, value in line.items()})
         self.table: Final = Table.of(tuple(lines[0]), (tuple(line.values()) for line in lines))
         """One row per run: the varied settings, then the figures of ``run --vary --csv``."""
-        medians = [settings(point) | _medians(runs) for point, runs in group_by_point(rows).items()]
+        points, limited = group_by_point(rows), limited_figures(rows)
+        medians = [settings(point) | _medians(runs, limited) for point, runs in points.items()]
         self.medians: Final = Table.of(
             tuple(medians[0]), (tuple(line.values()) for line in medians)
         )
@@ -93,12 +94,11 @@ class VariationInterrupted(KeyboardInterrupt):
         self.so_far: Final = so_far
 
 
-def _medians(runs: Sequence[RunRow]) -> dict[str, object]:
-    """The median of each figure over ``runs``. The column ``rising`` names the figures whose true
-    median may be higher, because only a lower bound is known."""
-    figures = {
-        name: median_figure(name, runs) for name, metric in METRICS.items() if metric.is_listed
-    }
+def _medians(runs: Sequence[RunRow], limited: Sequence[str]) -> dict[str, object]:
+    """The median of each listed or ``limited`` figure over ``runs``. The column ``rising`` names
+    the figures whose true median may be higher, because only a lower bound is known."""
+    names = (name for name, metric in METRICS.items() if metric.is_listed or name in limited)
+    figures = {name: median_figure(name, runs) for name in names}
     rising = " ".join(
         sorted(name for name, figure in figures.items() if figure and figure.at_least)
     )

@@ -10,7 +10,7 @@ from typing import Final
 
 from chainsim.results.values.money.totals import COLUMNS
 from chainsim.studies.planning.money import HARM
-from chainsim.studies.planning.variation import RunRow
+from chainsim.studies.planning.variation import RunRow, limited_figures
 from chainsim.studies.stress.ranking import Ranking
 from scenarios.syntax.overrides import parse_setting
 from scenarios.tables.metrics import METRICS, MONEY_FIGURES, URGENT_FIGURES
@@ -29,13 +29,17 @@ def csv_lines(rows: Sequence[RunRow]) -> list[dict[str, object]]:
     assets = dict.fromkeys(total.asset for row in rows for total in row.money.totals)
     harmed_assets = dict.fromkeys(asset for row in rows for asset in row.money.assets)
     has_urgent = any(harm.urgent for row in rows for harm in row.money.total_harm)
-    names = [name for name in MONEY_FIGURES if has_urgent or name not in URGENT_FIGURES]
+    limited = limited_figures(rows)
+    hidden = set() if has_urgent else set(URGENT_FIGURES).difference(limited)
+    names = [name for name in MONEY_FIGURES if name not in hidden]
     # Runs may vary different settings, but every line of a CSV file needs the same columns.
     paths = {parse_setting(setting).path: None for row in rows for setting in row.point}
     paths.pop("seed", None)
+    unlisted = [name for name in limited if not (METRICS[name].is_listed or name in MONEY_FIGURES)]
     return [
         paths
         | dict((*cells(row), *_money_cells(row, assets), *_figure_cells(row, names, harmed_assets)))
+        | {name: row.value(name) for name in unlisted}
         for row in rows
     ]
 

@@ -161,6 +161,18 @@ class Expect(Table, frozen=True, kw_only=True):
     run, with the time. Only that test can evaluate it, so a run names it with the verdict ``!``."""
 
     @property
+    def limited_figures(self) -> tuple[str, ...]:
+        """The names of the figures that have a limit."""
+        fields = {
+            "height": self.min_height,
+            "view_changes": self.max_view_changes,
+            "finality_p99": self.finality_p99,
+        }
+        names = [limit.name for limit in self.metric]
+        names += (name for name, bound in fields.items() if bound is not None)
+        return tuple(dict.fromkeys(names))
+
+    @property
     def compares(self) -> bool:
         """Whether the run is compared with the same run without faults."""
         metrics = (METRICS[limit.name] for limit in self.metric)

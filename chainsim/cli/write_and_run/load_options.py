@@ -22,6 +22,7 @@ from scenarios.loading.stage2_convert.load_options import (
     rate_with_unit,
 )
 from scenarios.schema import Scenario
+from scenarios.syntax.overrides import parse_setting
 
 RANGE: Final = ".."
 LONG_RUN: Final = 10_000
@@ -53,7 +54,11 @@ def with_load_options(
     rest = request.overrides if duration is None else (f"{DURATION}={duration}", *request.overrides)
     # Later overrides win, so put these two first: they must not undo the user's own --set.
     choices = [(f"{RATE}={value}", *rest) for value in values] or [rest]
-    request = replace(request, overrides=choices[0], tests_load=True)
+    has_stop = any(parse_setting(text).path.endswith("].stop") for text in request.overrides)
+    keeps_length = duration is None and not has_stop
+    request = replace(
+        request, overrides=choices[0], tests_load=True, keeps_load_length=keeps_length
+    )
     if len(values) < 2:
         return request
     if separator == RANGE and not request.limits:

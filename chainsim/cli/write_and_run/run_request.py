@@ -25,6 +25,8 @@ class Request:
     junit: Path | None
     tests_load: bool = False
     """Whether ``--rate``, ``--duration`` or ``--stage`` is given."""
+    keeps_load_length: bool = False
+    """Whether ``--rate`` is given without a length for the load."""
 
     # Single runs
     out: Path

@@ -17,7 +17,7 @@ from chainsim.cli.write_and_run.variation_table import (
     MONEY,
     NOTE,
     ResultColumn,
-    brief_table,
+    brief_tables,
     hold_up_note,
     load_tables,
     tables,
@@ -43,7 +43,7 @@ def show_rows(rows: Sequence[RunRow], further: Sequence[ResultColumn], *, tests_
     if tests_load:
         parts = list(load_tables(rows, console.width, further, is_brief=is_brief))
     elif is_brief:
-        parts = [brief_table(rows, console.width, further)]
+        parts = list(brief_tables(rows, console.width, further))
     else:
         parts = list(tables(rows, console.width, further))
     for number, table in enumerate(parts):

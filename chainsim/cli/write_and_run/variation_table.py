@@ -3,7 +3,8 @@
 The short output is one table of the main figures. With ``--verbose``, columns that don't fit go
 into further tables, which repeat the setting columns.
 
-A column that is not listed here shows the figure with that label.
+Every figure that a limit names has a column. A column that is not listed here shows the figure with
+that label.
 
 - ``verdict``: ``holds``; ``UNSAFE`` or ``STALLS`` for a violation, even an expected one; ``unmet``
   for an expectation; what happened to the money, such as ``money late``; or ``not judged``.
@@ -53,7 +54,7 @@ from chainsim.studies.planning.medians import (
 )
 from chainsim.studies.planning.money import Harm
 from chainsim.studies.planning.setting_labels import headings, labels
-from chainsim.studies.planning.variation import RunRow
+from chainsim.studies.planning.variation import RunRow, limited_figures
 from chainsim.studies.stress.ranking import DELAY, HELD_UP
 from chainsim.support.text.quantities import long_duration
 from scenarios.syntax.overrides import parse_setting
@@ -111,8 +112,9 @@ NOTE: Final = "msgs, kB, signed and checked are per block"
 KEEPS_UP: Final = "keeps up"
 """The name of the column that says whether the network keeps up with the load, or what limits
 it."""
+VERDICT_COLUMNS: Final = ("verdict", "result", *MONEY)
+"""The names of the columns that the brief table shows before all others."""
 BRIEF: Final = (
-    *("verdict", "result", *MONEY),
     *(ESCAPED, OVERNIGHT, DELAY, HELD_UP, *URGENT_FIGURES),
     *("outage in", *PROGRAMME_PEAKS),
     *("finality_p99", "finality_p50", "final_rate", LOAD_THROUGHPUT),
@@ -120,7 +122,7 @@ BRIEF: Final = (
     *("time_down", "longest_wait", "view_changes"),
     "MB sent",
 )
-"""The names of the brief table's columns; the last ones are left out first if it is too wide."""
+"""The names of the brief table's other columns; the last are left out first if it is too wide."""
 
 
 class ResultColumn(NamedTuple):
@@ -157,12 +159,19 @@ def _trial_result_text(trial: Trial) -> str:
     return "misses" if trial.failure else "passes"
 
 
-def brief_table(rows: Sequence[RunRow], width: int, extra: Iterable[ResultColumn] = ()) -> Table:
-    """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for."""
+def brief_tables(
+    rows: Sequence[RunRow], width: int, extra: Iterable[ResultColumn] = ()
+) -> Iterator[Table]:
+    """One table that fits ``width``, with as many of the ``BRIEF`` columns as there is room for.
+    Figures with a limit come first, and get further tables if even they don't fit."""
     settings, figures = _columns(rows, width, extra)
-    ranked = [column for name in BRIEF for column in figures if column.name == name]
+    limited = limited_figures(rows)
+    names = dict.fromkeys((*VERDICT_COLUMNS, *limited, *BRIEF))
+    ranked = [column for name in names for column in figures if column.name == name]
     shown = _figures_that_fit(settings, ranked, width)
-    return _table(settings, [column for column in figures if column in shown])
+    yield _table(settings, [column for column in figures if column in shown])
+    left_over = [column for column in ranked[len(shown) :] if column.name in limited]
+    yield from _split(settings, left_over, width)
 
 
 def tables(
@@ -190,6 +199,10 @@ def load_tables(
     main = [*extra, _throughput_column(groups)]
     for heading, name in LOAD_PERCENTILES.items():
         main.append(ResultColumn(heading, _median_cells(name, groups)))
+    in_main = {LOAD_THROUGHPUT, *LOAD_PERCENTILES.values()}
+    others = [column for column in others if column.name not in in_main]
+    limited = limited_figures(rows)
+    main += (column for column in others if column.name in limited)
     refused = [max((load.refused for load in group), default=0) for group in loads]
     if any(refused):
         main.append(ResultColumn("refused", [f"{count:,}" for count in refused]))
@@ -267,7 +280,7 @@ def _columns(
     # Money that settled because a fault delayed a freeze or the like, and unpaid intraday credit.
     for name in (ESCAPED, OVERNIGHT):
         for asset in _assets_with_figure(name, groups):
-            figures.append(ResultColumn(name, [_highest(name, runs, asset) for runs in groups]))
+            figures.append(ResultColumn(name, [_worst_seed(name, runs, asset) for runs in groups]))
     figures += [*_hold_up_columns(groups), *_delay_columns(groups), *_urgent(groups)]
     if len(rows) > len(points) and count_runs_with_outage(rows):
         counts = [f"{count_runs_with_outage(runs)} of {len(runs)}" for runs in groups]
@@ -284,11 +297,24 @@ def _columns(
     for name, metric in METRICS.items():
         if metric.has_column and not (has_served and name in WHOLE_RUN_RATES):
             figures.append(ResultColumn(name, _median_cells(name, groups)))
+    shown = {column.name for column in figures}
+    for name in limited_figures(rows):
+        if name not in shown:
+            figures += _figure_columns(name, groups)
     for name, cost in COSTS.items():
         figures.append(ResultColumn(name, [_median_cost_cell(cost, runs) for runs in groups]))
     figures = [column._replace(has_two_lines=True) for column in figures]
     widest = max(width_of(column.text) for column in figures)
     return shortened(settings, min(width // MAX_LABEL_SHARE, width - widest - 1)), figures
+
+
+def _figure_columns(name: str, groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
+    """The column of any figure. One of money has a column for each asset in which it isn't 0."""
+    if not METRICS[name].per_asset:
+        yield ResultColumn(name, _median_cells(name, groups))
+        return
+    for asset in _assets_with_figure(name, groups) or [""]:
+        yield ResultColumn(name, [_worst_seed(name, runs, asset) for runs in groups])
 
 
 def _median_cost_cell(cost: Callable[[RunRow], int | None], runs: Iterable[RunRow]) -> str:
@@ -357,12 +383,13 @@ def _urgent(groups: Collection[Sequence[RunRow]]) -> Iterator[ResultColumn]:
     """The figures of urgent payments with the worst seed, in each asset that has such payments."""
     for asset in _assets_with_figure("urgent_delay", groups):
         for name in URGENT_FIGURES:
-            yield ResultColumn(name, [_highest(name, runs, asset) for runs in groups])
+            yield ResultColumn(name, [_worst_seed(name, runs, asset) for runs in groups])
 
 
-def _highest(name: str, runs: Sequence[RunRow], asset: str) -> str:
+def _worst_seed(name: str, runs: Sequence[RunRow], asset: str) -> str:
     figures = [figure for row in runs if (figure := row.figure(name, asset))]
-    return str(max(figures, key=lambda figure: figure.value)) if figures else "-"
+    worst = min if METRICS[name].lower_is_worse else max
+    return str(worst(figures, key=lambda figure: figure.value)) if figures else "-"
 
 
 def _assets_with_figure(name: str, groups: Collection[Sequence[RunRow]]) -> list[str]:

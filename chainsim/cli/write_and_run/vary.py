@@ -321,6 +321,7 @@ def _run_capacity_searches(
                     seeds=request.seeds,
                     jobs=jobs,
                     burst=request.burst,
+                    has_size_limit=request.keeps_load_length,
                     limit_s=limit_s and limit_s / len(others),
                     progress=output.note,
                     on_fallback=on_fallback,

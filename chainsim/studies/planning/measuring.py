@@ -158,6 +158,7 @@ class MeteredRun:
             money=money_totals(result, Valuation(scenario, self.simulation.genesis)),
             halt_us=halt.length_us if halt else 0,
             loads=with_bottlenecks(scenario, loads, known, checkpoint, may_try=not self._searched),
+            limited=scenario.expect.limited_figures,
         )
         # If an extra, longer run judged the load, report the bottleneck of that run too.
         if row.load and row.load.bottleneck:

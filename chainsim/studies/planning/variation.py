@@ -7,7 +7,7 @@ observers that keep the ledger.
 """
 
 from collections.abc import Iterable, Sequence
-from itertools import product
+from itertools import chain, product
 from math import prod
 from typing import Final, Literal
 
@@ -94,6 +94,8 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     a replayed schedule names something that the protocol doesn't have."""
     loads: tuple[ServedLoad, ...] = ()
     """The outcome of each workload with a rate, including whether the network ``keeps_up``."""
+    limited: tuple[str, ...] = ()
+    """The names of the figures that have a limit, in the scenario or from ``--limit``."""
 
     @property
     def load(self) -> ServedLoad | None:
@@ -141,6 +143,12 @@ class RunRow(msgspec.Struct, frozen=True, kw_only=True):
     def works(self) -> bool:
         """Whether the checks ran and found no safety or liveness violation, expected or not."""
         return self.verdict in ("holds", "unmet")
+
+
+def limited_figures(rows: Iterable[RunRow]) -> list[str]:
+    """The figures that have a limit in any of the runs. Every table has a column for each."""
+    names = chain.from_iterable(row.limited for row in rows)
+    return list(dict.fromkeys(names))
 
 
 def screened_row(point: Point, seed: int, money: Money, halt_us: int = 0) -> RunRow:

@@ -7,6 +7,7 @@ from chainsim.runs.follow_ups.loads.joint_load import steady_load
 from chainsim.studies.planning.capacity.bisection import Bisection
 from chainsim.studies.planning.capacity.limit import parse_limit
 from chainsim.studies.planning.capacity.search import CapacitySearch
+from chainsim.studies.planning.capacity.trials import Trials
 from chainsim.studies.planning.measuring import measure
 from scenarios.loader import load_text
 from scenarios.plan.submissions import plan_of
@@ -109,9 +110,11 @@ def test_overload_shows_in_the_backlog_and_latency_of_ordered_transfers():
 def test_capacity_search_makes_the_same_runs_as_under_schema_3():
     def first_run(*settings):
         search = CapacitySearch(
-            lambda point: load_text(SLOW_NETWORK, overrides=(*settings, *point)),
-            "workload[0].rate",
-            parse_limit("finality_max <= 5s"),
+            Trials(
+                lambda point: load_text(SLOW_NETWORK, overrides=(*settings, *point)),
+                "workload[0].rate",
+                parse_limit("finality_max <= 5s"),
+            )
         )
         return plan_of(next(search.steps(Bisection("5/s", "20/s"))).args[0])
 

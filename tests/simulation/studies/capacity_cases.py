@@ -9,6 +9,7 @@ from chainsim.runs.build import build
 from chainsim.studies.planning.capacity.bisection import Bisection
 from chainsim.studies.planning.capacity.limit import parse_limit
 from chainsim.studies.planning.capacity.search import Capacity, CapacitySearch
+from chainsim.studies.planning.capacity.trials import Trials
 from chainsim.studies.planning.variation import Point
 from scenarios.loader import load_text
 from scenarios.schema import Scenario
@@ -71,7 +72,7 @@ def network(settings: tuple[str, ...], point: Point = ()) -> Scenario:
 def search(settings: tuple[str, ...], low: str, high: str) -> Capacity:
     """Searches for the highest rate with 99 % of the transfers final within ``LIMIT_US``."""
     limit = parse_limit(f"finality_p99 <= {LIMIT_US}us")
-    return finished(CapacitySearch(partial(network, settings), RATE, limit), low, high)
+    return finished(CapacitySearch(Trials(partial(network, settings), RATE, limit)), low, high)
 
 
 def finished(searching: CapacitySearch, low: str, high: str) -> Capacity:

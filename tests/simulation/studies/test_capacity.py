@@ -13,6 +13,7 @@ from chainsim.studies.planning.capacity import prediction
 from chainsim.studies.planning.capacity import trials as searching
 from chainsim.studies.planning.capacity.limit import parse_limit
 from chainsim.studies.planning.capacity.search import Capacity, CapacitySearch
+from chainsim.studies.planning.capacity.trials import Trials
 from chainsim.studies.planning.measuring import measure
 from chainsim.studies.planning.variation import Point, RunRow
 from scenarios.schema import Scenario
@@ -217,7 +218,7 @@ def fluid(model: Callable[[Model], None]) -> None:
 def modelled_search(low: str, high: str) -> Capacity:
     """A search by bisection, because the limit is not on a percentile."""
     limit = parse_limit("finality_max <= 1s")
-    return finished(CapacitySearch(partial(network, ()), RATE, limit), low, high)
+    return finished(CapacitySearch(Trials(partial(network, ()), RATE, limit)), low, high)
 
 
 @pytest.mark.parametrize(
@@ -264,7 +265,7 @@ def test_top_of_the_range_near_saturation_must_survive_a_longer_load(
 @pytest.mark.parametrize("step", [1, -1])
 def test_search_judges_every_limit(step) -> None:
     limit = parse_limit(*["finality_max <= 1s", "finality_p99 <= 1h"][::step])
-    search = CapacitySearch(partial(network, ()), RATE, limit, burst=True)
+    search = CapacitySearch(Trials(partial(network, ()), RATE, limit, burst=True))
     assert finished(search, "50/s", "400/s").passed.value == "120/s"
 
 
@@ -354,7 +355,7 @@ def test_backlog_that_rises_once_and_then_stays_constant_is_not_reported_as_over
     ],
 )
 def test_search_rejects_an_overload_that_short_runs_hide(limit, ends, burst, passed, failed):
-    search = CapacitySearch(partial(network, ()), RATE, parse_limit(limit), burst=burst)
+    search = CapacitySearch(Trials(partial(network, ()), RATE, parse_limit(limit), burst=burst))
     found = finished(search, *ends)
     assert (found.passed and found.passed.value) == passed
     assert (found.failed and found.failed.value) == failed
@@ -362,7 +363,7 @@ def test_search_rejects_an_overload_that_short_runs_hide(limit, ends, burst, pas
 
 def predicted_search(low: str, high: str, *settings: str) -> Capacity:
     limit = parse_limit("finality_p99 <= 1s")
-    return finished(CapacitySearch(partial(network, settings), RATE, limit), low, high)
+    return finished(CapacitySearch(Trials(partial(network, settings), RATE, limit)), low, high)
 
 
 @pytest.mark.usefixtures("fluid")
@@ -392,7 +393,7 @@ def test_search_recovers_from_a_probe_that_serves_nothing(monkeypatch, high, lea
 
 @pytest.mark.parametrize("limit", ["p99 < 1ms", "p50 < 1ms", "finality_p99 <= 1ms"])
 def test_search_ends_after_one_short_load_if_the_median_misses_the_limit(limit: str) -> None:
-    search = CapacitySearch(partial(network, ()), RATE, parse_limit(limit))
+    search = CapacitySearch(Trials(partial(network, ()), RATE, parse_limit(limit)))
     found = finished(search, "2/s", "400/s")
     (trial,) = found.trials
     assert (found.passed, found.failed, trial.value) == (None, trial, "2/s")
@@ -435,7 +436,7 @@ def test_search_bisects_if_an_overload_makes_the_network_collapse(model) -> None
 @pytest.mark.parametrize("limit", ["finality_p99 <= 1s", "finality_max <= 1s"])
 def test_margin_after_a_collapse_is_kept_even_below_the_range(model, limit: str) -> None:
     model(lambda rate, seconds: rate - 50 if rate > 100 else 0)
-    search = CapacitySearch(partial(network, ()), RATE, parse_limit(limit))
+    search = CapacitySearch(Trials(partial(network, ()), RATE, parse_limit(limit)))
     found = finished(search, "97/s", "101/s")
     assert (found.overloaded, found.passed.value, found.has_margin) == ("91/s", "89/s", True)
 
@@ -470,7 +471,7 @@ def test_margin_is_kept_if_a_rate_above_the_lowest_failure_collapses(model, monk
     """From 100/s on, only the limit is missed. The network collapses at 104/s."""
     model(lambda rate, seconds: rate - 50 if rate >= 104 else 0)
     with_latency(monkeypatch, lambda rate: 2 * SECOND_US if 100 <= rate < 104 else 0)
-    search = CapacitySearch(partial(network, ()), RATE, parse_limit("finality_max <= 1s"))
+    search = CapacitySearch(Trials(partial(network, ()), RATE, parse_limit("finality_max <= 1s")))
     found = finished(search, "50/s", "104/s")
     assert not found.failed.row.is_growing
     assert (found.overloaded, found.passed.value) == ("94/s", "92/s")
@@ -495,7 +496,9 @@ def test_short_load_rules_out_the_lowest_rate_only_if_its_p95_misses_too(
         return replace(template, point=point, load_us=load.length_us, metrics=metrics)
 
     monkeypatch.setattr(searching, "measure", with_tail)
-    found = finished(CapacitySearch(partial(network, ()), RATE, parse_limit(limit)), "10/s", "90/s")
+    found = finished(
+        CapacitySearch(Trials(partial(network, ()), RATE, parse_limit(limit))), "10/s", "90/s"
+    )
     assert found.passed is None
     assert found.failed.row.load_us == (200 if is_long else 50) * SECOND_US
 
@@ -505,6 +508,45 @@ def test_search_with_a_fault_keeps_the_long_confirmation() -> None:
     calm = predicted_search("50/s", "400/s")
     faulty = predicted_search("50/s", "400/s", 'faults=[{kind="crash",node="v3",at="2s"}]')
     assert (calm.passed.row.load_us, faulty.passed.row.load_us) == (21 * SECOND_US, 50 * SECOND_US)
+
+
+LONG_LOAD = "workload[0].stop=601s"
+
+
+@pytest.mark.usefixtures("fluid")
+@pytest.mark.parametrize("faults", ["faults=[]", 'faults=[{kind="crash",node="v3",at="500s"}]'])
+def test_long_load_is_probed_at_high_rates_and_run_whole_for_the_result(monkeypatch, faults):
+    runs = with_latency(monkeypatch, lambda rate: 0)
+    found = predicted_search("10/s", "5000/s", LONG_LOAD, faults)
+    assert 90 <= float(found.passed.value.removesuffix("/s")) <= 100
+    assert found.passed.row.load_us >= 600 * SECOND_US
+    assert max(rate for rate, requests in runs if requests >= 600 * rate) <= 130
+
+
+@pytest.mark.parametrize("limit", ["finality_p99 <= 1s", "finality_max <= 1s"])
+def test_rate_that_fails_only_late_in_the_scenarios_load_is_not_the_result(model, limit) -> None:
+    model(lambda rate, seconds: max(0, rate - (60 if seconds >= 600 else 100)))
+    found = chainsim.capacity(network((LONG_LOAD,)), RATE, "10/s", "400/s", limit)
+    assert 45 <= float(found.holds_up_to.removesuffix("/s")) <= 60
+
+
+def test_lengthened_load_does_not_dilute_the_effect_of_other_business(model) -> None:
+    """Beside the burst, rates above 60/s miss the limit, but only in the scenario's own 5 s."""
+    model(lambda rate, seconds: max(0, rate - 100) + 30 * (seconds == 5 and rate > 60))
+    load = '{kind="transfers",rate="10/s",stop="6s"}'
+    burst = f'workload=[{load},{{kind="requests",rate="50/s",stop="2s"}}]'
+    assert predicted_search("10/s", "400/s").passed.value == "97/s"
+    found = predicted_search("10/s", "400/s", burst)
+    assert 45 <= float(found.passed.value.removesuffix("/s")) <= 60
+
+
+@pytest.mark.usefixtures("fluid")
+def test_search_for_a_rate_makes_a_staged_load_level_and_keeps_its_length() -> None:
+    stages = 'workload[0].stages=[{for="100s",rate="1/s"},{for="200s",rate="900/s"}]'
+    staged = network((stages,))
+    found = chainsim.capacity(staged, RATE, "10/s", "400/s", "finality_p99 <= 1s")
+    load = found.passed.row.load
+    assert (load.offered_per_hour, found.passed.row.load_us) == (97 * 3600, 300 * SECOND_US)
 
 
 def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_checks() -> None:
@@ -527,6 +569,7 @@ def test_predicted_capacity_is_the_calculated_one_and_lists_only_runs_with_check
 def test_search_passes_no_value_at_which_a_stated_expectation_fails(expectation: str) -> None:
     found = chainsim.capacity(network((expectation,)), RATE, "1/s", "2/s", "p99 < 5s")
     assert (found.holds_up_to, found.failed.row.verdict) == (None, "unmet")
+    assert (bool(found), found.exit_code, len(found.failures)) == (False, 1, 1)
 
 
 def test_search_drops_the_expectations_of_a_shipped_scenario() -> None:

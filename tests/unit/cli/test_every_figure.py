@@ -4,11 +4,13 @@ import io
 from functools import cache
 
 import pytest
+from msgspec.structs import replace
 from rich.console import Console
 
 import chainsim
+from chainsim.api.results import Variation
 from chainsim.cli.write_and_run.ranking_table import ranking_view
-from chainsim.cli.write_and_run.variation_table import brief_table
+from chainsim.cli.write_and_run.variation_table import brief_tables, load_tables
 from chainsim.explore.sweep.effect import Goal, effect_of
 from chainsim.runs.follow_ups.baseline import WITH_BASELINE
 from chainsim.studies.stress.page.heat_map import HeatMap, figure_of
@@ -96,10 +98,32 @@ def test_a_figure_has_one_value_in_an_expectation_a_ranking_and_a_chart(name):
         assert figure.value in panel.collections[1].get_array()
 
 
+@pytest.mark.parametrize("name", METRICS)
+def test_a_figure_with_a_limit_has_a_column_in_every_table(name):
+    rows = [replace(varied_runs()[1], limited=(name,))]
+    text = printed(*brief_tables(rows, 80))
+    assert all(word in text for word in METRICS[name].label.split())
+    assert "verdict" in text
+    variation = Variation(rows, {})
+    for table in (variation.table, variation.medians):
+        (line,) = table.rows()
+        cells = [cell for column, cell in line.items() if column.startswith(name)]
+        assert rows[0].value(name) in cells
+
+
+def test_figures_with_a_limit_get_further_tables_if_they_do_not_fit():
+    limited = ("transactions_offered", "transactions_final", "messages_sent", "finality_max")
+    rows = [replace(row, limited=limited) for row in varied_runs()]
+    for tables in (brief_tables(rows, 40), load_tables(rows, 40, (), is_brief=True)):
+        headings = [" ".join(column.header.split()) for table in tables for column in table.columns]
+        assert {METRICS[name].label for name in limited} <= set(headings)
+
+
 def test_the_table_of_settings_shows_the_wait_for_cash_only_if_payments_queue():
     def table(*settings):
         starts = {"workload[1].steps[4].at": ["10h", "930m"]}
-        return printed(brief_table(chainsim.vary(STEPS, starts, ["faults=[]", *settings]).rows, 80))
+        rows = chainsim.vary(STEPS, starts, ["faults=[]", *settings]).rows
+        return printed(*brief_tables(rows, 80))
 
     # Half of the value in EUR waits from 10:00 until 15:00.
     assert "holds 2 h 30 min (EUR)" in table()

@@ -137,7 +137,7 @@ costs       0      0      says   0      0       0      0      error  0      0
 deploy      0      own    says   cut    folders own    own    own    own    own
 run         0      3      3      0      0       3      3      error  0      3
 vary        0      3      3      0      0       3      3      error  0      3
-limit       0      3      3      0      0       3      3      error  0      3
+limit       1      3      3      1      1       3      3      error  1      3
 explore     0      3      3      0      0       3      3      70     4      3
 exhaust     0      own    checks 0      0       own    own    own    own    own
 show        0      0      0      0      0       0      0      0      0      0
@@ -149,7 +149,7 @@ open_run()  0      3      3      130    older   3      3      70     0      3
 load()      0      0      0      0      0       0      0      0      0      0
 run()       0      3      3      0      0       3      3      error  0      3
 vary()      0      3      3      0      0       3      3      error  0      3
-capacity()  0      3      3      0      0       3      3      error  0      3
+capacity()  1      3      3      1      1       3      3      error  1      3
 sweep()     0      3      3      0      0       3      3      70     4      3
 cluster()   0      0      0      0      0       0      0      0      0      0
 seats()     0      0      0      0      0       0      0      0      0      0

@@ -28,6 +28,7 @@ from tests.unit.cli.conftest import SMALL, Chainsim
 COLUMNS_WITH_A_LOAD = [
     "load_throughput",
     *(name for name, it in METRICS.items() if it.has_column and name not in WHOLE_RUN_RATES),
+    "height",  # The scenario has a limit on it.
 ]
 CSV = (
     "network.loss,seed,offered_per_hour,sent_per_hour,final_per_hour,finality_p50,finality_p99,"
@@ -295,6 +296,22 @@ def test_capacity_search_reports_bottleneck_load_and_seeds_in_every_output_forma
 
 
 @pytest.mark.slow
+def test_search_without_a_passing_value_exits_with_1_and_shows_the_figure(chainsim, small) -> None:
+    done = chainsim("run", small, "--rate", "5..20", "--limit", "finality_max < 1ms", "--jobs", "1")
+    assert done.returncode == 1
+    assert METRICS["finality_max"].label.split()[-1] in done.stdout.partition("\n\n")[0]
+
+
+@pytest.mark.slow
+def test_search_refuses_a_whole_load_that_is_too_large(chainsim, small, monkeypatch) -> None:
+    monkeypatch.setattr("chainsim.studies.planning.capacity.trials.MAX_IMPLIED_COUNT", 3)
+    search = ("run", small, "--rate", "2..4", "--limit", "p99 < 9s", "--burst", "--jobs", "1")
+    refused = chainsim(*search)
+    assert (refused.returncode, "--duration" in refused.stderr) == (2, True)
+    assert chainsim(*search, "--duration", "2s").returncode == 0
+
+
+@pytest.mark.slow
 def test_vary_prints_one_table_and_all_tables_with_verbose(chainsim: Chainsim, small: str) -> None:
     varied = ("run", small, "--vary", "consensus.protocol=pbft,qbft")
     full = chainsim(*varied, "--verbose").stdout
@@ -303,7 +320,7 @@ def test_vary_prints_one_table_and_all_tables_with_verbose(chainsim: Chainsim, s
     assert full.splitlines()[2].split()[:6] == pbft.split()[:6]
     assert "--verbose" in hint
     assert full.count("pbft") > 1
-    narrow = chainsim(*varied, COLUMNS="28").stdout.splitlines()
+    narrow = chainsim(*varied, "--set", "expect={}", COLUMNS="28").stdout.splitlines()
     assert narrow[1].split() == ["protocol", "verdict", "p99"]
 
 

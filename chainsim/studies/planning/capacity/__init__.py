@@ -16,6 +16,8 @@ The search has two steps:
    After a bisection, the load lasts ten times as long as the scenario's. After a prediction, it has
    at least 2,000 requests and lasts at least eight times their latency.
 
+A short ``probe`` may rule out a rate, but the result has always passed the scenario's whole load.
+
 Start at ``search``, which joins these steps. Both use ``trials`` to decide whether a value passes.
 The result is a safe value, not a measured maximum; ``confirmation`` explains its margins.
 

@@ -23,6 +23,11 @@ class Limit(msgspec.Struct, frozen=True):
         return " and ".join((*map(str, self.others), own))
 
     @property
+    def figures(self) -> tuple[str, ...]:
+        """The names of the figures that this limit and the ``others`` bound."""
+        return tuple(limit.metric for limit in (*self.others, self))
+
+    @property
     def is_cumulative(self) -> bool:
         """Whether the limit bounds a running total, which any run exceeds if it is long enough."""
         is_count = METRICS[self.metric].unit == "count"

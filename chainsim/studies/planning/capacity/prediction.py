@@ -15,6 +15,7 @@ from chainsim.runs.follow_ups.loads.joint_load import (
 )
 from chainsim.runs.follow_ups.loads.longer_load import estimate_hourly_rate
 from chainsim.studies.planning.capacity.bisection import TOLERANCE, Bisection
+from chainsim.studies.planning.capacity.probe import probe_of
 from chainsim.studies.planning.capacity.trials import (
     DEEP_OVERLOAD,
     MAX_BACKLOG_DEDUCTION,
@@ -60,11 +61,15 @@ def can_predict(trials: Trials, value: str) -> bool:
 def fails_at_lowest_rate(trials: Trials, low: str) -> Steps[bool]:
     """Tries the lowest rate, and returns whether it fails. If so, its trial is recorded."""
     load = trials.load_at(low)
+    probe = probe_of(load)
+    if probe and trials.limit.holds((yield from trials.run_load(probe, low))):
+        return False
     row = yield from trials.run_load(load, low)
     if trials.limit.holds(row):
         return False
     median_us = row.value(MEDIAN_OF[trials.limit.metric])
-    if median_us is None or median_us <= trials.limit.bound:
+    # A load that is long enough to have a probe leaves no doubt.
+    if probe is None and (median_us is None or median_us <= trials.limit.bound):
         # Only the slowest requests missed the limit, so check again before giving up.
         return not (yield from trials.try_short_load(low))
     trials.latest[low] = Trial(value=low, failure="limit", row=row, written_us=load.length_us)
@@ -117,7 +122,9 @@ def _narrow_by_overload(trials: Trials, search: Bisection) -> Steps[str | None]:
     lowest, highest = search.answer
     low, high = search.number(lowest), search.number(highest)
     load = trials.load_at(highest)
-    served_per_hour = yield partial(estimate_hourly_rate, load.lasting(load.overloading_us))
+    first = probe_of(load) or load.lasting(load.overloading_us)
+    trials.require_size(first)
+    served_per_hour = yield partial(estimate_hourly_rate, first)
     estimate = high * served_per_hour / load.workloads[load.main].rate
     has_any_failed = False
     for _ in range(MAX_OVERLOADS):

@@ -4,7 +4,6 @@ A *trial* says whether one value passed. A *ceiling* is the highest value that t
 show to be safe, and the *bottleneck* is the resource or setting that limits the network.
 """
 
-from collections.abc import Callable
 from itertools import takewhile
 from typing import Final
 
@@ -18,14 +17,12 @@ from chainsim.studies.planning.capacity.confirmation import (
     confirm_lower_bound,
     served_rate_below,
 )
-from chainsim.studies.planning.capacity.limit import Limit
 from chainsim.studies.planning.capacity.trials import (
     Steps,
     Trial,
     Trials,
 )
-from chainsim.studies.planning.variation import Point, RunRow
-from scenarios.schema import Scenario
+from chainsim.studies.planning.variation import RunRow
 
 
 class Capacity(msgspec.Struct, frozen=True, kw_only=True):
@@ -60,7 +57,7 @@ class Capacity(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class CapacitySearch:
-    """Finds the highest value of a setting at which ``limit`` holds and the network keeps up.
+    """Finds the highest value of a setting at which a limit holds and the network keeps up.
 
     ``steps`` is the entry point. It takes a ``Bisection``, which has the two bounds of the
     search. Its ``answer`` is (the highest value that passed, the lowest that failed), at first
@@ -68,11 +65,8 @@ class CapacitySearch:
     ``number`` and ``text`` convert between "400/s" and 400.
     """
 
-    def __init__(
-        self, load: Callable[[Point], Scenario], path: str, limit: Limit, *, burst: bool = False
-    ) -> None:
-        """The arguments are those of ``Trials``."""
-        self._trials: Final = Trials(load, path, limit, burst=burst)
+    def __init__(self, trials: Trials) -> None:
+        self._trials: Final = trials
 
     def so_far(self, search: Bisection, seed: int) -> Capacity:
         """The bounds of an unfinished search: the lowest failing value, and the best below it."""

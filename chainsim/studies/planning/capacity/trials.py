@@ -2,7 +2,8 @@
 
 A value passes if its run meets the limit and the network *keeps up*: the *backlog* of requests that
 are due but not final doesn't grow. A *collapse* is an overload in which the network serves far less
-than it could before. A *prediction* derives a candidate rate from an overload.
+than it could before. A *prediction* derives a candidate rate from an overload. A *probe* is the
+beginning of a long load; no value is confirmed without a run of the whole load.
 """
 
 from collections.abc import Callable, Generator
@@ -20,10 +21,15 @@ from chainsim.runs.follow_ups.loads.joint_load import (
 )
 from chainsim.studies.planning.capacity.bisection import Bisection
 from chainsim.studies.planning.capacity.limit import Limit
+from chainsim.studies.planning.capacity.probe import is_uniform, probe_of
 from chainsim.studies.planning.measuring import bottleneck_by_trial, measure
 from chainsim.studies.planning.variation import Point, RunRow
+from chainsim.support.exit_codes import Refused
+from scenarios.loading.stage2_convert.load_options import MAX_IMPLIED_COUNT, too_long_problem
+from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.tables.metrics import LOAD_PERCENTILES
+from scenarios.workload.steady import Steady
 
 LENGTH_SETTINGS: Final = ("duration", "start", "stop")
 """The settings that give the load's length; a search over one of them never lengthens the load."""
@@ -71,12 +77,19 @@ class Trials:
     """Makes and remembers the trials of one search. A method that yields is part of ``Steps``."""
 
     def __init__(
-        self, load: Callable[[Point], Scenario], path: str, limit: Limit, *, burst: bool = False
+        self,
+        load: Callable[[Point], Scenario],
+        path: str,
+        limit: Limit,
+        *,
+        burst: bool = False,
+        has_size_limit: bool = False,
     ) -> None:
         """``path`` names the setting, such as "workload[0].rate". ``load`` returns the scenario for
         a ``Point``, which is a tuple of overrides such as ``("workload[0].rate=400/s",)``.
 
         With ``burst``, only the limit counts: loads keep their length, and the backlog may grow.
+        With ``has_size_limit``, a run of over ``MAX_IMPLIED_COUNT`` requests raises ``Refused``.
         """
         self._scenario_as_written: Final = lru_cache(maxsize=1)(load)
         self.path: Final = path
@@ -86,6 +99,7 @@ class Trials:
         """The latest trial of each value that has been tried."""
         self.uses_prediction = False
         """Whether the search predicts its candidate, which needs loads of other lengths."""
+        self._has_size_limit: Final = has_size_limit
         self._bottleneck_trial: Trial | None = None
 
     def point(self, value: str) -> Point:
@@ -112,8 +126,18 @@ class Trials:
 
     def run_load(self, load: SteadyLoad, value: str) -> Steps[RunRow]:
         """Runs a load that has this value, without recording a trial."""
+        self.require_size(load)
         row: RunRow = yield partial(measure, load.scenario, self.point(value), load)
         return row
+
+    def require_size(self, load: SteadyLoad) -> None:
+        """Raises ``Refused`` if the load is too large to run without the user's consent."""
+        scenario = load.scenario
+        main = scenario.workload[load.main]
+        assert isinstance(main, Steady)
+        count = main.steady_count(hours_of(scenario), real_weeks_of(scenario))
+        if self._has_size_limit and count > MAX_IMPLIED_COUNT:
+            raise Refused(f"the search can't go on: {too_long_problem(main.rate, count)}")
 
     def try_value(self, value: str, first_us: int = 0, *, confirm: bool = False) -> Steps[bool]:
         """Tries a value, records its trial, and returns whether the value passed.
@@ -127,23 +151,60 @@ class Trials:
         scenario = self.scenario(point)
         load = steady_load(scenario, self.path)
         trial = self.latest.get(value)
+        if (
+            trial is None
+            and load is not None
+            and (overload := (yield from self._probe(value, load)))
+        ):
+            self.latest[value] = overload
+            return False
         if trial is None:
-            # The first run checks only the limit. ``load`` is None if no workload has a rate.
-            first = load
-            if load is not None and self.uses_prediction:
-                first = load.lasting(first_us or load.confirming_us)
-            row = yield partial(measure, first.scenario if first else scenario, point, first)
+            # The first run checks only the limit.
+            if load is None:  # No workload has a rate.
+                row = yield partial(measure, scenario, point, None)
+            elif self.uses_prediction:
+                row = yield from self.run_load(load.lasting(first_us or load.confirming_us), value)
+            else:
+                row = yield from self.run_load(load, value)
             failure = "" if self.limit.holds(row) else "limit"
             trial = Trial(value=value, failure=failure, row=row, written_us=None)
         if load is not None and not self.is_burst:
             trial = yield from self._lengthen_trial(trial, load, confirm=confirm)
+            if confirm and not trial.failure:
+                trial = yield from self._confirm_as_written(trial, load)
         self.latest[value] = trial
         return not trial.failure
+
+    def _probe(self, value: str, load: SteadyLoad) -> Steps[Trial | None]:
+        """Returns a failed trial if the beginning of a long load is enough to rule out a rate."""
+        probe = probe_of(load) if load.varied_per_hour and not self.is_burst else None
+        while probe is not None:
+            row = yield from self.run_load(probe, value)
+            # A lasting fault may also relieve the network a little, which a probe doesn't show.
+            if _is_behind(row, probe) and (not load.scenario.faults or _is_deep_overload(row)):
+                return Trial(
+                    value=value,
+                    failure="backlog",
+                    row=row,
+                    written_us=load.length_us,
+                    is_behind=True,
+                )
+            needed_us = _length_needed_us(row, probe)
+            probe = probe_of(load, needed_us) if needed_us > probe.length_us else None
+        return None
+
+    def _confirm_as_written(self, trial: Trial, load: SteadyLoad) -> Steps[Trial]:
+        """Returns the passed ``trial``, or a failed one if the scenario's own load misses the
+        limit. Only a prediction needs this run, since any other trial begins with it."""
+        if not self.uses_prediction or trial.row.load_us == load.length_us or is_uniform(load):
+            return trial
+        row = yield from self.run_load(load, trial.value)
+        return trial if self.limit.holds(row) else replace(trial, failure="limit", row=row)
 
     def try_short_load(self, value: str) -> Steps[bool]:
         """Records a rate's trial in a short load, and returns whether it passed provisionally."""
         load = self.load_at(value)
-        short = load.lasting(load.short_us)
+        short = probe_of(load) or load.lasting(load.short_us)
         row = yield from self.run_load(short, value)
         failure = "" if self.limit.holds(row) else "limit"
         # A short load can't decide these two cases, so they get a full trial.
@@ -233,6 +294,11 @@ def _is_behind(row: RunRow, load: SteadyLoad) -> bool:
     return any(
         served.keeps_up is False for served in row.loads if served.workload in load.workloads
     )
+
+
+def _is_deep_overload(row: RunRow) -> bool:
+    load = row.load
+    return load is not None and load.offered_per_hour > DEEP_OVERLOAD * (load.served_per_hour or 0)
 
 
 def _is_saturated(row: RunRow) -> bool:
