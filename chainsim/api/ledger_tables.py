@@ -148,14 +148,18 @@ class Ledger:
             places = decimal_places_of(unit, decimals)
             return minor, None if minor is None else Decimal(f"{minor}E-{places}")
 
-        amounts = ("outstanding_minor", "outstanding_major", "cap_used_minor", "cap_used_major")
-        return Table.of(
-            (*TokenDay._fields[:3], *amounts, *TokenDay._fields[5:]),
-            (
-                (*row[:3], *amount(row.outstanding, row.unit), *amount(row.cap_used, USD), *row[5:])
-                for row in rows
-            ),
-        )
+        table = Table()
+        for name in TokenDay._fields:
+            if name == "outstanding":
+                amounts = [amount(row.outstanding, row.unit) for row in rows]
+            elif name in ("cap_used", "market_value", "peak_market_value"):
+                amounts = [amount(getattr(row, name), USD) for row in rows]
+            else:
+                table[name] = [getattr(row, name) for row in rows]
+                continue
+            table[f"{name}_minor"] = [minor for minor, _ in amounts]
+            table[f"{name}_major"] = [major for _, major in amounts]
+        return table
 
     def _daily(self, stored: Table) -> Table:
         """Converts a table of amounts by day, party and currency."""

@@ -110,7 +110,7 @@ def _with_unit(column: str) -> str:
     """A column's name with the suffix of its unit: ``_us``, or ``_minor`` for minor units of
     money."""
     unit = METRICS[column].unit if column in METRICS else ""
-    return column + {"duration": "_us", "money": "_minor"}.get(unit, "")
+    return column + {"duration": "_us", "money": "_minor", "dollars": "_minor"}.get(unit, "")
 
 
 class Sweep(Outcome):

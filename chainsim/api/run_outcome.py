@@ -178,7 +178,7 @@ class Run(Outcome):
 
     @cached_property
     def programme_history(self) -> Table:
-        """Each token's amount outstanding, use of the cap, and shares abroad and backed, by day."""
+        """Each token's amount, use of the cap, shares abroad and backed, and value, by day."""
         return self._with_no_ledger_note(self._ledger.programme_history(self.summary))
 
     @cached_property

@@ -1,6 +1,7 @@
 """The rows of the programme's history by day, which ``browse`` derives and ``export`` writes."""
 
 import datetime
+from decimal import Decimal
 from typing import Final, NamedTuple
 
 HISTORY_TABLE: Final = "programme_history"
@@ -32,3 +33,13 @@ class TokenDay(NamedTuple):
     programme_peak_ppm: int | None
     """The highest share of the cap that all tokens together used during the day. The largest value
     of this column is the figure ``cap used``."""
+    price: Decimal | None = None
+    """The price on the ledger's last business day so far. For debt it is per 100 of face value,
+    without accrued interest, and for a commodity per unit, in the home currency."""
+    yield_percent: Decimal | None = None
+    """The yield to maturity at that price; empty for a commodity, and from maturity on."""
+    market_value: int | None = None
+    """The value of ``outstanding`` at that price, in US cents; empty without a price or a rate."""
+    peak_market_value: int | None = None
+    """The highest market value of all tokens together during the day, in US cents. The largest
+    value of this column is the figure ``market value``."""

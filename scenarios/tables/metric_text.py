@@ -3,8 +3,10 @@
 
 import re
 
+from nodes.ledger.conventions.currencies import USD
 from scenarios.errors import did_you_mean, quoted, typo_hint
 from scenarios.tables.metrics import LOAD_PERCENTILES, METRICS
+from scenarios.values.money import Amount, parse_amount, show_amount
 from scenarios.values.units import UNITS, UnitError, parse_percentage, show_duration, show_rate
 
 
@@ -46,6 +48,9 @@ def parse_limit_value(name: str, value: int | str) -> int | None:
     if unit == "count":
         return None
     try:
+        if unit == "dollars":
+            amount = parse_amount(value)
+            return amount.minor if amount.asset == USD else None
         return parse_percentage(value) if unit == "share" else int(UNITS[unit].parse(value))
     except UnitError:
         return None
@@ -53,5 +58,7 @@ def parse_limit_value(name: str, value: int | str) -> int | None:
 
 def show_figure_value(name: str, value: int) -> str:
     """Format a measured value exactly, as a scenario would write it."""
+    if METRICS[name].unit == "dollars":
+        return show_amount(Amount(value, USD))
     show = {"duration": show_duration, "rate": show_rate}.get(METRICS[name].unit, str)
     return show(value)

@@ -24,4 +24,8 @@ def test_the_chart_of_the_cap_is_drawn_without_unfolding_anything(tmp_path):
         visit = Visit(browser.new_context(offline=True).new_page(), report.as_uri())
         assert visit.page.locator("#figure-cap canvas").first.is_visible()
         assert visit.page.evaluate(f"[...{NAMED}('peaks').data_source.data.y]") == [40, 50, 50]
+        # The bill is issued at 99.
+        assert visit.page.evaluate(f"{NAMED}('values').data_source.data.y[1]") == pytest.approx(
+            49.9
+        )
         assert visit.errors == []

@@ -5,8 +5,9 @@ import json
 import msgspec
 
 from chainsim.chain.browse.programme import Programme, Token
-from chainsim.chain.browse.programme_history import CapPeak
+from chainsim.chain.browse.programme_history import CapPeak, ValuePeak
 from chainsim.chain.browse.statement_values import DealLine, Statement
+from chainsim.chain.browse.token_values import TokenValue
 from chainsim.chain.browse.values import Account, ShownEntry
 from chainsim.chain.export import goaml_settings
 from chainsim.chain.proofs.checking import SignedFact
@@ -71,7 +72,9 @@ SHOW = {
     "deals": DealLine,
     "The programme": Programme,
     "cap_peak": CapPeak,
+    "value_peak": ValuePeak,
     "tokens": Token,
+    "value": TokenValue,
     "backing": Backing,
     "limits": HolderLimit,
     "custody": Custody,

@@ -107,6 +107,9 @@ def workbook_columns(file: Path) -> dict[tuple[str, object], list[Any]]:
 
 def assert_keeps_fields_and_values(current: Any, commit: str, sample: str) -> None:
     released = json.loads((STORED / commit / sample).read_bytes())
+    for token in released.get("tokens", ()):
+        if token["id"] == "GOLD":  # Up to 0.19.0, the issuer's own sales counted as turnover.
+            del token["trades"], token["turnover"]
     assert sorted(set(json_keys(released)) - set(json_keys(current))) == []
     facts = {path: value for path, value in flat(released) if PROSE.isdisjoint(path.split("."))}
     values = dict(flat(current))

@@ -99,12 +99,16 @@ class Holdings:
         # The investor's holdings that have a holding period, with the day on which each may be
         # sold.
         sellable = sellable_of(source.state, owner, source.amount) if source.state and owner else ()
-        held = {statement.closing.asset for statement in statements if statement.closing.minor}
+        held = Counter[str]()
+        for statement in statements:
+            if statement.closing.minor:
+                held[statement.asset] += statement.closing.minor
+        values = (source.value(held[asset], asset) for asset in sorted(held))
         return Account(
             (
                 *notes,
                 *self._restrictions.of(owner or name, accounts),
-                *self._restrictions.of_tokens(held),
+                *self._restrictions.of_tokens(set(held)),
             ),
             id=name,
             owner=owner,
@@ -116,6 +120,7 @@ class Holdings:
             customer_holdings=tuple(self._customer_holdings(name)) if custody else (),
             sellable=tuple(sellable),
             country=source.countries.get(owner or ""),
+            values=tuple(filter(None, values)),
         )
 
     def _custody_totals(self, id_: str) -> Custody[Amount] | None:
@@ -188,7 +193,8 @@ class Holdings:
             history = partial(stored_history, source.database)
             asset = replace(asset, limits=holder_limits_in(state, in_force, source.amount, history))
         notes = tuple(dict.fromkeys((*source.state_notes, *asset.notes, *pause_notes(state))))
-        return replace(asset, notes=notes, terms=self._terms(series))
+        value = source.value(asset.supply.minor, name)
+        return replace(asset, notes=notes, terms=self._terms(series), value=value)
 
     def holders(self, name: str) -> Asset:
         """The supply and the holders of an asset. Unlike ``asset``, this doesn't read the state."""

@@ -11,9 +11,15 @@ from decimal import Decimal
 from functools import partial
 
 import msgspec
+from msgspec.structs import replace
 
 from chainsim.chain.browse.holder_limits import holder_limits_in, stored_history
-from chainsim.chain.browse.programme_history import CapPeak, ProgrammeHistory
+from chainsim.chain.browse.programme_history import (
+    CapPeak,
+    ProgrammeHistory,
+    ValueHistory,
+    ValuePeak,
+)
 from chainsim.chain.browse.reserves import (
     LastStatements,
     recorded_backing,
@@ -22,6 +28,7 @@ from chainsim.chain.browse.reserves import (
 )
 from chainsim.chain.browse.restrictions import pause_notes
 from chainsim.chain.browse.token_order import series_in_order
+from chainsim.chain.browse.token_values import TokenValue, token_value, total_value
 from chainsim.chain.browse.values import Amount, Shown
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
@@ -71,6 +78,8 @@ class Token(msgspec.Struct, frozen=True, kw_only=True):
     """The same by the vault's last attestation, if the ledger refused that as too small."""
     is_halted: bool = False
     """Whether an authority has halted the series."""
+    value: TokenValue | None = None
+    """Its price, its yield and the market value of ``outstanding``; None if blocks are missing."""
 
 
 class Exchange(msgspec.Struct, frozen=True):
@@ -104,6 +113,14 @@ class Programme(Shown, frozen=True, kw_only=True):
     don't count."""
     cap_peak: CapPeak | None = None
     """The highest use of the cap up to that block; None without a cap, or if blocks are missing."""
+    market_value: Amount | None = None
+    """The sum of the tokens' market values that are known; None if blocks are missing."""
+    value_peak: ValuePeak | None = None
+    """The highest market value up to that block; None if blocks are missing."""
+
+    @property
+    def values(self) -> list[TokenValue]:
+        return [token.value for token in self.tokens_in_order if token.value]
 
     @property
     def tokens_in_order(self) -> list[Token]:
@@ -142,7 +159,7 @@ def programme_of(
 ) -> Programme:
     """Scans all balances, parties and trades. The ``history`` explains any exceeded limits, and the
     vaults' ``statements`` show the attestations that the ledger refused. ``by_day`` gives the
-    peak of the cap."""
+    prices and the peaks."""
     sums, stated = _sums_by_series(state), statements or {}
     cap = used = unused = None
     if (cap_cents := state.genesis.policies.programme_cap_cents) is not None:
@@ -153,7 +170,7 @@ def programme_of(
     firms = [party for party in state.entries(kinds.PARTY).values() if party.role == "vasp"]
     firms.sort(key=lambda firm: firm.id)
     listed = sorted(state.entries(kinds.SERIES).values(), key=lambda series: series.id)
-    return Programme(
+    programme = Programme(
         (*notes, *pause_notes(state)),
         height=state.height,
         cap=cap,
@@ -165,6 +182,18 @@ def programme_of(
         custody=custody_in(state),
         cap_peak=by_day.cap_use.peak if by_day and by_day.cap_use else None,
     )
+    if by_day is None or by_day.market_value is None:
+        return programme
+    return _with_values(programme, by_day.market_value, state.genesis.currency)
+
+
+def _with_values(programme: Programme, history: ValueHistory, home_currency: str) -> Programme:
+    tokens = tuple(
+        replace(token, value=token_value(history.prices, token.outstanding, home_currency))
+        for token in programme.tokens
+    )
+    total = total_value([token.value for token in tokens if token.value])
+    return replace(programme, tokens=tokens, market_value=total, value_peak=history.peak)
 
 
 def stored_programme(

@@ -3,7 +3,8 @@
 The history is not stored, but computed when a page, a chart or a table asks for it. A token is also
 called a *series*. The *cap* is the limit in USD on all tokens together, and its *use* is the total
 that counts towards that limit. The ledger notes this total in the receipt of each issue and
-redemption. A day's *peak* is the highest use at the day's start or after any of its blocks.
+redemption. The *market value* counts the tokens at their current prices instead. A day's *peak* of
+either is the highest at the day's start or after any of its blocks.
 
 Amounts are in minor units, and "ppm" is parts per million.
 """
@@ -12,23 +13,26 @@ from __future__ import annotations
 
 import datetime
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from functools import cached_property
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
 from chainsim.chain import lookup
 from chainsim.chain.browse.reserves import stock_changes
+from chainsim.chain.browse.token_values import dollars, price_of, yield_of
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.chain.token_days import TokenDay
 from chainsim.results.tables.settlements.cap_use import CAP_NOTE, share_ppm_up
+from chainsim.results.tables.settlements.market_value import MarketValues
 from chainsim.results.values.reserves import backing_of
 from chainsim.support.text.amounts import unit_of
-from nodes.ledger.conventions.currencies import USD
+from nodes.ledger.outcomes.current_prices import FOLLOWED_TYPES, CurrentPrices
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import opening_values
 from nodes.ledger.succession import first_state
@@ -54,6 +58,27 @@ class CapPeak(msgspec.Struct, frozen=True, kw_only=True):
     """The highest share of the cap on each calendar day from ``first_date`` on, in millionths."""
 
 
+class ValuePeak(msgspec.Struct, frozen=True, kw_only=True):
+    """The highest market value of all tokens together after any block."""
+
+    value: Amount
+    """The amount in USD. It leaves out the tokens that had no price or exchange rate then."""
+    date: datetime.date
+    """The day on which it was first reached."""
+    height: int
+    """The block that reached it; 0 for the opening holdings."""
+
+
+class ValueHistory(NamedTuple):
+    """The market value of all tokens together over the days of a chain."""
+
+    peak: ValuePeak
+    daily_cents: Sequence[int]
+    """The peak of each day, in US cents."""
+    prices: CurrentPrices
+    """The prices after the last block."""
+
+
 class CapUse(NamedTuple):
     """The use of the cap on each of some consecutive calendar days."""
 
@@ -71,6 +96,7 @@ class ProgrammeHistory:
 
     ``state`` is the ledger's state after the last block, and ``end_us`` is the time at which the
     history ends. ``date_at`` converts a block time to a date, or to None if the chain has no dates.
+    ``stated`` has the prices that the scenario gives its series; None if they are unknown.
     """
 
     def __init__(
@@ -79,9 +105,11 @@ class ProgrammeHistory:
         state: LedgerState,
         date_at: Callable[[int], datetime.date | None],
         end_us: int,
+        stated: Mapping[str, Decimal] | None,
     ) -> None:
         self._database: Final = database
         self._state: Final = state
+        self._stated: Final = stated
         self._series: Final = {series.id: series for series in state.entries(kinds.SERIES).values()}
         genesis = state.genesis
         start_us = genesis.predecessor.time_us if genesis.predecessor else 0
@@ -134,7 +162,7 @@ class ProgrammeHistory:
             peaks[self._day_of[height]] = max(peaks[self._day_of[height]], cents)
         height, cents = max(after_block.items(), key=lambda item: item[1])
         peak = CapPeak(
-            used=Amount(cents, Decimal(f"{cents}E-2"), USD),
+            used=dollars(cents),
             date=self._date(self._day_of[height]),
             height=height,
             first_date=self._first,
@@ -142,15 +170,67 @@ class ProgrammeHistory:
         )
         return CapUse(cap_cents, peak, changes, self._series)
 
+    @cached_property
+    def market_value(self) -> ValueHistory | None:
+        """The market value by day; None if the prices are unknown."""
+        if self._stated is None:
+            return None
+        values = self._opening_values(self._stated)
+        days = list(self._replay_values(values))
+        cents, height = max(days, key=itemgetter(0))
+        peak = ValuePeak(value=dollars(cents), date=self._date(self._day_of[height]), height=height)
+        return ValueHistory(peak, [cents for cents, _ in days], values.prices)
+
+    def _opening_values(self, stated: Mapping[str, Decimal]) -> MarketValues:
+        supply = Counter[str]()
+        for (_, _, asset), balance in self._opening.entries(kinds.BALANCE).items():
+            supply[asset] += balance.total
+        return MarketValues(self._state.genesis, stated, supply)
+
+    def _replay_values(self, values: MarketValues) -> Iterator[tuple[int, int]]:
+        """Brings the opening ``values`` to the end of each day in turn, and then yields the day's
+        peak in US cents, with the block that brought it."""
+        priced, minted = defaultdict(list), defaultdict(list)
+        for receipt in lookup.accepted(self._database, FOLLOWED_TYPES):
+            priced[receipt.height].append(receipt)
+        for height, asset, change, _ in lookup.supply_changes(self._database):
+            minted[height].append((asset, change))
+        heights = defaultdict(list)
+        for height in sorted(priced.keys() | minted.keys()):
+            heights[self._day_of[height]].append(height)
+        total = values.total_cents(), 0
+        for day in self._days:
+            totals = [total]
+            for height in heights[day]:
+                for receipt in priced[height]:
+                    if receipt.body:
+                        values.note(receipt.body, receipt.data.items())
+                for asset, change in minted[height]:
+                    values.change_supply(asset, change)
+                total = values.total_cents(), height
+                totals.append(total)
+            yield max(totals, key=itemgetter(0))
+
     def rows(self) -> list[TokenDay]:
         """The table of the history, by date and then by token."""
+        if self._stated is None:
+            return [row for day in self._rows_by_day() for row in day]
+        values, rows = self._opening_values(self._stated), []
+        for day, (peak_cents, _) in zip(
+            self._rows_by_day(), self._replay_values(values), strict=True
+        ):
+            for row in day:
+                rows.append(_with_value(row, values.prices)._replace(peak_market_value=peak_cents))
+        return rows
+
+    def _rows_by_day(self) -> Iterator[list[TokenDay]]:
+        """Yields the rows of each day, without prices and values."""
         moves, stocks, use = self._moves_by_day(), self._stocks_by_day(), self.cap_use
         held = defaultdict[str, Counter[str]](Counter)  # token -> country -> amount
         stock: dict[str, int] = {}
         cents = Counter[str]()
         # A token's row is computed when the token changes, and repeated on the days that follow.
         latest: dict[str, TokenDay] = {}
-        rows = []
         for day in self._days:
             date, peak_ppm = self._date(day), use.peak.daily_ppm[day] if use else None
             stock |= stocks[day]
@@ -159,11 +239,11 @@ class ProgrammeHistory:
                 held[series].update(by_country)
             for series in moves[day].keys() | (stocks[day].keys() & latest.keys()):
                 latest[series] = self._row(series, held[series], cents[series], stock.get(series))
-            for series in sorted(latest):
-                rows.append(TokenDay(date, *latest[series][1:-1], peak_ppm))
-                if not latest[series].outstanding:
-                    del latest[series]
-        return rows
+            yield [
+                latest[id_]._replace(date=date, programme_peak_ppm=peak_ppm)
+                for id_ in sorted(latest)
+            ]
+            latest = {series: row for series, row in latest.items() if row.outstanding}
 
     def _row(self, series: str, held: Counter[str], cents: int, stock: int | None) -> TokenDay:
         """A token's row, in which the caller must still set the date and the day's peak.
@@ -217,8 +297,21 @@ class ProgrammeHistory:
         return stocks
 
 
+def _with_value(row: TokenDay, prices: CurrentPrices) -> TokenDay:
+    """A row with its token's price, yield and market value by the ``prices`` of its day's end."""
+    if row.series not in prices.series:
+        return row
+    return row._replace(
+        price=price_of(prices, row.series),
+        yield_percent=yield_of(prices, row.series),
+        market_value=prices.value_cents(row.series, row.outstanding),
+    )
+
+
 def history_in(source: Source) -> ProgrammeHistory | None:
     """The history of an open stored chain; None if its state or any block is missing."""
     if source.state is None or source.missing_blocks:
         return None
-    return ProgrammeHistory(source.database, source.state, source.date, source.end_us)
+    return ProgrammeHistory(
+        source.database, source.state, source.date, source.end_us, source.stated_prices
+    )

@@ -12,7 +12,9 @@ from typing import Final
 
 from chainsim.chain.browse.layout import Screen, Section, TableRow
 from chainsim.chain.browse.programme import Programme, Token, percent
+from chainsim.chain.browse.programme_history import CapPeak, ValuePeak
 from chainsim.chain.browse.reserves import refusal_text, shortfall_text
+from chainsim.chain.browse.value_screen import total_text, unknown_value_remarks, values_section
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.browse.wording import cut, link
 from chainsim.support.text.holder_limits import LABELS, excess, format_limit_usage
@@ -35,8 +37,9 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
     firms, more_firms = cut(value.exchanges, limit)
     licences = [(firm.id, firm.licence, firm.name) for firm in firms]
     sections = [
-        Section("", [(line,) for line in _cap_lines(value)]),
+        Section("", [(line,) for line in (*_cap_lines(value), *_value_lines(value))]),
         Section(f"Tokens after block {value.height:,}", rows, columns, omitted),
+        prices_section(value, limit),
         *warning_sections(value.tokens_in_order),
         Section("", remarks),
         *limit_sections(value.limits, value.units, limit),
@@ -46,6 +49,12 @@ def programme_screen(value: Programme, limit: int | None) -> Screen:
         sections.append(custody_section(value.custody, value.units, limit))
     title = f"Programme after block {value.height:,}: {plural(len(value.tokens), 'token')}"
     return Screen(title, [section for section in sections if section.rows])
+
+
+def prices_section(value: Programme, limit: int | None) -> Section:
+    """The table of the prices, yields and market values of the tokens that are outstanding."""
+    values = [each for each in value.values if each.quantity.minor]
+    return values_section(f"Market prices on {values[0].date}" if values else "", values, limit)
 
 
 def warning_sections(tokens: Sequence[Token]) -> list[Section]:
@@ -138,15 +147,37 @@ def _cap_lines(value: Programme) -> Iterator[str]:
         yield "The peak is unknown, because blocks are missing."
     if not (peak and peak.used.minor):
         return
-    when = f"on {peak.date} (block {peak.height:,})" if peak.height else "at the start"
     share = percent_up(peak.used.minor, cap.minor)
-    yield f"The peak at issue prices was {_cash(peak.used)} ({share}), {when}."
+    yield f"The peak at issue prices was {_cash(peak.used)} ({share}), {_when(peak)}."
     if len(peak.daily_ppm) > 1:
         last_date = peak.first_date + datetime.timedelta(len(peak.daily_ppm) - 1)
         days = -(-len(peak.daily_ppm) // MAX_BARS)
         period = "day" if days == 1 else f"{days:,} days"
         yield f"Highest use in every {period}, from nothing ({BARS[0]}) to the peak ({BARS[-1]}):"
         yield f"{peak.first_date} {_bars(peak.daily_ppm, days)} {last_date}"
+
+
+def _value_lines(value: Programme) -> Iterator[str]:
+    """Yields the market value after the last block and, if that was higher, at its peak."""
+    total, peak = value.market_value, value.value_peak
+    if total is None or peak is None:
+        if value.tokens:
+            yield "The market value is unknown, because blocks or the run's scenario are missing."
+        return
+
+    def share_of_cap(amount: Amount) -> str:
+        if not (value.cap and value.cap.minor and amount.minor):
+            return ""
+        return f" ({percent_up(amount.minor, value.cap.minor)} of the cap)"
+
+    if value.values:
+        yield f"The market value is {total_text(value.values)}{share_of_cap(total)}."
+    if peak.value.minor > total.minor:
+        yield f"It peaked at {_cash(peak.value)}{share_of_cap(peak.value)}, {_when(peak)}."
+
+
+def _when(peak: CapPeak | ValuePeak) -> str:
+    return f"on {peak.date} (block {peak.height:,})" if peak.height else "at the start"
 
 
 def _bars(shares_ppm: Sequence[int], step: int) -> str:
@@ -185,6 +216,7 @@ def _token_row(token: Token, cap: Amount | None) -> TableRow:
 
 
 def _remarks(value: Programme) -> Iterator[str]:
+    yield from unknown_value_remarks(value.values)
     held = [token for token in value.tokens if token.outstanding.minor]
     if any(token.abroad is None for token in held):
         yield "The share held abroad is unknown if the issuer has no country."

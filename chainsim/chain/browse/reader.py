@@ -76,7 +76,7 @@ class Chain(GivesHints):
         return self._printable(self._one(asset, "asset", values.Asset))
 
     def programme(self) -> Programme:
-        """The cap's use and peak, each token's holders and turnover, licences and custody."""
+        """The cap's use, each token's value, holders and turnover, licences and custody."""
         source = self._source
         with source.reading():
             if source.state is None:
@@ -97,10 +97,11 @@ class Chain(GivesHints):
           number or its hash.
         - ``9.1``: the receipt at position 1 of block 9, such as an action of the ledger itself.
         - A reference, or the id of a payment, trade, auction or offer: its transactions.
-        - An account, or a party's id or full name: its statements, and a firm's custody.
+        - An account, or a party's id or full name: its statements, the market value of its tokens,
+          and a firm's custody.
         - An asset's id, name or ISIN: its terms in force, its rules and limits for holders, its
-          supply and its holders.
-        - ``programme``: the cap, all tokens, the licences and custody.
+          supply, price and holders.
+        - ``programme``: the cap, all tokens with their market values, the licences and custody.
         - ``transactions``, ``payments``, ``trades``, ``bids``, a type, an outcome or an error code:
           these transactions. ``unsettled`` has those that are not settled, accepted or repeated.
         - ``slowest`` or ``delayed``: up to 1,000 transactions, by their wait for a result plus

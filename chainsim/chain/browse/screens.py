@@ -7,7 +7,7 @@ right-aligned, and a ``Link`` names another screen. A transaction's *life* is it
 progress from due to final, and the faults and view changes during that time.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Any
 
@@ -22,6 +22,13 @@ from chainsim.chain.browse.programme_screen import custody_section, limit_sectio
 from chainsim.chain.browse.reserves import refusal_text, shortfall_text
 from chainsim.chain.browse.source import Source
 from chainsim.chain.browse.statement_screen import statement_sections
+from chainsim.chain.browse.token_values import TokenValue
+from chainsim.chain.browse.value_screen import (
+    total_text,
+    unknown_value_remarks,
+    value_cells,
+    values_section,
+)
 from chainsim.chain.browse.wording import (
     Dates,
     cut,
@@ -197,7 +204,17 @@ def _account_screen(value: values.Account, source: Source, limit: int | None) ->
         totals = custody_section([value.custody], source.subjects.units.series, None)
         sections = [totals, _customer_holdings_section(value, source, limit), *sections]
     periods = _holding_periods_section(value, source, limit)
-    return Screen(title, [periods, *sections, entry_table("Sent", value.transactions, limit)])
+    sent = entry_table("Sent", value.transactions, limit)
+    return Screen(title, [*_worth_sections(value.values, limit), periods, *sections, sent])
+
+
+def _worth_sections(held: Sequence[TokenValue], limit: int | None) -> list[Section]:
+    """The market value of a holder's tokens, in total and by token."""
+    if not held:
+        return []
+    title = f"Market value of its tokens on {held[0].date}: {total_text(held)}"
+    remarks = [(remark,) for remark in unknown_value_remarks(held)]
+    return [values_section(title, held, limit), Section("", remarks)]
 
 
 def _holding_periods_section(value: values.Account, source: Source, limit: int | None) -> Section:
@@ -231,10 +248,21 @@ def _asset_screen(asset: values.Asset, source: Source, limit: int | None) -> Scr
     columns = ("account", ">balance", ">share", *uncovered_columns, "country", "owner")
     holders = Section(title, rows, columns, omitted)
     supply = f"{money(source, asset.supply)} in {plural(len(asset.holders), 'account')}"
-    terms = facts([("supply", supply), *_term_rows(asset, source)])
+    terms = facts([("supply", supply), *_price_rows(asset.value), *_term_rows(asset, source)])
     limits = limit_sections(asset.limits, source.subjects.units.series, None)
     instrument = asset.terms.get("instrument", "cash")
     return Screen(f"Asset {asset.id}: {instrument}", [terms, *limits, holders])
+
+
+def _price_rows(value: TokenValue | None) -> Iterator[tuple[str, Cell]]:
+    """Yields (label, value) for the price, yield and market value of a series' supply."""
+    if value is None or value.price is None or not value.quantity.minor:
+        return
+    price, yield_, market_value = value_cells(value)
+    yield "price", f"{price} on {value.date}"
+    if value.yield_percent is not None:
+        yield "yield", yield_
+    yield "market value", market_value
 
 
 def _uncovered_columns(asset: values.Asset) -> tuple[list[str], dict[str, list[str]]]:

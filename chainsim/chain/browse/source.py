@@ -12,6 +12,7 @@ releases before 0.12.0 didn't store all of them.
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import date, datetime
+from decimal import Decimal
 from functools import cached_property
 from pathlib import Path
 from threading import RLock
@@ -22,6 +23,12 @@ import msgspec
 from chainsim.chain import lookup
 from chainsim.chain.browse import traced
 from chainsim.chain.browse.days import Days
+from chainsim.chain.browse.token_values import (
+    TokenValue,
+    prices_in_scenario,
+    stored_prices,
+    token_value,
+)
 from chainsim.chain.browse.values import Amount
 from chainsim.chain.database import Database, open_database
 from chainsim.chain.lookup import HeaderRow, ReceiptRow, RequestRow
@@ -43,6 +50,8 @@ from consensus.declaring.lookup import built_in_declaration
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.issuance.series import series_from_body
+from nodes.ledger.outcomes.current_prices import CurrentPrices
+from nodes.ledger.rules import RuleSet
 from nodes.ledger.store import kinds
 from nodes.ledger.values.records import UNKNOWN_COUNTRY, Party, Series
 from scenarios.syntax.party_names import name_key
@@ -63,6 +72,8 @@ class Present(NamedTuple):
     fork: Fork | None
     node_labels: Mapping[str, str]
     """Node id -> the display name that the scenario gives the node, or an empty string."""
+    stated_prices: Mapping[str, Decimal]
+    """The ``price`` of each series that states one in the scenario."""
 
 
 class Source:
@@ -322,6 +333,30 @@ class Source:
 
     def amount(self, minor: int, asset: str) -> Amount:
         return Amount(minor, to_major_units(minor, asset, self.subjects.units), asset)
+
+    @cached_property
+    def stated_prices(self) -> Mapping[str, Decimal] | None:
+        """The series' opening prices, if only the run's scenario has them, as it does before rules
+        version 13. None if that scenario can't be read."""
+        if self.present:
+            return self.present.stated_prices
+        genesis, has_scenario = self.genesis, self._began_us is None
+        if RuleSet(genesis.rules_version).market_prices or not (genesis.series and has_scenario):
+            return {}
+        return prices_in_scenario(self._path.with_name(run_folder.SCENARIO))
+
+    @cached_property
+    def _prices(self) -> CurrentPrices | None:
+        if self.missing_blocks or self.stated_prices is None:
+            return None
+        return stored_prices(self.database, self.genesis, self.stated_prices)
+
+    def value(self, minor: int, asset: str) -> TokenValue | None:
+        """Values a quantity of a series after the last block. Returns None for cash, and if the
+        prices are unknown, for example because blocks are missing."""
+        if self.assets.get(asset) is None or self._prices is None:
+            return None
+        return token_value(self._prices, self.amount(minor, asset), self.genesis.currency)
 
     def amounts(self, parts: Mapping[str, int], asset: str) -> dict[str, Amount]:
         """Converts the parts of a balance, by name, to amounts, and omits those that are zero."""

@@ -18,6 +18,7 @@ import msgspec
 
 from chainsim.chain.browse.layout import Screen, notebook_html, text_lines
 from chainsim.chain.browse.statement_values import Amount, Statement
+from chainsim.chain.browse.token_values import TokenValue
 from chainsim.results.values.reserves import Backing
 from chainsim.support.text.hints import HasNoTruthValue
 from nodes.ledger.limit_use import HolderLimit
@@ -281,6 +282,9 @@ class Account(Shown, frozen=True, kw_only=True):
     ``amount`` has the ``first_day`` on which it may be sold; None means now."""
     country: str | None = None
     """The owner's country, if it is known."""
+    values: tuple[TokenValue, ...] = ()
+    """The market value of each token that its statements close with; empty if blocks are
+    missing."""
 
 
 class Uncovered(msgspec.Struct, frozen=True):
@@ -324,6 +328,8 @@ class Asset(Shown, frozen=True, kw_only=True):
     vault's last stated stock leaves missing, even if the ledger refused that statement."""
     priced_on: datetime.date | None = None
     """The date of the price at which ``uncovered`` is valued."""
+    value: TokenValue | None = None
+    """A series' price, its yield and the market value of its ``supply``."""
 
 
 class Balances(Shown, frozen=True, kw_only=True):

@@ -7,6 +7,7 @@ import datetime
 import zipfile
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
+from decimal import Decimal
 from io import BytesIO
 from itertools import chain, islice
 from pathlib import Path
@@ -105,7 +106,7 @@ def _write_sheet(sheet: Any, rows: Iterable[tuple[object, ...]]) -> None:
     sheet.freeze_panes(1, 0)
     for line, row in enumerate(rows):
         for column, value in enumerate(row):
-            if isinstance(value, int | float) and abs(value) < MAX_EXACT:
+            if isinstance(value, int | float | Decimal) and -MAX_EXACT < value < MAX_EXACT:
                 sheet.write_number(line, column, value)
             elif value is not None:
                 _write_text(sheet, line, column, sanitise_text(str(value)))

@@ -17,6 +17,7 @@ from chainsim.results.storage import run_folder
 from chainsim.results.values.fork import Fork
 from chainsim.runs.folder_writing.run_database import write_database_so_far
 from chainsim.support.exit_codes import Refused
+from scenarios.plan.context import stated_prices
 from scenarios.syntax.typed_line import unquoted
 
 
@@ -25,7 +26,8 @@ def page_of(run: LiveRun, fork: Fork | None, typed: list[str]) -> Screen:
     full. For an unknown name, raises ``Refused`` with the most similar names."""
     name = " ".join(unquoted(word) for word in typed if word != "--all")
     info = run.model.info
-    present = Present(run.now_us, info.clock, fork, {node.id: node.name for node in info.nodes})
+    labels = {node.id: node.name for node in info.nodes}
+    present = Present(run.now_us, info.clock, fork, labels, stated_prices(run.simulation.scenario))
     try:
         # The pages read a database. It is written only now, so that a frame costs nothing more.
         with TemporaryDirectory(prefix="chainsim-") as scratch:

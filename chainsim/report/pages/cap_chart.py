@@ -1,11 +1,13 @@
 """Draws the HTML report's chart of how much of the *cap* the tokens use, day by day.
 
 The cap is the limit in USD on all issued tokens together. Each token, or class of tokens, is one
-*layer* of a stacked area. Lines mark each day's peak and the cap itself.
+*layer* of a stacked area. These count at issue prices. Lines mark each day's peak, the peak of the
+tokens' market value, and the cap itself.
 """
 
 import datetime
 from collections import Counter
+from collections.abc import Sequence
 from typing import Any, Final
 
 from bokeh.models import DatetimeTickFormatter, HoverTool, Range1d
@@ -21,19 +23,24 @@ MAX_TOKENS: Final = 5
 """Limit on the layers of the chart. More tokens are summed by class, such as bills."""
 COLOURS: Final = (style.BLUE, style.VERMILION, style.GREEN, style.PURPLE, style.GREY)
 HATCHES: Final = (" ", "/", ".", "\\", "x")
+MAX_TICKED_PERCENT: Final = 200
+"""A lower axis has a tick for each quarter of the cap; Bokeh chooses those of a higher one."""
 DAY_MS: Final = 86_400_000
 
 
-def plot_cap_use(use: CapUse) -> Any:
-    """Returns the chart as a Bokeh figure. The layers show the use at the end of each day."""
+def plot_cap_use(use: CapUse, daily_value_cents: Sequence[int]) -> Any:
+    """Returns the chart as a Bokeh figure. The layers show the use at the end of each day.
+    ``daily_value_cents`` has each day's highest market value, if it is known."""
     peak, days = use.peak, len(use.changes)
+    values = [100 * cents / use.cap_cents for cents in daily_value_cents]
+    top = max([100, *values])
     edges = [_ms(peak.first_date) + day * DAY_MS for day in range(days + 1)]
     drawn = style.empty_plot(
         300,
         "% of the cap",
         x_axis_type="datetime",
         x_range=Range1d(edges[0], edges[-1], bounds="auto", min_interval=DAY_MS),
-        y_range=(0, 112),
+        y_range=(0, 1.12 * top),
         name="cap",
     )
     drawn.xaxis.formatter = DatetimeTickFormatter(days="%Y-%m-%d", months="%Y-%m")
@@ -44,7 +51,8 @@ def plot_cap_use(use: CapUse) -> Any:
             edge + DAY_MS // 2: str(peak.first_date + datetime.timedelta(day))
             for day, edge in enumerate(edges[:-1])
         }
-    drawn.yaxis.ticker = [0, 25, 50, 75, 100]
+    if top < MAX_TICKED_PERCENT:
+        drawn.yaxis.ticker = list(range(0, MAX_TICKED_PERCENT, 25))
     layers = []
     for (name, boxes), colour, hatch in zip(
         _layers(use, edges).items(), COLOURS, HATCHES, strict=False
@@ -54,14 +62,22 @@ def plot_cap_use(use: CapUse) -> Any:
         layers.append(drawn.quad(source=source, hatch_pattern=hatch, legend_label=name, **look))
     drawn.add_tools(HoverTool(renderers=layers, tooltips="@text", point_policy="follow_mouse"))
     peaks = [100 * ppm / PPM for ppm in peak.daily_ppm]
-    style.steps(drawn, edges, [*peaks, peaks[-1]], "day's peak", style.INK, "solid", name="peaks")
+    label = "day's peak at issue prices"
+    style.steps(drawn, edges, [*peaks, peaks[-1]], label, style.INK, "solid", name="peaks")
+    if values:
+        look = {"line_width": 3, "name": "values"}
+        style.steps(
+            drawn, edges, [*values, values[-1]], "market value", style.INK, "dotted", **look
+        )
     ends = [edges[0], edges[-1]]
     drawn.line(ends, [100, 100], line_color=style.RED, line_dash="dashed", line_width=2)
     cap = f"cap: {spoken(use.cap_cents, peak.used.asset)}"
-    style.text(drawn, ends[:1], [106], 12, text=[cap], text_color=style.RED)
+    style.text(drawn, ends[:1], [100 + 0.06 * top], 12, text=[cap], text_color=style.RED)
     drawn.scatter([_ms(peak.date) + DAY_MS // 2], [max(peaks)], size=8, color=style.INK)
-    label = f"peak: {percent_up(peak.used.minor, use.cap_cents)}"
-    style.text(drawn, ends[1:], [106], 12, text=[label], text_align="right", x_offset=-4)
+    label = f"peak: {percent_up(peak.used.minor, use.cap_cents)} at issue prices"
+    if values:
+        label += f", {percent_up(max(daily_value_cents), use.cap_cents)} at market prices"
+    style.text(drawn, ends[1:], [1.06 * top], 12, text=[label], text_align="right", x_offset=-4)
     style.place_legend(drawn)
     return drawn
 

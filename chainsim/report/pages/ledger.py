@@ -17,6 +17,7 @@ from chainsim.chain.browse.programme_history import CapUse, history_in
 from chainsim.chain.browse.programme_screen import (
     custody_section,
     limit_sections,
+    prices_section,
     programme_screen,
     warning_sections,
 )
@@ -58,6 +59,10 @@ class LedgerMeasures(msgspec.Struct, frozen=True):
     """The tables of trading halts, and of shortfalls in the assets that back a series."""
     cap_use: CapUse | None = None
     """The use of the cap by day; None if nothing ever counted towards a cap."""
+    daily_value_cents: Sequence[int] = ()
+    """The highest market value of each of those days; empty if the prices are unknown."""
+    prices: Sequence[Section] = ()
+    """The table of the tokens' prices and market values, which ``programme`` also includes."""
 
 
 EMPTY = LedgerMeasures((), (), (), 0)
@@ -85,7 +90,7 @@ def read_ledger_measures(
             owners = {account.id: account.owner for account in listed}
     except Unreadable:
         return None
-    cap_use = None
+    cap_use, values = None, by_day.market_value if by_day else None
     if by_day and programme and programme.cap_peak and programme.cap_peak.used.minor:
         # The report plots the days, so its tables need no chart made of characters.
         cap_use = by_day.cap_use
@@ -97,6 +102,7 @@ def read_ledger_measures(
             total, accounts = totals.get(asset, (0, set()))
             accounts.add(account)
             totals[asset] = total + minor, accounts
+    prices = prices_section(programme, None) if programme else None
     custody = []
     if programme and not series_ids and any(firm.customers for firm in programme.custody):
         custody.append(custody_section(programme.custody, {}, None))
@@ -116,6 +122,8 @@ def read_ledger_measures(
         limits=limit_sections(programme.limits, programme.units, None) if programme else (),
         warnings=warning_sections(programme.tokens_in_order) if programme else (),
         cap_use=cap_use,
+        daily_value_cents=values.daily_cents if values else (),
+        prices=[prices] if prices and prices.rows else (),
     )
 
 

@@ -114,7 +114,9 @@ def page(observed: Observed) -> str:
         ledger.read_ledger_measures(observed.folder, observed.scenario, summary) or ledger.EMPTY
     )
     figures = {
-        "cap": plot_cap_use(measures.cap_use) if measures.cap_use else None,
+        "cap": plot_cap_use(measures.cap_use, measures.daily_value_cents)
+        if measures.cap_use
+        else None,
         "waits": charts.waits(observed) if has_timeline else None,
         "stages": load_charts.stages(observed),
         "diagram": diagram.model,

@@ -303,6 +303,12 @@ def _lowest_backing(tables: Tables) -> Value:
     return min((shortfall.lowest.backed_ppm for shortfall in tables.shortfalls), default=PPM)
 
 
+def _market_value(tables: Tables) -> Value:
+    if (peak := tables.market_value) is None:
+        return None
+    return AtLeast(peak.cents) if peak.is_lower_bound else peak.cents
+
+
 def _share_abroad(tables: Tables) -> Value:
     if tables.share_abroad is None:
         return None
@@ -397,6 +403,7 @@ FORMULAS: Final[dict[str, Formula]] = {
     "lowest_share_backed_ppm": _lowest_backing,
     "cap_used_ppm": lambda t: t.cap_peak_ppm,
     "share_abroad_ppm": _share_abroad,
+    "market_value": _market_value,
     "reverted_blocks": partial(_count_findings, "agreement", ""),
     "half_settled_dvps": partial(_count_findings, "delivery-versus-payment", HALF),
     "stranded_reservations": partial(_count_findings, "delivery-versus-payment", STRANDED),

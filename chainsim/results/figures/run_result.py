@@ -18,6 +18,7 @@ from chainsim.results.figures.money.totals import summarise_settlements
 from chainsim.results.tables.log_table import LogLine
 from chainsim.results.tables.requests.held_back import held_back
 from chainsim.results.tables.settlements.movement import Movement
+from chainsim.results.values.above_cap import AboveCap
 from chainsim.results.values.acts import AssetTotal
 from chainsim.results.values.changes import Changes
 from chainsim.results.values.fork import Fork, all_culprits
@@ -102,6 +103,11 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:
         return self.measures.tables.shortfalls or ()
+
+    @property
+    def above_cap(self) -> AboveCap | None:
+        peak = self.measures.tables.market_value
+        return peak.above_cap if peak else None
 
     @cached_property
     def held_back(self) -> HeldBack | None:

@@ -18,6 +18,7 @@ from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.load_stages import Arrivals
 from chainsim.results.tables.requests.steady_loads import arrivals_of
 from chainsim.results.tables.requests.table import Requests
+from chainsim.results.tables.settlements.market_value import PeakValue
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.share_abroad import ShareAbroad
 from chainsim.results.tables.settlements.table import SettlementTable
@@ -59,6 +60,8 @@ class Tables(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The highest share of the programme's cap that was used, in a finished run."""
     share_abroad: ShareAbroad | None = None
     """The highest share of any token that was held abroad, in a finished run."""
+    market_value: PeakValue | None = None
+    """The highest market value of all tokens together, in a finished run."""
 
     @property
     def service(self) -> Service:

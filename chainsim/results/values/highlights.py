@@ -17,6 +17,7 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
+from chainsim.results.values.above_cap import AboveCap
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
 from chainsim.results.values.money.obligations import Kind
 from chainsim.results.values.reserves import Shortfall
@@ -293,6 +294,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     Unset if there is none, and up to release 0.17.0."""
     settings_changes: tuple[SettingsChange, ...] | msgspec.UnsetType = msgspec.UNSET
     """The changes of the consensus settings that the ledger accepted; unset if there is none."""
+    above_cap: AboveCap | msgspec.UnsetType = msgspec.UNSET
+    """Set only if the tokens' market value exceeded the cap on issuance."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from chainsim.support.text.quantities import format_ppm_percent, format_rate, seconds
-from nodes.ledger.conventions.currencies import Units
+from nodes.ledger.conventions.currencies import USD, Units, amount
 from scenarios.tables.metrics import CAP_USED, ESCAPED, METRICS, OPERATORS, Metric, Unit
 
 FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
@@ -16,6 +16,7 @@ FORMATS: Final[dict[Unit, Callable[[int], str]]] = {
     "duration": seconds,
     "rate": format_rate,
     "share": format_ppm_percent,
+    "dollars": lambda cents: amount(cents, USD),
 }
 """The format of each unit but money, which needs its asset."""
 

@@ -8,7 +8,7 @@ the test itself.
 from __future__ import annotations
 
 from collections import Counter
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, get_args
 
 from msgspec.structs import replace
@@ -253,6 +253,7 @@ class Readings(GivesHints):
         from chainsim.chain.state import LedgerState
         from chainsim.chain.writer import database_in_memory
         from chainsim.support.text.moments import clock_of
+        from scenarios.plan.context import stated_prices
 
         simulation = self._simulation
         ledger, later = self._latest_ledger(node)
@@ -271,7 +272,11 @@ class Readings(GivesHints):
             days = Days(database, state.genesis, clock_of(simulation.scenario))
             by_day = None
             if len(chain) >= state.height:
-                by_day = ProgrammeHistory(database, state, lambda us: days.date(us, now_us), now_us)
+                date_at, stated = (
+                    partial(days.date, end_us=now_us),
+                    stated_prices(simulation.scenario),
+                )
+                by_day = ProgrammeHistory(database, state, date_at, now_us, stated)
             programme = stored_programme(database, state, (), by_day)
         programme.draw_with(lambda _, limit: programme_screen(programme, limit))
         return programme

@@ -19,6 +19,7 @@ This module, ``validator_rows`` and ``settings_rows`` make rows with these label
 - ``escaped``, ``extra``: What settled only because of the faults: despite an order, or in all.
 - ``stranded``: The customers' holdings at an exchange whose licence is suspended or revoked.
 - ``shortfall``: How much a vault lacked, and when.
+- ``value``: The tokens' market value exceeded the cap: when it first did, and its peak.
 - ``limit``: Which limits on holders are exceeded at the end, and the first refusal at each.
 - ``credit``, ``overnight``: What banks borrowed from the central bank, and did not repay that day.
 - ``auction``: How many of an auction's figures equal the published ones.
@@ -54,6 +55,7 @@ from chainsim.report.wording.network.fork import side
 from chainsim.report.wording.network.load_stages import staged_load_text
 from chainsim.report.wording.network.permissions import holdings
 from chainsim.report.wording.network.steady_load import brief_load_text, load_text
+from chainsim.report.wording.outcome.above_cap import above_cap_clause
 from chainsim.report.wording.outcome.concerns import UNTESTED, business_wait
 from chainsim.report.wording.outcome.harms import with_branch_prefix
 from chainsim.report.wording.outcome.remarks import (
@@ -161,6 +163,9 @@ def figures(
     yield from _loss_rows(summary)
     for limit in (summary.highlights or Highlights()).above_limits or ():
         yield Row("limit", with_branch_prefix(summary, excess(limit)), Topic.LOSS, "warning")
+    yield Row(
+        "value", with_branch_prefix(summary, above_cap_clause(summary)), Topic.WARNING, "warning"
+    )
     yield from _early_warnings(summary, reported)
     yield from pending_change_rows(summary)
     if "overnight" not in reported:

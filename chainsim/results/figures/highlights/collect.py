@@ -131,6 +131,7 @@ def highlights_of(result: RunResult) -> Highlights:
         stranded_by_faults=_stranded_by_faults(result) or UNSET,
         leader_kept=history.views_with_same_leader or UNSET,
         settings_changes=tuple(changes) or UNSET,
+        above_cap=result.above_cap or UNSET,
     )
 
 

@@ -37,6 +37,7 @@ from scenarios.tables.metric_text import parse_limit_value, show_figure_value
 from scenarios.tables.metrics import (
     ESCAPED,
     LOAD_PERCENTILES,
+    MARKET_VALUE,
     METRICS,
     OF_SERVICE,
     PROGRAMME_PEAKS,
@@ -52,11 +53,15 @@ _MISSES: Final[dict[Unit, tuple[str, str]]] = {
     "rate": ("low", "high"),
     "share": ("low", "high"),
     "money": ("little", "much"),
+    "dollars": ("little", "much"),
 }
 """The words for a value below its bound, and for one above it."""
 _OF_OUTAGES: Final = ("longest_recovery", "time_down")
 """The figures that are only a lower bound while an outage goes on."""
-_LACKS: Final = {SHARE_ABROAD: "state the country of every holder and issuer"}
+_LACKS: Final = {
+    SHARE_ABROAD: "state the country of every holder and issuer",
+    MARKET_VALUE: "state a price for every commodity, and `per_usd` for every currency",
+}
 """The figures that are only a lower bound if the scenario lacks a fact, each with the remedy."""
 
 

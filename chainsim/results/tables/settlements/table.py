@@ -25,6 +25,7 @@ from chainsim.results.tables.settlements.cap_use import CapMeter
 from chainsim.results.tables.settlements.credit import CreditMeter
 from chainsim.results.tables.settlements.deadlines import Deadlines
 from chainsim.results.tables.settlements.liquidity import LiquidityMeter, Peaks
+from chainsim.results.tables.settlements.market_value import ValueMeter
 from chainsim.results.tables.settlements.movement import Leg, Movement
 from chainsim.results.tables.settlements.rows.attempts import (
     Attempts,
@@ -64,6 +65,7 @@ from chainsim.support.text.moments import clock_of
 from consensus.types import Digest
 from nodes.ledger.values.records import Account, BalanceKey, Party, Rules
 from scenarios.derived_facts import ends_before_plan
+from scenarios.plan.context import stated_prices
 from scenarios.plan.openings import hours_of, real_weeks_of
 from scenarios.schema import Scenario
 from scenarios.workload import Submission
@@ -217,7 +219,8 @@ class SettlementLog:
         self.credit: Final = CreditMeter(books, clock, plan or ())
         self.cap: Final = CapMeter(books)
         self.abroad: Final = AbroadMeter(books)
-        meters = self.credit, self.cap, self.abroad
+        self.value: Final = ValueMeter(books, stated_prices(scenario))
+        meters = self.credit, self.cap, self.abroad, self.value
         suite.audit.followers.extend(meter.on_receipt for meter in meters)
         self.calendar: RealCalendar | None = None
         """Set for a deployment, whose payment days also end in real time."""

@@ -119,13 +119,15 @@ def test_exports_have_the_table_and_can_be_repeated(run, tmp_path):
         arguments = [str(run.folder), "--format", format_, "-o", str(tmp_path / target)]
         export.main(arguments, standalone_mode=False)
     lines = list(csv.reader((tmp_path / "tables/programme_history.csv").read_text().splitlines()))
-    assert (
-        ",".join(lines[-1]) == "2027-03-09,GOLD,fine ounces,3000,450000,450000,333333,500000,550000"
+    assert ",".join(lines[-1]) == (
+        "2027-03-09,GOLD,fine ounces,3000,450000,450000,333333,500000,550000,"
+        "1000.0000,,600000,760000"
     )
     assert len(lines) == len(run.programme_history) + 1
     book = CalamineWorkbook.from_path(tmp_path / "a.xlsx")
     sheet = book.get_sheet_by_name("programme_history", load_merged_cells=False).to_python()
-    assert (sheet[0], sheet[-1][3], len(sheet)) == (lines[0], 3000, len(lines))
+    assert (sheet[0], len(sheet)) == (lines[0], len(lines))
+    assert (sheet[-1][3], sheet[-1][9]) == (3000, 1000)
 
 
 @pytest.mark.parametrize(("most", "names"), [(2, ["BOND", "GOLD"]), (1, ["bond", "commodity"])])
@@ -136,11 +138,13 @@ def test_the_report_stacks_tokens_or_their_classes_below_the_days_peaks(
     from chainsim.report.pages.cap_chart import plot_cap_use
 
     monkeypatch.setattr("chainsim.report.pages.cap_chart.MAX_TOKENS", most)
-    chart = plot_cap_use(read_ledger_measures(run.folder, run.scenario, run.summary).cap_use)
-    bond, gold, peaks = (renderer.data_source.data for renderer in chart.renderers[:3])
+    measures = read_ledger_measures(run.folder, run.scenario, run.summary)
+    chart = plot_cap_use(measures.cap_use, measures.daily_value_cents)
+    bond, gold, peaks, values = (renderer.data_source.data for renderer in chart.renderers[:4])
     assert (bond["top"], gold["top"]) == ([10, 10, 10], [10, 35, 55])
     assert [item.label.value for item in chart.legend.items[:2]] == names
     assert peaks["y"][:-1] == [10, 60, 35, 35, 55, 55]
+    assert values["y"][:-1] == [10, 60, 35, 35, 76, 76]
 
 
 @pytest.mark.parametrize(("bound", "is_met"), [("60%", True), ("59.9999%", False), ("55%", False)])
@@ -217,8 +221,8 @@ def test_a_years_chart_names_its_period_and_only_the_peak_has_a_full_bar(run):
     programme = run.chain.programme()
     peak = replace(programme.cap_peak, daily_ppm=(919_000,) * 7 + (920_000,) + (0,) * 356)
     lines = programme_screen(replace(programme, cap_peak=peak), None).sections[0].rows
-    assert "every 7 days" in lines[-2][0]
-    assert lines[-1][0].split()[1] == "▇█" + "▁" * 50
+    assert "every 7 days" in lines[2][0]
+    assert lines[3][0].split()[1] == "▇█" + "▁" * 50
 
 
 def test_pages_tell_of_a_held_tokens_troubles_and_of_a_pause(run, tmp_path):
