@@ -331,12 +331,13 @@ class Play(Setup):
         return self.suite.wants_more(self.world.now_us, final_state.node_statuses(self.world))
 
     def _read(self) -> Reading:
-        """Takes a snapshot of the nodes' states and the message counts."""
+        """Takes a snapshot of the nodes' states, the message counts and the use of resources."""
         world = self.world
         # After a fork, the result describes one chain, so leave out the nodes on other branches.
         left_out = self.measurement.choose_branch()
         end = final_state.read(world, self.context.honest, left_out)
-        return Reading(world.now_us, end, world.messages())
+        resources = world.resources() if world.KIND == "simulated" else ()
+        return Reading(world.now_us, end, world.messages(), resources)
 
     def _dry_run(self, recorder: Recorder, is_resolved: Callable[[], bool]) -> None:
         """Runs the scenario without checks, to find which validators the faults hit."""
