@@ -291,6 +291,11 @@ def loads_count_their_requests(trial: Trial) -> Iterator[str]:
         yield _unless(line.keeps_up is not False or trial.scenario.faults, f"{line} has no fault")
 
 
+def saturation_lies_within_the_run(trial: Trial) -> Iterator[str]:
+    for use in trial.summary.resources:
+        yield _unless(use.saturated_us <= trial.summary.virtual_time_us, f"{use} outlasts the run")
+
+
 # Who is served
 
 
@@ -588,6 +593,7 @@ def done_verbs_explain_the_holdings(trial: Trial) -> Iterator[str]:
 
 OF_ONE_RUN = (
     loads_count_their_requests,
+    saturation_lies_within_the_run,
     only_forgeries_are_rejected,
     checks_pass,
     divergence_is_told,

@@ -19,11 +19,11 @@ WINDOW_SETTING: Final = "genesis.policies.request_window"
 
 Delay = Literal["outage", "absent-client", "earlier-steps", "request_window", "network"]
 """The main reason why a load's requests waited."""
-Resource = Literal["cpu", "link", "downlink"]
+Resource = Literal["cpu", "link", "downlink", "disk"]
 
 
 class Use(msgspec.Struct, frozen=True, kw_only=True):
-    """The load on one CPU or link."""
+    """The load on one CPU, link or disk."""
 
     node: NodeId
     resource: Resource
@@ -36,14 +36,14 @@ class Use(msgspec.Struct, frozen=True, kw_only=True):
     busy_ppm: int
     work_ppm: dict[str, int]
     """Shares of the busy time, largest first: ``signing``, ``verifying`` and ``executing`` for a
-    CPU, message types for a link."""
+    CPU, message types for a link, and none for a disk."""
 
 
 class Relief(msgspec.Struct, frozen=True, kw_only=True):
     """The rates at which one overload's arrivals were served before and after a setting changed."""
 
     setting: str
-    """The setting that was doubled or halved."""
+    """The setting that was relieved."""
     value: str
     """Its new value, as ``--set`` takes it."""
     offered_per_hour: int
@@ -61,11 +61,12 @@ class Relief(msgspec.Struct, frozen=True, kw_only=True):
 class Bottleneck(msgspec.Struct, frozen=True, kw_only=True):
     """The tested limit on throughput, or else the candidates that were measured in a period."""
 
-    resource: Literal["cpu", "link", "downlink", "setting", "none"]
-    """The resource that the first of ``settings`` limits: a node's ``cpu``, ``link`` or
-    ``downlink``. It is ``setting`` for any other limit, and ``none`` if ``settings`` is empty."""
+    resource: Literal["cpu", "link", "downlink", "disk", "setting", "none"]
+    """The resource that the first of ``settings`` limits: a node's ``cpu``, ``link``, ``downlink``
+    or ``disk``. It is ``setting`` for any other limit. Without ``settings``, it is a resource that
+    was busy, or ``none``."""
     node: NodeId = ""
-    """The node with that CPU or link, or the client whose request window or pool is full."""
+    """The node with that resource, or the client whose request window or pool is full."""
     work: str = ""
     """The work on that resource: ``signing``, ``verifying``, ``executing`` or a message type."""
     settings: tuple[str, ...] = ()
@@ -129,8 +130,8 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     """The time without service in that period, or before it in the same opening hours."""
     delay: Delay | None = None
     """The main cause of delay; set only if the network fell behind. It is an ``outage`` or an
-    ``absent-client`` if faults caused most of the waiting. Otherwise it is the ``network``, the
-    clients' windows (``request_window``) or waits for ``earlier-steps``."""
+    ``absent-client`` if faults caused most of the waiting. Otherwise it is the ``network``, also
+    if an overload stopped it, the clients' windows (``request_window``) or ``earlier-steps``."""
     bottleneck: Bottleneck | None = None
     """The result of a trial, or else the candidates in the second half of ``behind_us``. None if
     faults explain the backlog, and in real runs, interrupted runs and replays."""

@@ -181,11 +181,11 @@ def test_nothing_kept_up_after_a_fork():
     assert "kept up" not in row.text
 
 
-@pytest.mark.parametrize(("rate", "rows"), [(5, 1), (80, 2)])
-def test_spike_has_a_row_if_the_network_could_not_sustain_it(rate, rows):
+@pytest.mark.parametrize(("rate", "keeps_up"), [(5, None), (80, False)])
+def test_every_load_has_a_row_whatever_its_verdict(rate, keeps_up):
     summary = chainsim.run(steady((5, 1, 9), (rate, 4, 5)), ["cpu.execute=40ms"]).summary
-    assert summary.load.steady[1].keeps_up is (None if rows == 1 else False)
-    assert len(list(load_rows(summary))) == rows
+    assert summary.load.steady[1].keeps_up is keeps_up
+    assert len(list(load_rows(summary))) == 2
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ import pytest
 import chainsim
 from chainsim.api.varying import cells
 from chainsim.report.wording.network.steady_load import load_limit_of
+from chainsim.results.values.steady_load import WINDOW_SETTING
 from chainsim.studies.planning.measuring import measure
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
@@ -23,6 +24,8 @@ workload = [{ kind = "transfers", rate = "1/s", start = "1s", stop = "11s", orde
 BESU = ("consensus.protocol=besu", "consensus.request_timeout=4s")
 BLOCKS_OF_FIVE = (*BESU, "consensus.block_max_txs=5")
 """One block of five transactions a second."""
+SHORT_BUILD = (*BESU, "cpu.execute=10ms", "consensus.qbft.max_build_percent=5")
+"""One block of four transactions a second."""
 RAFT = ("consensus.protocol=raft", "consensus.checkpoint_interval=1", "consensus.window=2")
 
 
@@ -42,6 +45,8 @@ def load_of(rate, *settings):
         ),
         (15, ('validators[0].cpu.sign="100ms"',), "validators[0].cpu.sign=50ms"),
         (15, (*BESU, "consensus.limits.pool_per_client=1"), "consensus.limits.pool_per_client=2"),
+        (9, (*BESU, "consensus.limits.pool_total=3"), "consensus.limits.pool_total=6"),
+        (9, SHORT_BUILD, "consensus.qbft.max_build_percent=10"),
     ],
 )
 def test_trial_names_the_setting_whose_relief_helps(rate, settings, relief):
@@ -72,6 +77,32 @@ def test_load_too_large_for_a_trial_gives_candidates_and_an_option_that_tests_th
     assert load.bottleneck.settings[0] == "consensus.block_max_txs"
     path, value = re.search(r"--vary (\S+)=5,(\d+)$", load.bottleneck.description).groups()
     assert load_of(9, *BLOCKS_OF_FIVE, f"{path}={value}").keeps_up
+
+
+def test_full_pool_is_the_untested_candidate_and_the_time_out_is_none(monkeypatch):
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.relief.MAX_REQUESTS", 0)
+    load = load_of(9, *BESU, "consensus.limits.pool_total=3")
+    assert load.bottleneck.settings == ("consensus.limits.pool_total", WINDOW_SETTING)
+    assert not load_limit_of(load).name
+
+
+def test_time_for_building_a_block_is_named_although_cheaper_execution_helps_more():
+    bottleneck = load_of(9, *BESU, "cpu.execute=150ms").bottleneck
+    assert bottleneck.settings == ("cpu.execute",)
+    assert "max_build_percent" in bottleneck.description
+
+
+def test_slow_disk_of_one_validator_is_a_resource_with_its_own_setting():
+    slow = 'validators[0].disk.fsync="400ms"'
+    bottleneck = load_of(9, slow, "genesis.policies.request_window=1").bottleneck
+    assert (bottleneck.resource, bottleneck.node) == ("disk", "v0")
+    assert bottleneck.settings == ("validators[0].disk.fsync",)
+
+
+def test_busy_resource_is_reported_although_no_relief_helps(monkeypatch):
+    monkeypatch.setattr("chainsim.runs.follow_ups.loads.bottleneck.MIN_GAIN", 100)
+    bottleneck = load_of(15, 'validators[0].cpu.sign="100ms"').bottleneck
+    assert (bottleneck.resource, bottleneck.node, bottleneck.settings) == ("cpu", "v0", ())
 
 
 def test_row_of_a_table_has_the_bottleneck_of_the_single_run():

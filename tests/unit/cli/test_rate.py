@@ -175,7 +175,7 @@ def test_second_load_that_falls_behind_gets_a_row_too():
     first, second = summary.load.steady
     assert first.keeps_up is not False, "its longer load must not run into the second"
     assert (second.keeps_up, second.probed_us) == (False, None)
-    assert (second.bottleneck.settings[0], second.bottleneck.is_tested) == ("cpu.execute", False)
+    assert (second.bottleneck.settings[0], second.bottleneck.is_tested) == ("cpu.execute", True)
     assert [row.style for row in load_rows(summary)] == ["", "warning"]
 
 

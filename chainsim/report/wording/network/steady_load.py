@@ -125,7 +125,9 @@ def _rates(load: ServedLoad) -> str:
     things = "trades" if load.transactions_each > 1 else ""
     offered = f"{offer(load)} offered for {long_duration(load.length_us)}"
     served = rate(load.served_per_hour, things)
-    if load.served_per_hour is not None and not load.keeps_up:
+    if load.served_per_hour == 0:
+        served = "nothing"
+    elif load.served_per_hour is not None and not load.keeps_up:
         served = f"about {served}"
     return f"{offered}{GAP}served {served}"
 

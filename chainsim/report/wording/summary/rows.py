@@ -203,25 +203,24 @@ def figures(
 
 
 def load_rows(summary: RunSummary) -> Iterator[Row]:
-    """Yields a row for the first constant-rate workload, and for any other that the network served
-    too slowly."""
+    """Yields a row for each constant-rate workload, unless the only one had no two arrivals."""
     loads = summary.load.steady
+    if len(loads) == 1 and loads[0].arrivals < 2:
+        return
+    moment = partial(format_moment, summary)
     for load in loads:
-        is_first, is_behind = load is loads[0], load.keeps_up is False
-        is_tested = is_first and load.is_tested
+        is_tested, is_behind = load is loads[0] and load.is_tested, load.keeps_up is False
+        text = brief_load_text(load)
+        if load.stages:
+            text = staged_load_text(load, moment)
+        elif is_tested:
+            text = load_text(load, summary.measured, moment, is_only=len(loads) == 1)
+        if len(loads) > 1:
+            text = f"workload[{load.workload}]: {text}"
+        # On a full screen, the topic decides whether this row is dropped in favour of losses.
         is_notable = is_behind or is_tested or load.was_served_slowly
-        if is_behind or load.was_served_slowly or (is_first and load.arrivals > 1):
-            text = brief_load_text(load)
-            if load.stages:
-                text = staged_load_text(load, partial(format_moment, summary))
-            elif is_tested:
-                moment = partial(format_moment, summary)
-                text = load_text(load, summary.measured, moment, is_only=len(loads) == 1)
-            if len(loads) > 1:
-                text = f"workload[{load.workload}]: {text}"
-            # On a full screen, the topic decides whether this row is dropped in favour of losses.
-            topic = Topic.LOAD if is_notable else Topic.BACKGROUND_LOAD
-            yield Row("load", text, topic, "warning" if is_behind else "")
+        topic = Topic.LOAD if is_notable else Topic.BACKGROUND_LOAD
+        yield Row("load", text, topic, "warning" if is_behind else "")
 
 
 def _early_warnings(summary: RunSummary, reported: Container[str]) -> Iterator[Row]:
@@ -241,7 +240,8 @@ def _early_warnings(summary: RunSummary, reported: Container[str]) -> Iterator[R
 def _delayed(summary: RunSummary) -> Iterator[Row]:
     delayed = (setback for setback in summary.money.setbacks or () if setback.result == "delayed")
     delays_us = [setback.longest_us for setback in delayed]
-    if summary.effective_faults and max(delays_us, default=0) >= MIN_DELAY_US:
+    has_cause = summary.effective_faults or summary.service.time_us("saturated")
+    if has_cause and max(delays_us, default=0) >= MIN_DELAY_US:
         yield Row("delayed", wording.delayed(summary.money), Topic.LOSS)
 
 

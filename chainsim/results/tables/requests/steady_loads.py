@@ -307,7 +307,7 @@ def _main_delay(requests: Requests, index: int, since_us: int, until_us: int) ->
         for row, parts in requests.parts(client_rows):
             if row.workload == index and since_us <= row.due_us <= until_us:
                 total_us += requests.wait_us(row)
-                of_faults["outage"] += requests.outage_us(row)
+                of_faults["outage"] += requests.during(requests.outages_by_faults, row)
                 of_faults["absent-client"] += requests.during(absent, row)
                 of_stages["earlier-steps"] += parts.held_us
                 of_stages["request_window"] += parts.window_us

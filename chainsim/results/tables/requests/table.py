@@ -306,6 +306,33 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def outages(self) -> Spans:
         return self.service.spans(*OUTAGE_STATES)
 
+    @cached_property
+    def outages_by_faults(self) -> Spans:
+        """The outages that no load can have caused. An overload also stops the service, since it
+        makes leaders miss their time-outs. A network that never served was not overloaded."""
+        if all(row.final_us is None for row in self.rows):
+            return self.outages
+        by_faults = (outage for outage in self.service.outages() if outage.is_due_to_faults)
+        return Spans.merged((outage.from_us, outage.until_us) for outage in by_faults)
+
+    @cached_property
+    def queueing(self) -> Spans:
+        """The times at which some request took longer than it would have without a queue.
+
+        The run's fastest request shows the time that agreement takes. Even on an idle network, a
+        request may wait for the block that is under way, and then for its own.
+        """
+        waits = [(row.offered_us, row) for row in self.rows if row.offered_us is not None]
+        fastest_us = min((row.final_us - at_us for at_us, row in waits if row.final_us), default=0)
+        queued = []
+        for offered_us, row in waits:
+            settings, ended_us = self.history.settings.at(offered_us), self.ended_us(row)
+            # Under a heavy overload even the fastest request is slow, so cap its share.
+            agreement_us = min(2 * fastest_us, settings.request_timeout_us)
+            if ended_us - offered_us > 2 * settings.block_interval_us + agreement_us:
+                queued.append((offered_us, ended_us))
+        return Spans.merged(queued)
+
 
 _NONE: Final = Spans()
 _UNISSUED: Final = 1 << 60

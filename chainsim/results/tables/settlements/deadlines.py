@@ -9,7 +9,7 @@ The *plan* is the scenario's list of timed transactions (*steps*). A *verb* is a
 as ``pay``. A verb without the field ``at`` has no time of its own, and follows the one before it.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -18,6 +18,7 @@ from chainsim.results.tables.settlements.movement import Due, Lateness, Movement
 from chainsim.results.values.money.clock import BusinessClock, RealCalendar
 from chainsim.results.values.money.obligations import Deadline, Outcome
 from chainsim.results.values.normal_wait import NormalWait
+from chainsim.results.values.spans import Spans
 from nodes.ledger.conventions.closed_days import ClosedDays
 from scenarios.values.units import CLOCK_DAY_US
 
@@ -44,6 +45,8 @@ class Deadlines(NamedTuple):
     is_cut: bool = False
     """Whether the run was cut short, so that the plan has steps after ``duration_us``."""
     first_fault_us: int | None = None
+    queueing: Callable[[], Spans] = Spans
+    """Returns the times at which requests were queued. It reads every request, so it is lazy."""
     foresees_us: int = 0
     """If nothing more is going to happen in the run: the end of its last day. A row that its
     parties have given up counts as unpaid if it is due by then, even if the run ended earlier."""
@@ -67,18 +70,21 @@ class Deadlines(NamedTuple):
             outcome == "on-time"
             and plan.start_us is not None
             and self.normal_wait.is_exceeded(plan.start_us, end_us)
-            and not self._is_late_only_by_turn(row, end_us)
+            and not self._is_late_only_by_turn(row, plan.start_us, end_us)
         )
         return replace(
             row, due=due, plan=plan, outcome=outcome, lateness=lateness, is_delayed=is_delayed
         )
 
-    def _is_late_only_by_turn(self, row: Movement, settled_us: int) -> bool:
-        """Whether a row is late only because its verb has no ``at`` and waited for those before it.
-        That is assumed if it settled before the first fault."""
+    def _is_late_only_by_turn(self, row: Movement, start_us: int, settled_us: int) -> bool:
+        """Whether a row is late only because its verb has no ``at``, and its steps and those before
+        it follow each other. That is assumed unless a fault or an overload can have held it up."""
         step = row.plan.origin.plan if row.plan.origin else None
-        is_calm = self.first_fault_us is None or settled_us < self.first_fault_us
-        return bool(is_calm and step and step.verb and step.verb.spec.at is None)
+        if not (step and step.verb and step.verb.spec.at is None):
+            return False
+        if self.first_fault_us is not None and self.first_fault_us <= settled_us:
+            return False
+        return not self.queueing().within(start_us, settled_us)
 
     def _outcome(self, row: Movement, due: Due) -> Outcome:
         """The first case that applies decides. An auction is unsold instead of unpaid or failed.

@@ -343,6 +343,7 @@ class SettlementLog:
             scenario.duration,
             is_cut=ends_before_plan(scenario),
             first_fault_us=min((fault.from_us for fault in requests.history.faults), default=None),
+            queueing=lambda: requests.queueing,
             foresees_us=day_end_us,
         )
 

@@ -149,6 +149,14 @@ class Outage(msgspec.Struct, frozen=True):
         waits = (period for period in self.periods if period.reason.timeout_us)
         return max(waits, key=lambda period: period.length_us, default=None)
 
+    @property
+    def is_due_to_faults(self) -> bool:
+        """Whether a fault ruled out service, or was active on the nodes that the reasons name."""
+        return any(
+            period.reason.faults or period.rules_out_service or period.reason.kind == "leader-out"
+            for period in self.periods
+        )
+
     def is_start_up(self, faults: Iterable[FaultLine]) -> bool:
         """Whether this outage is just the normal election of the first leader. That is not so if it
         was long, or if it ran into trouble after a fault had begun."""

@@ -1,6 +1,6 @@
 """Finds out why a network fell behind a load: the setting that limits it, or the busiest resource.
 
-A *load* is a workload that sends requests at a steady rate. Meters on CPUs and links suggest
+A *load* is a workload that sends requests at a steady rate. Meters on CPUs, links and disks suggest
 *candidates*: settings that may be the limit. Each has a *sign*, the text of the measurement that
 points to it. A setting is called the limit only after a *trial*: a short extra run in which the
 setting is *relieved* (a capacity doubled or a cost halved) and throughput rises. Without a trial,
@@ -13,7 +13,12 @@ from typing import Final
 from msgspec.structs import replace
 
 from chainsim.results.values.steady_load import Bottleneck, Relief, ServedLoad, Use, second_half
-from chainsim.runs.follow_ups.loads.candidates import Candidate, bottleneck_candidates, described
+from chainsim.runs.follow_ups.loads.candidates import (
+    BUILD_TIME,
+    Candidate,
+    bottleneck_candidates,
+    described,
+)
 from chainsim.runs.follow_ups.loads.relief import (
     MAX_TRIES,
     MIN_GAIN,
@@ -45,21 +50,22 @@ def with_bottlenecks(
     """Returns the loads of a finished run, with a bottleneck for each that fell behind.
 
     ``known`` has the bottlenecks of the (start, end) periods that were metered during the run; for
-    any other period, the run is repeated. With ``may_try``, a load test's first load gets a trial.
+    any other period, the run is repeated. With ``may_try``, each such load gets a trial.
     """
     bottlenecks, completed = dict(known), []
-    for index, load in enumerate(loads):
-        period, bottleneck = load.metered_us, load.bottleneck
-        if index == 0 and scenario.load_test and load.behind_us and load.delay != "absent-client":
-            # Unlike `metered_us`, this covers outages too, since an overload can cause one.
+    for load in loads:
+        # A load that waited mostly for an outage is examined too: the network may be overloaded
+        # as well, and would then fall behind without the outage.
+        if load.behind_us is None or load.delay == "absent-client":
+            completed.append(load)
+            continue
+        bottleneck = (by_trial(scenario, load, progress) if may_try else None) or load.bottleneck
+        if bottleneck is None:
             period = second_half(*load.behind_us)
-            if may_try:
-                bottleneck = by_trial(scenario, load, progress) or bottleneck
-        if period and not bottleneck:
             if period not in bottlenecks:
                 bottlenecks[period] = _find_by_repeating(scenario, period, progress)
             bottleneck = bottlenecks[period]
-        if bottleneck and bottleneck.resource == "none" and load.delay == "outage":
+        if bottleneck.resource == "none" and load.delay == "outage":
             bottleneck = None  # Nothing was overloaded, so the outage is the whole explanation.
         completed.append(replace(load, bottleneck=bottleneck))
     return tuple(completed)
@@ -83,15 +89,18 @@ def by_trial(scenario: Scenario, load: ServedLoad, progress: OnProgress) -> Bott
     source = f"in a separate trial of {long_duration(probe_length_us(scenario))} with even arrivals"
     if best.gains(MIN_GAIN):
         limit = next(candidate for candidate in candidates if candidate.setting == best.setting)
-        sign = described(limit.use) if limit.use else limit.sign
-        text = f"{source}, {sign}; {_gain(best)}" if sign else f"{source}, {_gain(best)}"
+        signs = [described(limit.use) if limit.use else limit.sign]
+        # Cheaper execution helps by fitting more into the time for building a block, so say so.
+        signs += (each.sign for each in candidates if each.setting == BUILD_TIME and each != limit)
+        text = f"{source}, {'; '.join(filter(None, (*signs, _gain(best))))}"
         return replace(_bottleneck_of([limit], text, busiest), is_tested=True, relief=best)
     tried = [relief.setting for relief in reliefs]
     untried = [candidate for candidate in candidates if candidate.setting not in tried]
     text = f"{_signs(candidates, busiest)}; relieving {' or '.join(tried)} gained less than 10 %"
-    return replace(
-        _bottleneck_of([], f"{source}, {text}{_advice(untried)}", busiest), is_tested=True
-    )
+    # No setting may be named, but a busy resource is still the best explanation.
+    busy = [candidate for candidate in candidates[:1] if candidate.use and candidate.sign]
+    bottleneck = _bottleneck_of(busy, f"{source}, {text}{_advice(untried)}", busiest)
+    return replace(bottleneck, settings=(), is_tested=True)
 
 
 def _find_by_repeating(

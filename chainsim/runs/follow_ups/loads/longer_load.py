@@ -66,24 +66,23 @@ def with_longer_loads(
 
 
 def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> bool:
-    """Whether a load was served clearly below its rate, and some of its requests queued."""
+    """Whether a load met an outage that no fault caused, or was served clearly below its rate
+    while some of its requests queued."""
     if load.stages:
         return load.ends_with_backlog
     if load.length_us < SECOND_US and load.arrivals < MIN_BURST:
         return False
-    if load.served_per_hour is None:
+    rows = arrivals_of(requests.rows, load.workload)
+    without_fault = requests.outages & ~requests.outages_by_faults
+    if load.served_per_hour is None or any(requests.during(without_fault, row) for row in rows):
         return True
     if load.served_per_hour >= SUSPECT_SHARE * load.counted_per_hour:
         return False
-    # The wait of a request that met an outage says nothing about the capacity.
-    outages = requests.service.outages()
+    # The wait of a request that met a fault's outage says nothing about the capacity.
     waits_us = [
         requests.wait_us(row)
-        for row in arrivals_of(requests.rows, load.workload)
-        if not any(
-            row.due_us < outage.until_us and outage.from_us < requests.ended_us(row)
-            for outage in outages
-        )
+        for row in rows
+        if not requests.during(requests.outages_by_faults, row)
     ]
     # Even without a queue, a request may wait for the block that is under way, and for its own.
     return bool(waits_us) and max(waits_us) - min(waits_us) > 2 * scenario.consensus.block_interval

@@ -1,7 +1,7 @@
 """Tests which setting limits an overloaded network, by relieving one setting at a time.
 
 A *probe* is a short simulation under overload, without checks, and with only the faults that began
-before the overload. The first probe measures CPUs and links, which suggests *candidates* for the
+before the overload. The first probe measures the resources, which suggests *candidates* for the
 limiting setting. Each further probe *relieves* one candidate: it doubles it, or halves it if it is
 a cost. Requests arrive evenly, so that chance decides little. All probes together are a *trial*.
 """
@@ -38,6 +38,11 @@ MIN_GAIN: Final = Fraction(11, 10)
 """The factor by which a relief must raise the rate served, for its setting to be the limit."""
 CLEAR_GAIN: Final = Fraction(5, 4)
 """A gain that ends the trial. A smaller one may hide a much larger gain from another setting."""
+COLLAPSED: Final = Fraction(1, 20)
+"""A network that serves less than this share of the offer has *collapsed*: repeated requests and
+leader changes use up its resources. It often stays so with twice the capacity."""
+COLLAPSE_RELIEF: Final = 8
+"""The factor by which a setting is relieved after a collapse."""
 
 _DURATIONS: Final = ("sign", "verify", "execute", "fsync", "interval", "timeout")
 _HALVED: Final = ("sign", "verify", "execute", "fsync", "interval", "loss")
@@ -53,9 +58,12 @@ class Probed(NamedTuple):
     busiest: Use | None = None
 
 
-def relieved(candidate: Candidate) -> int:
-    """The value that relieves a candidate: half of a cost or a wait, and twice anything else."""
-    return candidate.value // 2 if candidate.setting.endswith(_HALVED) else 2 * candidate.value
+def relieved(candidate: Candidate, factor: int = 2) -> int:
+    """The value that relieves a candidate: ``factor`` divides a cost or a wait, and multiplies
+    anything else."""
+    if candidate.setting.endswith(_HALVED):
+        return candidate.value // factor
+    return factor * candidate.value
 
 
 def written(setting: str, value: int) -> str:
@@ -96,9 +104,10 @@ def try_reliefs(
         return None
 
     reliefs = []
+    factor = COLLAPSE_RELIEF if before.served_per_hour < COLLAPSED * offered_per_hour else 2
     numeric = [candidate for candidate in before.candidates if candidate.value]
     for candidate in numeric[: min(MAX_TRIES, requests_left // requests)]:
-        setting, value = candidate.setting, relieved(candidate)
+        setting, value = candidate.setting, relieved(candidate, factor)
         changed = _with_value_at(overload.scenario, parse_path(setting) or (), value)
         after = _run_probe(replace(overload, scenario=changed), since_us, progress)
         relief = Relief(

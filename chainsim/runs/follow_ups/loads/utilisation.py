@@ -1,9 +1,9 @@
-"""Measures how busy each CPU and link is during a period of a run, and with which work.
+"""Measures how busy each CPU, link and disk is during a period of a run, and with which work.
 
 A load test uses this to name the bottleneck. ``Utilisation`` subscribes to the simulation's trace,
 adds up busy time, and returns one ``Use`` for each of these resources: a node's CPU; its network
 card when sending (*link*) and receiving (*downlink*); a link to one peer that a fault has slowed;
-and a TCP window. Shares are in parts per million (ppm).
+a TCP window; and a disk. Shares are in parts per million (ppm).
 """
 
 from collections import Counter, defaultdict
@@ -51,6 +51,8 @@ class Utilisation:
         self._downlink_ns: Final[dict[NodeId, Counter[str]]] = defaultdict(Counter)
         self._window_ns: Final[dict[tuple[NodeId, NodeId], Counter[str]]] = defaultdict(Counter)
         """(sender, peer) -> the time that data waited for the TCP window, by message type."""
+        self._disk_us: Final[dict[NodeId, tuple[int, int]]] = {}
+        """The total busy time of each node's disk, at its first and last work in the period."""
         self._free_ns: Final[Counter[tuple[NodeId, NodeId]]] = Counter()
         """The end of the last transmission on each link whose bandwidth a fault limits."""
         self._waiting: Final[dict[NodeId, dict[Digest, int]]] = defaultdict(dict)
@@ -68,6 +70,11 @@ class Utilisation:
         """The duration of the measurement period that the run has covered so far."""
         now_us = min(self.simulation.world.now_us, self.simulation.scenario.duration)
         return max(1, min(self.until_us, now_us) - self.since_us)
+
+    @property
+    def request_window(self) -> int:
+        """The number of requests that a client may have open at once."""
+        return self.simulation.genesis.policies.request_window
 
     def uses(self) -> Iterator[Use]:
         """Every CPU and link that worked in the period."""
@@ -92,6 +99,13 @@ class Utilisation:
             use = self._use(node, "link", Counter({**work_ns, proposal: turns * work_ns[proposal]}))
             yield msgspec.structs.replace(use, peer=peer, window=True, in_turn=in_turn)
 
+    def disks(self) -> Iterator[Use]:
+        """The disk of every node that worked in the period. ``uses`` leaves disks out, since their
+        busy time doesn't grow in proportion to the load."""
+        for node, (first_us, last_us) in self._disk_us.items():
+            busy_ppm = min(PPM, PPM * (last_us - first_us) // self.length_us)
+            yield Use(node=node, resource="disk", busy_ppm=busy_ppm, work_ppm={})
+
     def busiest(self) -> Use | None:
         """The busiest CPU or link; None if none worked in the period."""
         return max(self.uses(), key=lambda use: use.busy_ppm, default=None)
@@ -113,13 +127,17 @@ class Utilisation:
         )
 
     def _on_worked(self, record: Worked) -> None:
-        """Splits a node's CPU time among signing, verifying and executing."""
+        """Splits a node's CPU time among signing, verifying and executing, and reads its disk."""
         # Executing a large block may take seconds, so only the part within the period counts.
         end_us = min(self.until_us, record.at_us + record.busy_us)
         busy_us = end_us - max(self.since_us, record.at_us)
         if busy_us <= 0:
             return
-        sign, verify, execute = self.simulation.world.network.hosts[record.node].machine.cpu.weights
+        host = self.simulation.world.network.hosts[record.node]
+        disk_us = host.disk_meter.busy_us
+        first_us, _ = self._disk_us.get(record.node, (disk_us, disk_us))
+        self._disk_us[record.node] = first_us, disk_us
+        sign, verify, execute = host.machine.cpu.weights
         parts_us = {
             "signing": record.signatures * sign,
             "verifying": record.verifications * verify,
