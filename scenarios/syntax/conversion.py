@@ -201,6 +201,10 @@ class Converter:
 
     def _convert_union(self, type_: inspect.UnionType, value: Any, path: str) -> Any:
         members = [t for t in type_.types if not isinstance(t, inspect.NoneType)]
+        # A form of text such as "T+2" is known by its beginning. Choosing the member first gives
+        # the user that member's own error.
+        begun = [t for t in members if (start := _beginning(t)) and re.match(start, str(value))]
+        members = begun or [t for t in members if not _beginning(t)]
         if len(members) == 1:
             return self.value(members[0], value, path)
         tables = [t for t in members if isinstance(t, inspect.StructType)]
@@ -247,6 +251,11 @@ def _union_remedy(members: list[inspect.Type], value: Any, path: str) -> str:
 def _unit_of(type_: inspect.Type) -> str | None:
     """The name of the unit that parses a type's values, if it has one."""
     return (type_.extra or {}).get("unit") if isinstance(type_, inspect.Metadata) else None
+
+
+def _beginning(type_: inspect.Type) -> str | None:
+    """The pattern of the texts that can only be meant as this type, if it states one."""
+    return (type_.extra or {}).get("begins") if isinstance(type_, inspect.Metadata) else None
 
 
 def date_of(text: str) -> datetime.date | str:

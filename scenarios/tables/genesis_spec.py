@@ -355,9 +355,9 @@ class SeriesSpec(Table, frozen=True, kw_only=True):
     fine ounce for a precious metal, and otherwise a nameless unit. An ``ounce`` is a fine troy
     ounce."""
     price: Price | None = None
-    """The price for ``issue``, ``sell`` and ``trades`` where they state none. For debt it is per
-    100, without accrued interest; for a commodity per unit in the home currency, like ``"4000
-    USD"``, and only until its first fixing: then the latest one applies."""
+    """The current price at the start, which lasts until an issue or a fixing sets another. For debt
+    it is per 100, without accrued interest; for a commodity per unit in the home currency, like
+    ``"4000 USD"``."""
 
     def all_terms(self) -> TermsSpec | None:
         """The series' ``terms``, including a first coupon date that stands beside them."""

@@ -1,4 +1,4 @@
-"""Predicts, while a scenario is planned, which price a commodity will have at a given time.
+"""Predicts the prices of a plan before version 13 of the ledger's rules; see ``planned_prices``.
 
 A *fixing* is a commodity's official price for one business day. Fixings come from workloads
 (scripts and ``commodity``), and from the *verb* (scenario action) ``issue``. An issue or a sale
@@ -10,6 +10,7 @@ token's definition, its *series*.
 
 from collections.abc import Iterable
 from contextlib import suppress
+from decimal import Decimal
 from functools import cached_property
 from typing import Final
 
@@ -73,7 +74,10 @@ class Fixings:
             for verb in verbs:
                 if verb.at is not None:  # A verb without a time follows the one above it.
                     at_us = verb.at
-                if not verb.issue or verb.price is None or (verb.by, verb.reference) in references:
+                price = verb.price
+                if not (verb.issue and isinstance(price, Decimal | int)):
+                    continue
+                if (verb.by, verb.reference) in references:
                     continue
                 if verb.reference:  # A verb that repeats a reference sends nothing.
                     references.add((verb.by, verb.reference))
@@ -81,7 +85,7 @@ class Fixings:
                     series = self._names.series.get(self._names.money(verb.issue, "issue").asset)
                     if series and series.metal and self._surroundings.days.has_days:
                         due_us = max(at_us, self._surroundings.first_issue_us)
-                        price_e4 = ten_thousandths(verb.price)
+                        price_e4 = ten_thousandths(price)
                         self._enter(self._foreseen, series.metal, due_us, price_e4)
 
     def usual_e4(self, series: Series, at_us: int) -> int | None:

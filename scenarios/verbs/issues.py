@@ -23,18 +23,18 @@ from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments import bonds
-from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4
+from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, round_half_up
 from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.request_checks.access import access_row_for
 from nodes.ledger.values.records import Account, Series
 from scenarios.tables.genesis_spec import plain_role
-from scenarios.values.units import UnitError, show_duration, ten_thousandths
+from scenarios.values.units import show_duration
 from scenarios.verbs.cash_accounts import CashAccounts
-from scenarios.verbs.fixings import Fixings
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part, authority
-from scenarios.verbs.prices import MAX_COMMODITY_PRICE, MAX_DEBT_PRICE, PAR
+from scenarios.verbs.planned_prices import PlannedPrices
+from scenarios.verbs.prices import MAX_COMMODITY_PRICE, in_e4, stated_price_e4
 from scenarios.verbs.reports import Reports
 from scenarios.verbs.spec import Need, Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
@@ -69,6 +69,7 @@ class Issues:
         names: Names,
         cash_accounts: CashAccounts,
         reports: Reports,
+        prices: PlannedPrices,
         notes: list[tuple[Verb, str]],
     ) -> None:
         """``surroundings`` describes the market and the other workloads. If a verb is carried out
@@ -78,7 +79,7 @@ class Issues:
         self._names: Final = names
         self._cash_accounts: Final = cash_accounts
         self.reports: Final = reports
-        self.fixings: Final = Fixings(surroundings, names)
+        self._planned_prices: Final = prices
         self._notes: Final = notes
         self._deposits: Final[dict[str, _Deposits]] = defaultdict(_Deposits)
         """Commodity series -> its issues so far."""
@@ -130,11 +131,26 @@ class Issues:
             first, *rest = self._auction_parts(verb, id_, money, account, at_us)
         else:
             first, *rest = self._offer_parts(verb, id_, money, account, at_us)
-        has_price = verb.price is not None or series.id in self._surroundings.prices
-        if series.instrument == "bill" and verb.rate is None and not has_price:
+        if series.instrument == "bill" and self._is_at_par_by_default(verb, series, at_us):
             note = "sells the bill at face value; give a `price` below 100 for a discount"
             self._notes.append((verb, note))
         return [replace(first, at_us=at_us), *rest]
+
+    def _is_at_par_by_default(self, verb: Verb, series: Series, at_us: int) -> bool:
+        if (verb.price, verb.rate) != (None, None) or series.id in self._surroundings.prices:
+            return False
+        return self._price_e4(verb, series, at_us) == PER_100_E4
+
+    def _price_e4(self, verb: Verb, series: Series, at_us: int) -> int | None:
+        """The price that an issue states, or else the current one, if there is one."""
+        day = self._surroundings.date_at(at_us)
+        if verb.price is None or isinstance(verb.price, str):
+            current_e4 = self._planned_prices.for_verb(series, at_us, day)
+        else:
+            current_e4 = None
+        if verb.price is not None:
+            return stated_price_e4(verb.price, series, current_e4)
+        return None if current_e4 is None else round_half_up(Fraction(current_e4))
 
     def _sender(self, verb: Verb, series: Series) -> str:
         """The sender of an issue. The central bank co-signs issues, so if it is the acting party,
@@ -172,16 +188,38 @@ class Issues:
     def _fixing_parts(self, verb: Verb, series: Series, at_us: int) -> list[Part]:
         """The transaction that fixes the day's price of a commodity, if the verb must send one. The
         ledger needs that price to check a mint against the cap on the value of all issues."""
+        prices, surroundings = self._planned_prices, self._surroundings
+        if not prices.follows_market(series, surroundings.after_fixings_us(at_us)):
+            return self._first_fixing_parts(verb, series, at_us)
+        price_e4, day = self._price_e4(verb, series, at_us), surroundings.today(at_us)
+        if price_e4 is None:
+            return []
+        key, date = (series.metal, day), self._days.date_of(day)
+        # The ledger accepts only a recent price, so the day's first issue fixes the current one
+        # again. Later issues of the commodity wait for that one, unless they have `wait = false`.
+        is_fixed = verb.wait is not False and self._fixed_us.get(key, at_us + 1) <= at_us
+        is_current = price_e4 == prices.for_verb(series, at_us, date)
+        if is_current and (is_fixed or surroundings.fixes_price(*key)):
+            return []
+        if verb.wait is not False and not is_fixed:
+            self._fixed_us[key] = at_us
+        fixing = tx.PriceFixing(date=date, metal=series.metal, price_e4=price_e4)
+        return [Part(self._names.with_role("sbp"), fixing)]
+
+    def _first_fixing_parts(self, verb: Verb, series: Series, at_us: int) -> list[Part]:
+        """The same before version 13 of the ledger's rules, which take one price for each day."""
         day = self._surroundings.today(at_us)
         key, date = (series.metal, day), self._days.date_of(day)
-        price = verb.price
+        fixings, price = self._planned_prices.fixings, verb.price
+        if isinstance(price, str):
+            raise VerbError("price", "a change of price needs rules version 13; give a price")
         if price is None and series.id in self._surroundings.prices:
             # The latest price is fixed again, because the ledger accepts only a recent one.
-            usual = Decimal(self.fixings.usual_e4(series, at_us) or 0) / UNIT_E4
+            usual = Decimal(fixings.usual_e4(series, at_us) or 0) / UNIT_E4
             price = self._prices.get(key, usual)
         if price is None:
             return []
-        price_e4 = _in_e4(price, "price", 0, MAX_COMMODITY_PRICE)
+        price_e4 = in_e4(price, "price", 0, MAX_COMMODITY_PRICE)
         if self._surroundings.fixes_price(series.metal, day):
             if verb.price is not None:
                 note = f"ignores its `price`, because a workload prices {series.metal} on {date}"
@@ -191,7 +229,7 @@ class Issues:
         if (fixed := self._prices.setdefault(key, price)) != price:
             problem = f"a day has one price, and another issue values {series.metal} at {fixed}"
             raise VerbError("price", f"{problem} on {date}; give that price, or none")
-        self.fixings.note(series.metal, at_us, price_e4)
+        fixings.note(series.metal, at_us, price_e4)
         if verb.wait is not False:
             # Issues of one commodity wait for each other, so only the day's first fixes the price.
             if self._fixed_us.get(key, at_us + 1) <= at_us:
@@ -226,7 +264,7 @@ class Issues:
             agent = sender
         rules = auction_rules(series)
         by_rate = rules.by_yield or (rules.sets_coupon and not series.coupon_e4)
-        quote_e4 = self._quote_e4(verb, series, by_rate=by_rate)
+        quote_e4 = self._quote_e4(verb, series, at_us, by_rate=by_rate)
         opening = tx.AuctionOpen(id=id_, series=series.id, target=size, settlement_days=0)
         payer = self._cash_accounts.choose(verb, "to", series.currency, at_us)
         bid = tx.Bid(
@@ -292,7 +330,7 @@ class Issues:
         offer = tx.OfferOpen(
             id=id_,
             amount=face,
-            price_e4=self._quote_e4(verb, series, by_rate=False),
+            price_e4=self._quote_e4(verb, series, at_us, by_rate=False),
             settlement_date=date,
             exchanges=self._distributors(account),
             direct=rules.direct_offers or UNSET,
@@ -340,7 +378,7 @@ class Issues:
             )
         return settles_us, self._days.date_of(tomorrow)
 
-    def _quote_e4(self, verb: Verb, series: Series, *, by_rate: bool) -> int:
+    def _quote_e4(self, verb: Verb, series: Series, at_us: int, *, by_rate: bool) -> int:
         """The price or the rate of an issue of debt, in 10^-4."""
         field, other = ("rate", "price") if by_rate else ("price", "rate")
         quote = getattr(verb, field)
@@ -349,17 +387,7 @@ class Issues:
             hint = '. Only banks bid in yields, for a series with terms.bids = "yield"'
             raise VerbError(field, problem if by_rate else problem + hint)
         if by_rate:
-            return _in_e4(quote, field, -100, 100)
-        usual = self._surroundings.prices.get(series.id, PAR)
-        return _in_e4(usual if quote is None else quote, field, 0, MAX_DEBT_PRICE)
-
-
-def _in_e4(value: Decimal, field: str, above: int, at_most: int) -> int:
-    """Convert a value to ten-thousandths. Raises ``VerbError`` if it is out of range."""
-    try:
-        value_e4 = ten_thousandths(value)
-    except UnitError as error:
-        raise VerbError(field, str(error)) from None
-    if not above < value <= at_most:
-        raise VerbError(field, f"expected a {field} above {above} and at most {at_most:,}")
-    return value_e4
+            return in_e4(quote, field, -100, 100)
+        price_e4 = self._price_e4(verb, series, at_us)
+        assert price_e4 is not None, "debt always has a price"
+        return price_e4

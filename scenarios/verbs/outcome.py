@@ -20,7 +20,7 @@ from nodes.ledger.transactions import Body, ValidatorUpdate, decode_body
 from nodes.ledger.values.codes import E_AMOUNT, E_DEADLINE, E_DUP, E_LATE, E_PAUSED, E_STATE, OK
 from nodes.ledger.values.receipts import Receipt
 from scenarios.verbs.register import REGISTERED_TYPES
-from scenarios.verbs.spec import Leftover, Purchase, Seat, Verb
+from scenarios.verbs.spec import Leftover, PlannedVerb, Purchase, Seat, Verb
 
 MAY_LAPSE: Final = types_of("auction", "offer", effect="settles")
 """The transaction types that succeed even if they deliver nothing to some buyers."""
@@ -121,6 +121,8 @@ def judge(
         if (code := _effective_code(receipt, purchase)) != OK:
             break
     last = receipts[-1]
+    if last and last.type == "PRICE_FIX" and code == OK:
+        code = last.code  # A fixing that prepares nothing is the verb's business, and must succeed.
     if last and last.code == E_DUP and (first := first_result(last.detail)):
         code = first.code  # The verb was sent before under this reference; use that result.
     if code == OK:
@@ -185,10 +187,12 @@ def with_partial_changes(
     return replace(outcome, changes=tuple(changes))
 
 
-def is_harmless_refusal(type_: str, code: str) -> bool:
-    """Whether a verb goes on despite this refusal. That is so if it tried to fix a commodity's
-    price for a day that has one already or is over; the verb then uses the latest price. Likewise,
-    it uses the vault's later count if that has overtaken its own attestation."""
+def is_harmless_refusal(type_: str, code: str, verb: PlannedVerb | None = None) -> bool:
+    """Whether a verb goes on despite this refusal. That is so if an issue tried to fix a
+    commodity's price for a day that has one already or is over; it then uses the latest price.
+    Likewise, it uses the vault's later count if that has overtaken its own attestation."""
+    if verb and verb.spec.fix:
+        return False
     return (type_, code) in (("PRICE_FIX", E_DUP), ("PRICE_FIX", E_LATE), ("VAULT_ATTEST", E_LATE))
 
 

@@ -30,6 +30,7 @@ from scenarios.verbs.governance import Governance
 from scenarios.verbs.issues import Issues
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import Part
+from scenarios.verbs.planned_prices import PlannedPrices
 from scenarios.verbs.price_day import with_price_day
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
 from scenarios.verbs.reports import Reports
@@ -58,22 +59,28 @@ class Planner:
         self.cash_accounts: Final = CashAccounts(surroundings, self.names)
         self.governance: Final = Governance(surroundings, self.names)
         self.reports: Final = Reports(surroundings, self.names, self.governance)
+        self.prices: Final = PlannedPrices(surroundings, self.names)
         self._issues: Final = Issues(
-            surroundings, self.names, self.cash_accounts, self.reports, self.notes
+            surroundings, self.names, self.cash_accounts, self.reports, self.prices, self.notes
         )
-        self.fixings: Final = self._issues.fixings
         credentials = Credentials(surroundings.genesis, self.names, self.governance)
         self._planning: Final = Planning(
-            surroundings, self.names, self.cash_accounts, self._issues, self.governance, credentials
+            surroundings,
+            self.names,
+            self.cash_accounts,
+            self._issues,
+            self.governance,
+            credentials,
+            self.prices,
         )
         self._foreseen: Final[list[Verb]] = []
         """Governance verbs (changes of parties, licences or validators) that ``foresee`` has
         announced and planning has not reached yet. The latest comes first."""
         self._counts: Final[Counter[str]] = Counter()
         """Name of a verb -> how many have been planned. It numbers ids such as ``pay-3``."""
-        self._postponed_us = 0
-        """The time to which an issue was postponed until the first business day. Later ordered
-        verbs begin no earlier."""
+        self._postponed_us: Final[dict[int, int]] = {}
+        """Business day -> the time to which a verb was postponed until that day's fixings. Later
+        ordered verbs of the day begin no earlier."""
         self._taken_us: Final[dict[int, int]] = {}
         """Each microsecond that an ordered transaction occupies -> the next one to try instead."""
         self._delivered_us: Final[dict[tuple[str, str], int]] = {}
@@ -164,7 +171,8 @@ class Planner:
             # The reference goes on the first transaction of the business itself, so that the ledger
             # refuses a used one before anything is reserved. The ledger keeps references by sender.
             # If another party sends for the owner, the reference is prefixed with the owner's id.
-            index = next(n for n, part in enumerate(untimed) if not _is_preparation(part.body))
+            business = (n for n, part in enumerate(untimed) if not _is_preparation(part.body))
+            index = next(business, -1)  # The business of a `fix` is the fixing itself.
             is_own = untimed[index].sender == planned.owner
             untimed[index] = replace(untimed[index], reference=verb.reference if is_own else key)
         # The dispatcher needs these facts to decide which verbs wait for each other, when to give a
@@ -197,6 +205,7 @@ class Planner:
         # expected to leave.
         if planned.is_governance or VERBS[verb.kind].may_upgrade(verb):
             self.governance.on_planned(verb, timed, at_us)
+        self.prices.note(verb, at_us)
         for part in timed:
             self.cash_accounts.note(PlannedChange(at_us, part.sender, part.body))
         return Expansion(planned, timed)
@@ -244,7 +253,7 @@ class Planner:
         amounts and accounts are spelt."""
         names, kind = self.names, VERBS[verb.kind]
         stated = tuple(getattr(verb, field) for field in kind.terms)
-        if kind.subject == "SERIES":
+        if kind.subject in ("SERIES", "ASSET"):
             return verb.kind, verb.subject, stated
         if kind.subject != "AMOUNT":
             names.owner(verb.subject, verb.kind)  # An unknown name is an error, and no conflict.
@@ -303,7 +312,7 @@ class Planner:
         """The id of the series that a verb moves or changes; empty if there is none."""
         subject = VERBS[verb.kind].subject
         if subject != "AMOUNT":
-            return verb.subject if subject == "SERIES" else ""
+            return verb.subject if subject in ("SERIES", "ASSET") else ""
         asset = self.names.money(verb.subject, verb.kind).asset
         return asset if asset in self.names.series else ""
 
@@ -323,9 +332,11 @@ class Planner:
         if is_ordered:
             # An issue may have to wait for the first business day. Later verbs may spend what it
             # creates, so they must not overtake it.
+            day = self._planning.surroundings.days.number_at(at_us)
             if untimed[0].at_us > at_us:
-                self._postponed_us = untimed[0].at_us
-            at_us = self._after_delivery_us(planned.spec, max(at_us, self._postponed_us))
+                self._postponed_us[day] = untimed[0].at_us
+            at_us = max(at_us, self._postponed_us.get(day, 0))
+            at_us = self._after_delivery_us(planned.spec, at_us)
         if planned.spec.move:
             # In a change of custodian, all customers begin together. The dispatcher keeps the
             # order of each customer's transactions.

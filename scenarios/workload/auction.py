@@ -24,6 +24,7 @@ from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.allotment import RankedBid, non_competitive_ceiling
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.bodies import MIN_YIELD_E4
+from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.support.data_files import data_names, data_text
 from scenarios.syntax.conversion import entries, is_fully_converted
@@ -40,6 +41,7 @@ from scenarios.values.units import (
     takes_file,
     ten_thousandths,
 )
+from scenarios.verbs.surroundings import PricingStep
 from scenarios.workload.auction_book import Book, cutoff_and_amount_sold
 from scenarios.workload.base import (
     Context,
@@ -193,6 +195,14 @@ class Auction(Workload, frozen=True, kw_only=True, tag="auction"):
         for at_us, decide in ((self.closes, self._closing), (self.allots, Book.allotment)):
             yield msgspec.structs.replace(Submission.of(at_us, sbp, decide(book)), revised=decide)
         yield Submission.of(self.settles, sbp, tx.AuctionSettle(auction=self.id))
+
+    def pricing_steps(self, context: Context, series: Series) -> Iterator[PricingStep]:
+        if self.series != series.id or not is_fully_converted(self):
+            return
+        if not any(self._field_problems(context)):
+            sbp, book = context.sender("sbp"), self._planned_book(context)
+            yield PricingStep(self.opens, sbp, book.opening)
+            yield PricingStep(self.closes, sbp, self._closing(book))
 
     def decision(self) -> tuple[int, int]:
         """Return the auction's cut-off (a price or negated rate, in 10^-4) and accepted face value,

@@ -17,12 +17,14 @@ import msgspec
 
 from consensus.limits import MAX_OPERATION_BYTES
 from nodes.ledger import transactions as tx
+from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import AccountId
 from scenarios.values.derived_ids import fitted_id
 from scenarios.values.units import Quantity, Time, UnitError, ten_thousandths
 from scenarios.verbs.register import PlannedChange
+from scenarios.verbs.surroundings import PricingStep
 from scenarios.workload.base import Context, Submission, Workload, size_problems
 from scenarios.workload.script import Script
 from scenarios.workload.verbs import planner_after
@@ -41,8 +43,8 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
     bars, less all redemptions. Metal is minted a quarter of the way through the day, and redeemed
     halfway through. With ``calendar.hours``, these fractions refer to the opening hours. Once the
     scenario reports the vault's real stock with the verb ``attest``, the vault each day only
-    confirms what remains of that stock. A script's PRICE_FIX replaces this workload's price from
-    that day on.
+    confirms what remains of that stock. The verb ``fix``, or a script's PRICE_FIX, replaces this
+    workload's price from then on.
     """
 
     NEEDS_DAYS = True
@@ -89,6 +91,11 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
             for at_us, fixing in self._fixings(context, series.metal).items():
                 yield PlannedChange(at_us + _ATTEST_US, context.sender("sbp"), fixing)
 
+    def pricing_steps(self, context: Context, series: Series) -> Iterator[PricingStep]:
+        if self.fixes_price(context, series.metal, 0):
+            for at_us, sender, body, *_ in self.price_fixings(context):
+                yield PricingStep(at_us, sender, body, is_daily=True)
+
     def _fixings(self, context: Context, metal: str) -> dict[int, tx.PriceFixing]:
         """This workload's fixings, by the time at which their day begins. The ledger takes one
         price a day, so a day on which a script fixes it is left out. Later days repeat that price.
@@ -114,14 +121,18 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         owner = next(
             (account.owner for account in genesis.accounts if account.id == self.account), ""
         )
-        metal = context.definitions()[self.series].series.metal
-        # The reports of the vault's stock that any workload of the scenario plans.
-        reports = planner_after(context, len(context.workloads)).reports
+        series = context.definitions()[self.series].series
+        # The reports of the vault's stock and the prices that any workload of the scenario plans.
+        planner = planner_after(context, len(context.workloads))
+        reports, prices = planner.reports, planner.prices
         opening_stock = self._attestation(self.bars)
-        fixings = self._fixings(context, metal)
-        for number, (at_us, _) in enumerate(islice(context.days(self.start), self.count)):
-            if at_us in fixings:
-                yield Submission.of(at_us + _ATTEST_US, sbp, fixings[at_us])
+        fixings = self._fixings(context, series.metal)
+        for number, (at_us, day) in enumerate(islice(context.days(self.start), self.count)):
+            if fixing := fixings.get(at_us):
+                if prices.is_fixed(series, at_us + _ATTEST_US):
+                    price_e4 = prices.at(series, at_us + _ATTEST_US, day)
+                    fixing = msgspec.structs.replace(fixing, price_e4=price_e4)
+                yield Submission.of(at_us + _ATTEST_US, sbp, fixing)
             if number not in self.silent:
                 # Once the scenario has reported the real stock, a new attestation would hide a
                 # shortfall, so the vault only confirms that report.

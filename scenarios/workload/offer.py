@@ -15,6 +15,7 @@ import msgspec
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import commodity_unit
 from nodes.ledger.issuance.offers import MAX_DEBT_PRICE_E4
+from nodes.ledger.outcomes.current_prices import priced_name
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.values.records import MAX_AMOUNT, Account, Series
 from scenarios.calendar.opening_hours import placed, total_us
@@ -23,6 +24,7 @@ from scenarios.syntax.conversion import is_fully_converted
 from scenarios.tables.genesis_spec import PartyId
 from scenarios.values.money import parse_amount
 from scenarios.values.units import Duration, Money, Price, Time, UnitError, ten_thousandths
+from scenarios.verbs.surroundings import PricingStep
 from scenarios.workload.base import Context, Submission, Workload
 from scenarios.workload.days import Days
 
@@ -151,6 +153,15 @@ class Offer(Workload, frozen=True, kw_only=True, tag="offer"):
         if settlement := self._settlement(context):
             paying = tx.OfferSettle(offer=f"offer-{context.index}", limit=self.page)
             yield Submission.of(settlement[0] + self.settle_after, context.sender("sbp"), paying)
+
+    def pricing_steps(self, context: Context, series: Series) -> Iterator[PricingStep]:
+        offered = context.series(self.series) if is_fully_converted(self) else None
+        if offered is None or priced_name(offered) != priced_name(series):
+            return
+        if not any(self.problems(context)):
+            for step in self.outline(context):
+                if transaction := tx.decode(step.operation):
+                    yield PricingStep(step.at_us, step.party, transaction.body)
 
     def buyers(self, context: Context, series: str) -> Iterator[str]:
         if self.series == series and not self.buyback and is_fully_converted(self.accounts):

@@ -16,6 +16,7 @@ import msgspec
 from nodes.ledger.issuance.series import SeriesDefine, series_from_body
 from nodes.ledger.transactions import Body, Reference, Transaction, decode
 from nodes.ledger.values.codes import E_SCHEMA, OK
+from nodes.ledger.values.records import Series
 from scenarios.errors import ScenarioError, unknown
 from scenarios.support.keys import Keys
 from scenarios.syntax.conversion import entries, is_fully_converted
@@ -24,6 +25,7 @@ from scenarios.tables.table import Name, Table
 from scenarios.values.units import Time, takes_file
 from scenarios.verbs.register import REGISTERED_TYPES, PlannedChange
 from scenarios.verbs.spec import ANY_CODE
+from scenarios.verbs.surroundings import PricingStep
 from scenarios.workload.approvals import Approving, approved, approving_of
 from scenarios.workload.base import (
     Context,
@@ -210,6 +212,15 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
 
     def price_fixings(self, context: Context) -> Iterator[PlannedChange]:
         return self._changes_of(context.keys, "PRICE_FIX")
+
+    def pricing_steps(self, context: Context, series: Series) -> Iterator[PricingStep]:
+        types = "PRICE_FIX", "AUCTION_OPEN", "AUCTION_CLOSE", "OFFER_OPEN", "OFFER_SETTLE"
+        for at_us, sender, body, *_ in self._changes_of(context.keys, *types):
+            yield PricingStep(at_us, sender, body)
+
+    def rate_fixings(self, context: Context) -> Iterator[PricingStep]:
+        for at_us, sender, body, *_ in self._changes_of(context.keys, "FX_FIX"):
+            yield PricingStep(at_us, sender, body)
 
     def registrations(self) -> Iterator[tuple[str, Step]]:
         """Yield each party that a step tries to register, with that step."""

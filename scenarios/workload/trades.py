@@ -20,6 +20,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
+from nodes.ledger.instruments import quotes
 from nodes.ledger.instruments.schedule import redemption_day
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Series
@@ -27,10 +28,9 @@ from scenarios.errors import ScenarioError, did_you_mean
 from scenarios.support.rng import Stream
 from scenarios.syntax.conversion import is_fully_converted
 from scenarios.values.derived_ids import fitted_id
-from scenarios.values.units import Duration, ten_thousandths
+from scenarios.values.units import Duration
 from scenarios.verbs.names import Names
 from scenarios.verbs.price_day import with_price_day
-from scenarios.verbs.prices import PAR, cost
 from scenarios.verbs.spec import DEADLINE_US, VerbError
 from scenarios.workload.base import Context, Ordering, Submission
 from scenarios.workload.script import Script
@@ -54,8 +54,8 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
     """Random trades in all series, at a steady rate: a short form of ``dvp``.
 
     Banks, licensed exchanges and their investors trade up to 5 % of a holding, within 0.5 % of the
-    series' `price` or latest fixing, plus accrued interest. Debt without a price trades near 100,
-    and a commodity without one doesn't trade. Traders spend only what the genesis, verbs and
+    current price, plus accrued interest. A commodity trades only once it has a price.
+    Traders spend only what the genesis, verbs and
     earlier trades give them, and keep what verbs and scripts will take. Other workloads are not
     counted, and a trade that fails can make a later one fail. A trade expires after 24 hours.
     Several such workloads must follow each other in time.
@@ -139,7 +139,7 @@ class Trades(Steady, frozen=True, kw_only=True, tag="trades"):
         if len(set(traders_of(context)).difference(self.without or ())) < 2:
             who = "banks, licensed exchanges or their investors"
             yield ScenarioError("", f"trades need at least two {who}, each with an account")
-        if not _prices_e4(context):
+        if not _has_priced_series(context):
             yield ScenarioError("", "trades need a bond, a bill, or a commodity with a `price`")
 
 
@@ -152,11 +152,11 @@ class _Market:
         self._names: Final = Names(context.genesis)
         planner = planner_after(context, len(context.workloads))
         self._planned: Final = planner.names
-        self._fixings: Final = planner.fixings
         """Resolves names to accounts, taking moves into account. ``_names`` and the books below
         ignore moves: they keep each holding under its account in the genesis."""
         self._traders: Final = traders_of(context)
-        self._prices_e4: Final = _prices_e4(context)
+        self._prices: Final = planner.prices
+        self._traded: Final = dict.fromkeys(_traded_series(context))
         self._free: Final[Counter[Holding]] = Counter()
         """The minor units that each holding may still spend."""
         self._holders: Final[dict[str, list[str]]] = defaultdict(list)
@@ -199,7 +199,7 @@ class _Market:
     def _credit(self, holding: Holding, amount: int) -> None:
         self._free[holding] += amount
         account, asset = holding
-        if asset in self._prices_e4 and account in self._accounts and holding not in self._known:
+        if asset in self._traded and account in self._accounts and holding not in self._known:
             self._known.add(holding)
             self._holders[asset].append(account)
 
@@ -209,8 +209,8 @@ class _Market:
         while self._credits and self._credits[0][0] < at_us:
             self._credit(*heappop(self._credits)[1:])
         day = self._days.date_at(settles_us)
-        held = [self._names.series[id_] for id_ in self._prices_e4 if self._holders[id_]]
-        choices = [series for series in held if self._is_tradable(series, day)]
+        held = [self._names.series[id_] for id_ in self._traded if self._holders[id_]]
+        choices = [series for series in held if self._is_tradable(series, day, at_us)]
         for _ in range(DRAWS if choices else 0):
             deal = self._try_draw_trade(self._stream.pick(choices), day, at_us)
             parties = (self.owner(leg.source) for leg in deal or ())
@@ -231,10 +231,11 @@ class _Market:
         known = [move for move in moves if move.at_us <= at_us or not move.is_typed]
         return names.home(party, at_us - MOVE_US) != names.custody(party, known).home
 
-    def _is_tradable(self, series: Series, day: datetime.date) -> bool:
-        """Whether a series can still be traded on ``day``; a commodity never matures."""
+    def _is_tradable(self, series: Series, day: datetime.date, at_us: int) -> bool:
+        """Whether a series can be traded on ``day``: a commodity once it has a price, and debt
+        until it matures."""
         if series.metal:
-            return True
+            return self._prices.at(series, at_us, day) is not None
         return day < min(series.maturity_date, redemption_day(series, self._days.closed))
 
     def _try_draw_trade(
@@ -243,7 +244,7 @@ class _Market:
         """Draws one random trade, as (delivery, payment); None if it is not possible."""
         stream, names = self._stream, self._names
         source, buyer = stream.pick(self._holders[series.id]), stream.pick(self._traders)
-        usual_e4 = self._fixings.usual_e4(series, at_us) or self._prices_e4[series.id]
+        usual_e4 = round(self._prices.at(series, at_us, day) or 0)
         price_e4 = stream.between(usual_e4 - usual_e4 // SPREAD, usual_e4 + usual_e4 // SPREAD)
         percent = stream.between(1, MAX_PERCENT)
         seller = self.owner(source)
@@ -252,7 +253,8 @@ class _Market:
 
         def cost_of(units: int) -> tx.Money:
             quantity = units * series.denomination
-            return cost(self._genesis, self._days.closed, series, quantity, price_e4, day)
+            closed = self._days.closed
+            return tx.Money(*quotes.cost_of(self._genesis, closed, series, quantity, price_e4, day))
 
         owned = self._free[source, series.id] // series.denomination
         units = max(1, owned * percent // 100)
@@ -290,13 +292,22 @@ def traders_of(context: Context) -> list[str]:
     return traders
 
 
-def _prices_e4(context: Context) -> dict[str, int]:
-    """The price of each series of the genesis that can be traded."""
-    prices = {}
+def _traded_series(context: Context) -> Iterator[str]:
+    """Yield the ids of the series of the genesis that may be traded. Before version 13 of the
+    ledger's rules, a commodity needs a price of its own for that."""
     for series in context.genesis.series:
-        if price := context.prices.get(series.id, None if series.metal else PAR):
-            prices[series.id] = ten_thousandths(price)
-    return prices
+        if not series.metal or series.id in context.prices or context.genesis.rules.market_prices:
+            yield series.id
+
+
+def _has_priced_series(context: Context) -> bool:
+    """Whether any series that may be traded has a price by the end of the run."""
+    traded = set(_traded_series(context))
+    candidates = [series for series in context.genesis.series if series.id in traded]
+    if any(not series.metal or series.id in context.prices for series in candidates):
+        return True
+    prices, day = planner_after(context, len(context.workloads)).prices, datetime.date.min
+    return any(prices.at(series, context.duration_us, day) for series in candidates)
 
 
 def _planned_changes(context: Context) -> Iterator[tuple[int, Holding, int]]:

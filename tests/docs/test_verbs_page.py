@@ -20,6 +20,7 @@ STEPS = (
     {"redeem": "10 USD", "from": "bank-b"},
     {"freeze": "mallory"},
     {"unfreeze": "mallory"},
+    {"fix": "EUR", "per_usd": 2},
     {"halt": "ledger"},
     {"resume": "ledger"},
     {"pay": "10 USD", "from": "bank-a", "to": "bank-b", "queue": True},
@@ -37,7 +38,7 @@ STEPS = (
 
 def example_step(name):
     values = {"amount": "10 USD", "goods": "BOND", "payer": "bank-a", "payee": "bank-b"}
-    values["stock"] = "100 oz GOLD"
+    values |= {"stock": "100 oz GOLD", "series": "BOND"}
     verb = read_verb(name, VERBS[name].example.format(**values).split())
     return {key: value for key, value in to_document(verb).items() if value}
 
@@ -46,6 +47,7 @@ def test_every_verb_sends_the_transactions_that_it_declares() -> None:
     steps = [*STEPS, *(example_step(name) for name, verb in VERBS.items() if verb.example)]
     scenario = {"extends": "programme", "schema": 6, "name": "verbs", "steps": steps}
     settings = {"replace": ["workload", "expect"], "consensus": {"signatures": "fast"}}
+    settings["genesis"] = {"currencies": ["USD", "EUR"]}
     sent = set()
     for request in chainsim.run(scenario | settings).requests.rows():
         for index, step in enumerate(steps):

@@ -205,9 +205,11 @@ def _verb_examples(run: Setup) -> dict[str, str]:
     words = {"amount": amount, "goods": goods, "payer": payer, "payee": payee}
     if commodity := next((series for series in genesis.series if series.metal), None):
         words["stock"] = f"100 {Names(genesis).units[commodity.id]} {commodity.id}"
+    if genesis.series:
+        words["series"] = goods
     examples = {}
     for name, verb in VERBS.items():
         if verb.example:
-            with suppress(KeyError):  # The example needs a commodity, and the market has none.
+            with suppress(KeyError):  # The example needs a series, and the market has none.
                 examples[name] = verb.example.format_map(words)
     return examples

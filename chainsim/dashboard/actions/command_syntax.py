@@ -14,8 +14,8 @@ from scenarios.errors import lines_by_group, quoted, typo_hint
 from scenarios.faults import FAULTS
 from scenarios.faults.membership import VERB_OF
 from scenarios.loading.stage2_convert.stage import FAMILIES
+from scenarios.loading.user_notation.typed_verbs import rewrite_typed_fields
 from scenarios.loading.user_notation.verb_amounts import require_clear_price
-from scenarios.loading.user_notation.verb_times import rewrite_settle_at
 from scenarios.schema import Scenario
 from scenarios.syntax.conversion import Converter
 from scenarios.syntax.field_remedies import for_kind
@@ -48,7 +48,7 @@ _VERB_KEYS: Final = ("at", "via", *(field.rstrip("_") for field in OWN_FIELDS))
 """The words that begin a new field of a verb. A field such as ``from_`` is typed as ``from``."""
 SETTINGS: Final = Configure.__struct_fields__
 """The words that begin a setting of the verb ``configure``."""
-_COMMON_WORDS: Final = ("amount", "order", "queue")
+_COMMON_WORDS: Final = ("amount", "order", "queue", "yield")
 """Keys that begin a field only if the verb has that field. Otherwise they are ordinary words, like
 "order" in ``pay … reference order 7``."""
 
@@ -80,7 +80,8 @@ def read_verb(
     # so the example gives {"pay": "10 USD", "from": "a", "to": "b"}.
     field = kind
     table: dict[str, Any] = {kind: ""}
-    keys = {key for key in _VERB_KEYS if key not in _COMMON_WORDS or key in VERBS[kind].fields}
+    own = VERBS[kind].fields
+    keys = {key for key in _VERB_KEYS if key not in _COMMON_WORDS or FIELD_OF_KEY[key] in own}
     if kind == "configure":
         keys.update(SETTINGS)
     for word in words:
@@ -114,7 +115,7 @@ def read_verb(
             table[field] = parse_value(value)
     require_clear_price(table, debts)
     if scenario:
-        rewrite_settle_at(table, scenario)
+        rewrite_typed_fields(table, scenario)
     return verb_from_fields(table)
 
 

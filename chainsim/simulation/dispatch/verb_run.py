@@ -200,6 +200,6 @@ def _step_result_code(step: DispatchStep) -> str:
         return step.answer.reason
     if step.plan.is_move and step.plan.type != "ACCOUNT_OPEN" and step.code:
         return OK  # a move goes on with its other assets even if one transfer is refused
-    if is_harmless_refusal(step.plan.type, step.code):
+    if is_harmless_refusal(step.plan.type, step.code, step.plan.verb):
         return OK
     return step.code or "unreadable"  # Only Byzantine validators send a reply without a code.

@@ -11,8 +11,9 @@ queues let a step overtake one that is *deferred* because its party is unrespons
 apply even then. ``VerbWaits._awaited`` implements 1 to 5, in that order.
 
 1. A step waits for the success of its verb's previous step.
-2. An unordered ``issue``, ``attest`` or sale with a settlement date waits until its business day
-   is open. Such an ``attest`` also waits for a workload's earlier statements of the vault's stock.
+2. An unordered ``issue``, ``attest``, ``fix`` or sale with a settlement date waits until its
+   business day is open. Such an ``attest`` also waits for a workload's earlier statements of the
+   vault's stock.
 3. An ``expel`` waits for the end of the admissions that it has cancelled (``admissions``).
 4. A step waits for earlier verbs (``verb_order``):
 
@@ -214,7 +215,7 @@ def _unfinished_onboardings(run: VerbRun) -> Iterator[DispatchStep]:
 
 def _needs_its_day(run: VerbRun, step: DispatchStep) -> bool:
     """Whether a step must wait until its business day is open, even if no queue makes it wait."""
-    if run.verb.spec.issue or run.verb.spec.attest:
+    if run.verb.spec.issue or run.verb.spec.attest or run.verb.spec.fix:
         return step.plan.type != "CASH_MINT"
     if run.verb.spec.settle_at is not None:
         return True

@@ -33,7 +33,7 @@ from chainsim.simulation.dispatch.verb_waits import VerbWaits
 from chainsim.simulation.dispatch.waiting import Waiting
 from chainsim.trace import records
 from consensus.types import NodeId
-from nodes.ledger.transactions import VaultReport, operation_type_name
+from nodes.ledger.transactions import PriceFixing, VaultReport, operation_type_name
 from nodes.ledger.values.codes import E_STATE, OK
 from scenarios.plan.order import body_of
 from scenarios.plan.refusal_causes import UNFUNDED
@@ -83,6 +83,8 @@ class Verbs:
         """The submissions of every client that has been handed a step, whether ordered or not."""
         self._reported: Final[set[tuple[NodeId, str]]] = set()
         """(vault, series) of each scripted report of a vault's stock that has been sent."""
+        self._fixed_us: Final[dict[str, int]] = {}
+        """Commodity -> the planned time of the latest ``fix`` of its price that has been sent."""
         self.purchases: Final = Purchases(self.clients, self._progress, resending, funds, effects)
 
     def on_due(self, now_us: int, step: DispatchStep) -> None:
@@ -149,6 +151,9 @@ class Verbs:
         if step.plan.type == "VAULT_ATTEST":
             # A newer report of the stock came first, and this attestation could hide its shortfall.
             return (step.client, run.verb.series) in self._reported
+        if step.plan.type == "PRICE_FIX" and run.verb.commodity:
+            # A later `fix` has overtaken this issue, whose price must not replace the newer one.
+            return self._fixed_us.get(run.verb.commodity, -1) > step.plan.at_us
         if not _may_be_unnecessary(step):
             return False
         if step.is_behind_others() or self._moves.delayed_move_before(step):
@@ -192,6 +197,10 @@ class Verbs:
             report = body_of(step.plan)
             if isinstance(report, VaultReport) and step.plan.expect_code in ("", OK):
                 self._reported.add((step.client, report.series))
+        if step.plan.verb and step.plan.verb.spec.fix and step.plan.expect_code in ("", OK):
+            fixing = body_of(step.plan)
+            if isinstance(fixing, PriceFixing) and fixing.metal:
+                self._fixed_us[fixing.metal] = step.plan.at_us
 
     def on_answer(self, answer: Answer) -> None:
         """Handle a client's answer. This must be called before ``attempts`` handles it."""

@@ -32,8 +32,8 @@ from chainsim.testing.stepping.stepper import Stepper
 from nodes.ledger.store.kinds import PARTY, PAYMENT, SERIES
 from nodes.ledger.transactions import TRANSFERS, Transaction, decode, operation_type_name
 from nodes.validator import Validator
+from scenarios.loading.user_notation.typed_verbs import rewrite_typed_fields
 from scenarios.loading.user_notation.verb_amounts import require_clear_price
-from scenarios.loading.user_notation.verb_times import rewrite_settle_at
 from scenarios.syntax.united_kingdom import rewrite_uk
 from scenarios.verbs.spec import Verb
 from scenarios.workload import Submission
@@ -99,7 +99,7 @@ class PartySession:
         self._check_reference(fields.get("reference"))
         with as_wrong_use():
             require_clear_price(fields, self.cluster.debts())
-            rewrite_settle_at(fields, self._stepper.simulation.scenario)
+            rewrite_typed_fields(fields, self._stepper.simulation.scenario)
             self.cluster.send_verb(read_table(Verb, fields, ""))
         self.last = [PendingVerb(self._stepper)]  # a handle on the verb that was just sent
         return self.last[0]

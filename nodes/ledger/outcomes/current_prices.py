@@ -125,7 +125,11 @@ class CurrentPrices:
         series = self.series[offer.amount.asset]
         if series.metal and series.currency != self._genesis.currency:
             return ""  # A commodity is quoted in the home currency, and this price is in another.
-        return self._set(priced_name(series), PriceQuote(offer.settlement_date, offer.price_e4))
+        day, quote = offer.settlement_date, self.quote(series.id)
+        current_e4 = quotes.price_on(series, quote, day, self.closed) if quote else None
+        if current_e4 is not None and round_half_up(Fraction(current_e4)) == offer.price_e4:
+            return ""  # A sale at the current price leaves a quoted yield in force.
+        return self._set(priced_name(series), PriceQuote(day, offer.price_e4))
 
     def quote(self, id_: str) -> PriceQuote | None:
         """The latest quote of a series; None for a commodity that has had no price."""
@@ -139,12 +143,12 @@ class CurrentPrices:
     def price_e4(self, id_: str) -> PriceE4 | None:
         """Today's price of a series, without accrued interest; None if it has no quote."""
         quote = self.quote(id_)
-        return quote and quotes.price_on(self.series[id_], quote, self.today, self.closed)
+        return quotes.price_on(self.series[id_], quote, self.today, self.closed) if quote else None
 
     def yield_pct(self, id_: str) -> Decimal | None:
         """Today's yield of a series in percent; None if it has none."""
         quote = self.quote(id_)
-        return quote and quotes.yield_on(self.series[id_], quote, self.today, self.closed)
+        return quotes.yield_on(self.series[id_], quote, self.today, self.closed) if quote else None
 
     def per_usd_e4(self, currency: str) -> int | None:
         """The latest rate of a currency, in units for a US dollar; None if it has had none."""

@@ -24,8 +24,8 @@ def is_incidental(row: RequestRow, requests: Requests) -> bool:
     """
     if not row.code.startswith("E_"):
         return False
-    is_harmless = verb_of(row) and is_harmless_refusal(row.type, row.code)
-    return bool(is_harmless) or row.cleans_up is not None or row.step in requests.stops
+    is_harmless = verb_of(row) not in ("", "fix") and is_harmless_refusal(row.type, row.code)
+    return is_harmless or row.cleans_up is not None or row.step in requests.stops
 
 
 def step_tallies(requests: Requests) -> tuple[StepTally, ...]:

@@ -86,7 +86,9 @@ class Roots:
         """Whether the step succeeded, or ended in a way that is no failure."""
         if row.step in self._requests.stops:  # Its verb gave up here, so a late success is ignored.
             return False
-        return row.succeeded or row.reason == NEEDLESS or is_harmless_refusal(row.type, row.code)
+        if row.succeeded or row.reason == NEEDLESS:
+            return True
+        return is_harmless_refusal(row.type, row.code, row.plan.verb if row.plan else None)
 
     def _find_root_cause(self, row: RequestRow, plan: Submission) -> RootCause:
         """Return the root cause of a step that has not passed. The first case that applies decides:

@@ -1,0 +1,269 @@
+"""The verb ``fix``, and the current price that sales, issues and random trades use."""
+
+import tomllib
+from datetime import date
+from decimal import Decimal
+
+import pytest
+
+import chainsim
+from chainsim.api.loading import load
+from chainsim.dashboard.actions.command_syntax import read_verb
+from chainsim.support.exit_codes import Refused
+from nodes.ledger import transactions as tx
+from nodes.ledger.outcomes.current_prices import CurrentPrices
+from scenarios.loading.user_notation.scenario_toml import resolved_toml
+from scenarios.plan.context import cheap_context
+from scenarios.plan.order import body_of
+from scenarios.plan.submissions import plan_of
+from tests.simulation.steps.vault_market import after, receipts
+from tests.unit.testing.markets import saved_digest
+
+MARKET = """
+schema = 6
+name = "prices"
+duration = "140s"
+calendar = { start = 2027-03-01, day = "20s" }  # a Monday
+consensus.signatures = "fast"
+[genesis]
+include = "none"
+currencies = ["USD", "EUR"]
+policies.programme_cap = "100m USD"
+parties = [
+  { id = "dmo", role = "ministry" },
+  { id = "cb", role = "central-bank" },
+  { id = "vault", role = "vault" },
+  { id = "north", role = "bank", balance = ["50m USD"] },
+  { id = "south", role = "bank", balance = ["50m USD"] },
+]
+series = [
+  { id = "GOLD", instrument = "commodity", price = "2000 USD" },
+  { id = "BILL", instrument = "bill", issue_date = 2027-03-01, maturity_date = 2027-05-31 },
+  { id = "BOND", instrument = "bond", coupon = 10, issue_date = 2027-03-01, maturity_date = 2032-03-01 },
+]
+"""  # noqa: E501
+AMOUNTS = {"GOLD": "1 oz GOLD", "BILL": "10000 USD BILL", "BOND": "10000 USD BOND"}
+DAYS = {"kind": "days", "per_usd": {"EUR": 280}}
+DAILY_GOLD = {"kind": "commodity", "series": "GOLD", "price": 3000}
+
+
+def market(*steps: dict, workload: tuple[dict, ...] = (), **genesis) -> dict:
+    document = tomllib.loads(MARKET, parse_float=Decimal)
+    document["genesis"] |= genesis
+    return document | {"steps": list(steps), "workload": list(workload)}
+
+
+def issue(at: str, series: str, **fields) -> dict:
+    return {"at": at, "issue": AMOUNTS[series], "to": "north"} | fields
+
+
+def sale(at: str, series: str, **fields) -> dict:
+    return {"at": at, "sell": AMOUNTS[series], "from": "north", "to": "south"} | fields
+
+
+def fix(at: str, asset: str, **fields) -> dict:
+    return {"at": at, "fix": asset} | fields
+
+
+def planned[B](document: dict, type_: type[B]) -> list[B]:
+    return [body for body in map(body_of, plan_of(load(document))) if isinstance(body, type_)]
+
+
+def cents_paid(document: dict) -> list[int]:
+    return [trade.payment.amount.amount for trade in planned(document, tx.DvpPropose)]
+
+
+def bill_cents(price: float, days_left: int) -> int:
+    """The value of a bill that had ``price`` 91 days before its maturity, at that simple yield."""
+    return round(1_000_000 / (1 + (100 / price - 1) * days_left / 91))
+
+
+# The current price
+
+
+def test_a_bill_keeps_the_yield_of_its_issue_and_so_rises_to_par():
+    steps = issue("5s", "BILL", price="97.45%"), sale("6s", "BILL"), sale("105s", "BILL")
+    assert cents_paid(market(*steps)) == [974_500, bill_cents(97.45, 84)]
+
+
+def test_earlier_rules_keep_the_prices_that_they_had():
+    steps = issue("5s", "BILL", price="97.45%"), sale("25s", "BILL")
+    assert cents_paid(market(*steps, rules_version=12)) == [1_000_000]
+
+
+def test_an_issue_without_a_price_uses_that_of_the_last_issue_that_succeeds():
+    failing = issue("6s", "BOND", price=50, expect_code="E_CAP")
+    document = market(issue("5s", "BOND", price=96), failing, issue("25s", "BOND"))
+    assert planned(document, tx.OfferOpen)[-1].price_e4 == 960_000
+
+
+def test_a_sale_uses_the_cut_off_of_an_auction():
+    bids = [{"dealer": "north", "amount": "10000 USD", "price": price} for price in (98, 97)]
+    auction = {"kind": "auction", "id": "a", "series": "BILL", "target": "20000 USD", "bids": bids}
+    times = {"opens": "3s", "first_bid": "4s", "closes": "8s", "allots": "9s", "settles": "10s"}
+    workload = DAYS, auction | times | {"settlement_days": 0}
+    paid = cents_paid(market(sale("25s", "BILL"), workload=workload))
+    assert paid == [bill_cents(97, 90)]
+
+
+def test_changes_compound_in_order_of_time_across_lists_of_verbs():
+    other = {"kind": "verbs", "steps": [sale("7s", "GOLD"), fix("8s", "GOLD", price="-10%")]}
+    steps = fix("6s", "GOLD", price="+50%"), sale("9s", "GOLD"), fix("10s", "GOLD", price="+100%")
+    document = market(*steps, sale("11s", "GOLD"), workload=(other,))
+    assert cents_paid(document) == [300_000, 270_000, 540_000]
+
+
+def test_a_fix_at_midnight_comes_before_the_verbs_below_it():
+    early = {"kind": "verbs", "steps": [fix("20s", "GOLD", price="+50%"), sale("20s", "GOLD")]}
+    document = market(sale("7s", "GOLD"), workload=(DAILY_GOLD, early))
+    assert cents_paid(document) == [300_000, 450_000]
+
+
+def test_the_price_of_an_issue_replaces_the_daily_one_for_that_day():
+    steps = issue("5s", "GOLD", price=10), sale("6s", "GOLD"), sale("25s", "GOLD")
+    assert cents_paid(market(*steps, workload=(DAILY_GOLD,))) == [1_000, 300_000]
+
+
+def test_a_fixed_yield_outlasts_an_issue_at_the_current_price():
+    steps = fix("5s", "BOND", **{"yield": "13%"}), issue("25s", "BOND"), sale("125s", "BOND")
+    at_yield = sale("126s", "BOND", **{"yield": "13%"})
+    current, stated = cents_paid(market(*steps, at_yield))
+    assert current == stated < 900_000
+
+
+def test_random_trades_follow_a_fix():
+    trades = {"kind": "trades", "rate": "1/s", "start": "10s", "stop": "30s"}
+    steps = issue("5s", "GOLD") | {"issue": "100 oz GOLD"}, fix("19.5s", "GOLD", price="+50%")
+    deals = planned(market(*steps, workload=(trades,)), tx.DvpPropose)
+    prices = [10 * deal.payment.amount.amount / deal.delivery.amount.amount for deal in deals]
+    rounded = [round(price, -2) for price in prices]
+    assert (rounded, set(rounded)) == (sorted(rounded), {2000, 3000})
+
+
+def test_a_reader_of_the_chain_finds_the_prices_that_the_plan_used():
+    steps = issue("5s", "BILL", price=97), fix("25s", "BILL", price="-1%"), sale("65s", "BILL")
+    document = market(*steps, fix("66s", "GOLD", price="4400 USD"), fix("67s", "EUR", per_usd=310))
+    net, prices = after("75s", document), CurrentPrices(cheap_context(load(document)).genesis)
+    for block in net.chain(net.nodes[0]):
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=True):
+            assert receipt.code == "OK"
+            prices.note(tx.decode(request.operation).body, receipt.data)
+    assert [prices.value_cents("BILL", 1_000_000)] == cents_paid(document)
+    assert (prices.value_cents("GOLD", 1_000), prices.per_usd_e4("EUR")) == (440_000, 3_100_000)
+    net.check()
+
+
+# The verb fix
+
+
+def test_a_fix_overrides_the_daily_price_until_the_next_one():
+    steps = fix("25s", "GOLD", price="+50%"), fix("85s", "GOLD", price="1000 USD")
+    fixings = planned(market(*steps, workload=(DAILY_GOLD,)), tx.PriceFixing)
+    daily = {fixing.date.day: fixing.price_e4 // 10**4 for fixing in fixings}
+    assert daily == {1: 3000, 2: 4500, 3: 4500, 4: 4500, 5: 1000, 8: 1000, 9: 1000}
+
+
+@pytest.mark.parametrize(
+    "days",
+    [
+        {"kind": "days"},
+        DAYS | {"rate_changes": [{"date": date(2027, 3, 4), "per_usd": {"EUR": 9}}]},
+    ],
+)
+def test_a_fixed_rate_is_repeated_every_day(days):
+    fixings = planned(market(fix("25s", "EUR", per_usd=310), workload=(days,)), tx.FxFixing)
+    daily = {fixing.date.day: fixing.rate_e4 for fixing in fixings if fixing.date.day > 1}
+    assert daily == dict.fromkeys((2, 3, 4, 5, 8, 9), 3_100_000)
+
+
+def test_a_dollar_price_is_converted_at_the_rate_of_its_time():
+    steps = fix("5s", "GOLD", price="4400 USD"), fix("6s", "EUR", per_usd=310)
+    document = market(*steps, workload=(DAYS,), currencies=["EUR", "USD"])
+    document["genesis"]["series"][0]["price"] = 1
+    net = after("10s", document)
+    assert net.party("cb").fix("GOLD", price="10 USD").ok
+    assert saved_digest(net) == net.digest
+    document["steps"].append(fix("7s", "GOLD", price="10 USD"))
+    prices = [fixing.price_e4 // 10**4 for fixing in planned(document, tx.PriceFixing)]
+    assert prices == [4400 * 280, 10 * 310]
+
+
+def test_a_delayed_issue_does_not_undo_a_later_fix():
+    document = market(issue("5s", "GOLD"), fix("7s", "GOLD", price="+50%"))
+    document["faults"] = [{"kind": "crash", "nodes": ["vault"], "at": "4s", "for": "8s"}]
+    (mint,) = receipts(after("19s", document), "COMMODITY_MINT")
+    assert dict(mint.data)["price_e4"] == "30000000"
+
+
+@pytest.mark.parametrize("version", [12, 13])
+def test_a_fix_from_the_kit_binds_later_steps_and_is_saved(version):
+    document = market(issue("5s", "GOLD"), sale("45s", "GOLD"), workload=(DAYS,))
+    document["genesis"]["parties"].append({"id": "fca", "role": "licensor"})
+    document["genesis"]["rules_version"] = version
+    net = after("25s", document)
+    assert net.party("north").fix("GOLD", price=1).code == "E_ROLE"
+    assert net.party("cb").fix("GOLD", price="4400 USD", reference="noon").ok
+    assert net.party("cb").fix("GOLD", price="4400 USD", reference="noon").ok
+    assert net.party("cb").fix("GOLD", price="-50%").ok
+    net.run_for("25s")
+    assert net.balance("south", "USD") == 50_000_000_00 - 2200_00
+    assert saved_digest(net) == net.digest
+
+
+@pytest.mark.parametrize(
+    ("line", "field", "value"),
+    [
+        ("fix GOLD price 4400 USD", "price", 4400),
+        ("fix GOLD price +50%", "price", "+50%"),
+        ("fix BOND yield 13%", "yield_", 13),
+        ("fix EUR per_usd 310", "per_usd", 310),
+        ("sell 100 USD BOND from north to south settle_at T+2", "settle_at", "T+2"),
+    ],
+)
+def test_the_prompt_reads_prices_as_a_file_does(line, field, value):
+    kind, *words = line.split()
+    assert getattr(read_verb(kind, words, ["BOND"], load(market())), field) == value
+
+
+def test_a_saved_scenario_keeps_changes_yields_and_business_days():
+    steps = fix("5s", "BOND", price="-5%"), fix("6s", "BOND", **{"yield": "0.1%"})
+    scenario = load(market(*steps, fix("7s", "GOLD", price=1), sale("8s", "BOND", settle_at="T+2")))
+    assert load(tomllib.loads(resolved_toml(scenario), parse_float=Decimal)) == scenario
+
+
+# Sales
+
+
+def test_a_sale_at_a_price_adds_interest_up_to_its_second_business_day():
+    document = market(issue("5s", "BOND"), sale("85s", "BOND", price=98, settle_at="T+2"))
+    (trade,) = planned(document, tx.DvpPropose)
+    assert trade.settlement_date == date(2027, 3, 9)  # from Friday to Tuesday
+    assert trade.payment.amount.amount == 980_000 + round(50_000 * 8 / 184)
+    assert chainsim.run(document).ok
+
+
+@pytest.mark.parametrize(
+    ("step", "field"),
+    [
+        (fix("5s", "SILVER", price=9), "fix"),
+        (fix("5s", "USD", per_usd=1), "fix"),
+        (fix("5s", "GOLD"), "price"),
+        (fix("5s", "EUR", price=310), "per_usd"),
+        (fix("5s", "EUR", per_usd=0), "per_usd"),
+        (fix("5s", "BOND", per_usd=2), "per_usd"),
+        (fix("5s", "GOLD", price="50%"), "price"),
+        (fix("5s", "GOLD", price="-100%"), "price"),
+        (fix("5s", "GOLD", price="9 EUR"), "price"),
+        (fix("5s", "BOND", price=Decimal("0.98")), "price"),
+        (fix("5s", "GOLD", **{"yield": 5}), "yield"),
+        (fix("5s", "BOND", **{"yield": Decimal("0.13")}), "yield"),
+        (fix("5s", "BOND", **{"yield": -90}), "yield"),
+        (fix("5s", "BOND", price=99, **{"yield": 5}), "yield"),
+        (sale("5s", "BOND", price=99, **{"for": "9 USD"}), "for"),
+        (sale("5s", "BOND", settle_at="T-1"), "settle_at"),
+        (sale("5s", "BOND", settle_at="T+20"), "settle_at"),
+    ],
+)
+def test_a_senseless_price_is_an_error_of_its_field(step, field):
+    with pytest.raises(Refused, match=rf"1 error\s+steps\[0\]\.{field}: "):
+        load(market(step))
