@@ -14,6 +14,7 @@ from typing import Annotated, Any, Final
 import msgspec
 
 from nodes.ledger.issuance.series import SeriesDefine, series_from_body
+from nodes.ledger.outcomes.current_prices import PRICING_TYPES
 from nodes.ledger.transactions import Body, Reference, Transaction, decode
 from nodes.ledger.values.codes import E_SCHEMA, OK
 from nodes.ledger.values.records import Series
@@ -214,8 +215,7 @@ class Script(Workload, frozen=True, kw_only=True, tag="script"):
         return self._changes_of(context.keys, "PRICE_FIX")
 
     def pricing_steps(self, context: Context, series: Series) -> Iterator[PricingStep]:
-        types = "PRICE_FIX", "AUCTION_OPEN", "AUCTION_CLOSE", "OFFER_OPEN", "OFFER_SETTLE"
-        for at_us, sender, body, *_ in self._changes_of(context.keys, *types):
+        for at_us, sender, body, *_ in self._changes_of(context.keys, *PRICING_TYPES):
             yield PricingStep(at_us, sender, body)
 
     def rate_fixings(self, context: Context) -> Iterator[PricingStep]:

@@ -24,6 +24,7 @@ PLAIN = {
 """The page's word for each type without a unit or bounds. A new kind of type needs an entry."""
 FIELD_COLUMNS = ("field", "type", "default", "meaning")
 UNIT_WORDS = {
+    "price-or-change": "price or change",
     "rate-or-zero": "rate or zero",
     "share-limit": "percent or `none`",
     "signed-duration": "signed duration",

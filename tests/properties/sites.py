@@ -87,6 +87,8 @@ def site_market(
         market["workload"].append({"kind": "trades", "rate": "6/h"})
     if has_verbs:
         _add_verbs(Stream(seed, "sites/verbs"), market)
+        if "rules_version" not in market["genesis"]:
+            _add_fixings(Stream(seed, "sites/fixings"), market)
         if market["genesis"].get("rules_version") == 9:
             _add_wheat(Stream(seed, "sites/wheat"), market)
     if seed % 5 == 3 and not has_verbs:
@@ -251,6 +253,23 @@ def _add_verbs(draw: Stream, market: Table) -> None:
             if delay:  # An unfreeze is other business than its freeze.
                 own["reference"] = f"verb-{number}-end"
             market["steps"].append(verb | common | own)
+
+
+def _add_fixings(draw: Stream, market: Table) -> None:
+    """The central bank moves the prices of the bill and of gold while the verbs deal in them."""
+    steps = []
+    for minute in sorted(draw.between(OPENS, CLOSES - 10) for _ in range(draw.below(4))):
+        verb = draw.pick(
+            (
+                {"fix": "BILL", "yield": f"{draw.between(1, 15)}%"},
+                {"fix": "BILL", "price": "-2%"},
+                {"fix": "GOLD", "price": draw.between(50, 200)},
+            )
+        )
+        order = draw.pick(({}, {}, {"wait": False}))
+        steps.append(verb | order | {"at": f"{minute}m", "expect_code": "any"})
+    if steps:
+        market["workload"].append({"kind": "verbs", "steps": steps})
 
 
 def _add_wheat(draw: Stream, market: Table) -> None:

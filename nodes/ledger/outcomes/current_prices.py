@@ -33,10 +33,11 @@ from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.servicing.coupons import with_rate_fixing
 from nodes.ledger.values.records import Series
 
-FOLLOWED_TYPES: Final = frozenset((
-    "DAY_OPEN", "HOLIDAYS_ADD", "FX_FIX", "PRICE_FIX", "RATE_FIX", "SERIES_DEFINE",
-    "AUCTION_OPEN", "AUCTION_CLOSE", "OFFER_OPEN", "OFFER_SETTLE",
-))  # fmt: skip
+PRICING_TYPES: Final = ("PRICE_FIX", "AUCTION_OPEN", "AUCTION_CLOSE", "OFFER_OPEN", "OFFER_SETTLE")
+"""The transaction types that set a price, or open a sale which does."""
+FOLLOWED_TYPES: Final = frozenset(
+    ("DAY_OPEN", "HOLIDAYS_ADD", "FX_FIX", "RATE_FIX", "SERIES_DEFINE", *PRICING_TYPES)
+)
 """The transaction types that ``CurrentPrices.note`` needs; it ignores all others."""
 
 
