@@ -25,6 +25,9 @@ def read_table(folder: Path, name: str) -> list[dict]:
     return rows
 
 
+DAILY = ("DAY_OPEN", "FX_FIX", "PRICE_FIX", "VAULT_ATTEST")
+
+
 def _percentile(values: list[int], percent: int) -> int:
     return sorted(values)[math.ceil(Fraction(percent * len(values), 100)) - 1]
 
@@ -33,7 +36,9 @@ def wait_figures(requests: list[dict]) -> dict[str, int | None]:
     """The figures that follow from the requests that were due."""
     timed = [row for row in requests if row["finality_us"] is not None]
     finalities = [row["wait_us"] - row["uncounted_us"] for row in timed]
-    waits = [row["wait_us"] for row in requests if row["outcome"] not in ("executed", "no-result")]
+    business = [row for row in requests if row["type"] not in DAILY] or requests
+    assert {row["type"] for row in timed} <= {row["type"] for row in business}
+    waits = [row["wait_us"] for row in business if row["outcome"] not in ("executed", "no-result")]
     are_final = all(row["outcome"] == "final" for row in timed)
     return {
         "finality_p50": _percentile(finalities, 50),

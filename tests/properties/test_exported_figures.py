@@ -77,7 +77,7 @@ def check_starts(requests: list[dict], settlements: list[dict], service: list[di
             from_us = max(row["due_us"], period["from_us"])
             stopped_us = min(row["final_us"], period["until_us"]) - from_us
             if stopped_us > LONG_OUTAGE_US:
-                assert row["finality_us"] > 0.9 * stopped_us, row
+                assert row["wait_us"] - row["uncounted_us"] > 0.9 * stopped_us, row
 
 
 @pytest.mark.parametrize("seed", sized(range(6), range(100)))

@@ -185,7 +185,7 @@ def test_charts_use_the_recorded_trace_if_the_replay_of_a_stored_run_diverges(
         assert observed.timeline.heights[node["id"]][-1][1] == node["height"]
         assert observed.timeline.history.views[node["id"]][-1][1:] == (node["view"], node["active"])
     assert len(observed.requests.finalities_us) == summary["transactions"]["final"]
-    assert observed.requests.waits_us[-1] == summary["finality_us"]["max"]
+    assert observed.requests.finalities_us[-1] == summary["finality_us"]["max"]
     assert {"prepare", "commit", "view-change", "new-view"} <= recording.marks().keys()
     ended = [flight.ended_us for flight in observed.messages.flights.values()]
     assert ended

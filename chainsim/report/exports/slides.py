@@ -200,7 +200,7 @@ def _draw_shares(axes: Any, runs: Sequence[Run]) -> None:
     span_s = max(10.0, *(run.summary.virtual_time_us / SECOND_US for run in runs))
     for run, style in _line_styles(runs, "answered"):
         waits_us = run.requests.finalities_us
-        shares = list(accumulate(100 / len(run.requests.rows) for _ in waits_us))
+        shares = list(accumulate(100 / len(run.requests.business) for _ in waits_us))
         times = [max(us / SECOND_US, MIN_WAIT_S) for us in waits_us]
         corners = [0, *shares, *shares[-1:]]
         axes.step([MIN_WAIT_S, *times, span_s][: len(corners)], corners, where="post", **style)
@@ -210,7 +210,7 @@ def _draw_shares(axes: Any, runs: Sequence[Run]) -> None:
     axes.xaxis.set_major_formatter("{x:g}")
     axes.xaxis.set_minor_formatter("")
     axes.set_xlabel("seconds since the user asked")
-    axes.set_ylabel("% of all transactions answered")
+    axes.set_ylabel("% of transactions answered")
 
 
 def _rates_caption(summary: RunSummary) -> str:

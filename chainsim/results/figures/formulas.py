@@ -22,6 +22,7 @@ from chainsim.results.figures.harm.total_harm import waited_us
 from chainsim.results.figures.money.value_date import is_awaited
 from chainsim.results.figures.money.worst_rows import late_coupon_days
 from chainsim.results.history.request_log import RequestRow
+from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.measured import Measured
@@ -112,19 +113,23 @@ def _load_percentile(percent: int, tables: Tables) -> Value:
     return AtLeast(max(lows), max(highs) if max(highs) < NEVER_US else None)
 
 
-def _wait_percentile(percent: int, tables: Tables, also_us: Iterable[int] = ()) -> Value:
-    """A percentile of the requests' waiting times, together with the further waits ``also_us``."""
-    requests = tables.requests
-    business = (row for row in requests.open if not row.is_credit)
-    waiting = [(requests.wait_us(row), requests.later_us(row)) for row in business]
-    return _percentile(percent, [*requests.waits_us, *also_us], waiting)
+def _wait_percentile(percent: int, requests: Requests, rows: Iterable[RequestRow]) -> Value:
+    """A percentile of the waiting times of ``rows``, except those that draw or repay credit."""
+    ended, waiting = [], []
+    for row in rows:
+        if row.is_credit:
+            continue
+        if row.open:
+            waiting.append((requests.wait_us(row), requests.later_us(row)))
+        else:
+            ended.append(requests.wait_us(row))
+    return _percentile(percent, ended, waiting)
 
 
-def _longest_wait(tables: Tables) -> Value:
-    """The longest wait of any request, including refused ones, which never get a result."""
-    requests = tables.requests
-    refused = (row for row in requests.rows if row.refused_us is not None and not row.is_credit)
-    return _wait_percentile(100, tables, map(requests.wait_us, refused))
+def _submit_to_final(percent: int, tables: Tables) -> Value:
+    """A percentile of the business's waits for a result. Refused requests never get one."""
+    rows = (row for row in tables.requests.business if row.refused_us is None)
+    return _wait_percentile(percent, tables.requests, rows)
 
 
 def _mean_finality(tables: Tables) -> Value:
@@ -351,7 +356,7 @@ def _count_delayed_settlements(tables: Tables) -> Value:
 FORMULAS: Final[dict[str, Formula]] = {
     "transactions_offered": lambda t: len(t.requests.rows),
     "transactions_submitted": lambda t: sum(row.sent_us is not None for row in t.requests.rows),
-    "transactions_final": lambda t: len(t.requests.finalities_us),
+    "transactions_final": lambda t: t.codes.total(),
     "transactions_failed": lambda t: sum(
         row.code not in ("", "OK", "REPEAT") for row in t.requests.rows
     ),
@@ -377,9 +382,9 @@ FORMULAS: Final[dict[str, Formula]] = {
     "finality_p99": partial(_finality_percentile, 99),
     "finality_max": partial(_finality_percentile, 100),
     "finality_mean": _mean_finality,
-    "submit_to_final_p50": partial(_wait_percentile, 50),
-    "submit_to_final_p99": partial(_wait_percentile, 99),
-    "longest_wait": _longest_wait,
+    "submit_to_final_p50": partial(_submit_to_final, 50),
+    "submit_to_final_p99": partial(_submit_to_final, 99),
+    "longest_wait": lambda t: _wait_percentile(100, t.requests, t.requests.rows),
     "uptime_ppm": _time_share_formula(*UP_STATES),
     "time_down": _service_formula(_time_down),
     "time_slow": _service_formula(lambda t: t.service.measured.time_us("saturated")),

@@ -13,6 +13,7 @@ import msgspec
 
 from chainsim.results.figures.formulas import measure, measure_all
 from chainsim.results.figures.highlights.fault_lines import fault_periods, with_untested
+from chainsim.results.tables.requests.table import DAILY
 from chainsim.results.tables.run_tables import Tables
 from chainsim.results.values.percentiles import percentile
 from chainsim.results.values.service.periods import LONG_OUTAGE_US
@@ -75,12 +76,14 @@ class Measures:
         reasons = Counter(row.reason for row in self.tables.requests.rows if row.reason)
         executed = sum(bool(row.reason and row.code) for row in self.tables.requests.rows)
         waits_us = (self.tables.requests.end_us - row.start_us for row in self.tables.requests.open)
+        daily = sum(row.type in DAILY for row in self.tables.requests.rows)
         return Transactions(
             **self.fields("transactions"),
             by_code=dict(sorted(self.codes.items())),
             without_result=dict(sorted(reasons.items())),
             executed_without_result=executed or msgspec.UNSET,
             long_open=sum(wait_us >= LONG_OUTAGE_US for wait_us in waits_us) or msgspec.UNSET,
+            daily=daily or msgspec.UNSET,
         )
 
     @property
@@ -144,7 +147,7 @@ class Measures:
         """The median time that requests spent in each stage, from first send to final reply. A
         stage ends when the first node completes it. Empty if no request was followed throughout."""
         spans: list[list[int]] = [[] for _ in STAGES]
-        for row in self.tables.requests.rows:
+        for row in self.tables.requests.business:
             if batch := row.batch:
                 steps = row.sent_us, batch.proposed_us, batch.prepared_us, batch.executed_us
                 times = [at_us for at_us in (*steps, row.final_us) if at_us is not None]

@@ -49,6 +49,9 @@ class Transactions(msgspec.Struct, frozen=True, kw_only=True):
     """Open requests that still wait for an earlier step of the plan."""
     long_open: int | msgspec.UnsetType = msgspec.UNSET
     """Open requests that had waited for ten seconds or more when the run ended."""
+    daily: int | msgspec.UnsetType = msgspec.UNSET
+    """Offered requests that open a business day, fix its rates and prices, or attest a vault's
+    stock. Finality leaves them out, unless the run has no others."""
 
     @property
     def total(self) -> str:

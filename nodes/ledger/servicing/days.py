@@ -46,7 +46,7 @@ class DayOpen(Body, frozen=True, kw_only=True, tag="DAY_OPEN"):
 
     DEAL = None
     LINE = "open the business day {date}"
-    TRAITS = ("operator", "routine", "neutral")
+    TRAITS = ("operator", "daily", "routine", "neutral")
     NOUN = RESTRAINT = None
 
     date: datetime.date
@@ -85,7 +85,7 @@ class FxFixing(Body, frozen=True, kw_only=True, tag="FX_FIX"):
 
     DEAL = None
     LINE = "set the exchange rate of {date} to {rate_e4}[ {currency}] per USD"
-    TRAITS = ("dated", "operator", "routine", "empowers", "neutral")
+    TRAITS = ("dated", "operator", "daily", "routine", "empowers", "neutral")
     NOUN = RESTRAINT = None
 
     date: datetime.date
@@ -123,7 +123,7 @@ class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
         "set the price of [{metal}][{series}] on {date}[ to {price_e4}]"
         "[ to a yield of {yield_e4} %]"
     )
-    TRAITS = ("dated", "operator", "neutral")
+    TRAITS = ("dated", "operator", "daily", "neutral")
     NOUN = RESTRAINT = None
 
     date: datetime.date

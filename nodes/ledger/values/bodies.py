@@ -38,7 +38,7 @@ TimeUs = Annotated[int, msgspec.Meta(ge=0, lt=2**62)]
 
 Trait = Literal[
     "payment", "meets obligations", "queues", "cancels trades", "dated",
-    "operator", "ruling", "routine", "sets key", "empowers", "neutral", "changes network",
+    "operator", "ruling", "routine", "daily", "sets key", "empowers", "neutral", "changes network",
 ]  # fmt: skip
 """A label that classifies a transaction type in plans and results. The ledger ignores it.
 
@@ -52,6 +52,7 @@ Trait = Literal[
   accounts that it doesn't name.
 - ruling: its success is an event in the summary of a run.
 - routine: it keeps the ledger going, and is no party's business.
+- daily: an operator sends it on every business day, even if no party has any business.
 - sets key: it gives a party its first key or a new one.
 - empowers: it can give Byzantine parties further rights, or further targets.
 - neutral: it affects a queued payment only through balances and the length of the queue.

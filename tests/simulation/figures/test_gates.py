@@ -398,7 +398,8 @@ def test_on_time_fails_for_a_late_transfer_as_the_share_by_value_date_does() -> 
 def test_lines_name_the_transactions_that_they_leave_out() -> None:
     absent = lines("payer stays down")
     assert absent["finality_p99"].ok
-    assert absent["finality_p99"].covered.startswith("5 transactions, but not 2 never sent")
+    left_out = "2 of the daily routine or 3 never sent or given up"
+    assert absent["finality_p99"].covered.startswith(f"2 transactions, but not {left_out};")
     assert "on 4 transactions, but not 3 unsent" in absent["liveness"].covered
 
 

@@ -21,7 +21,7 @@ def run(folder: Path) -> Run:
 def test_slide_captions_match_the_summary(run: Run) -> None:
     work, took = run.summary.transactions, run.summary.finality_us
     longest_us = max(map(run.requests.wait_us, run.requests.rows))
-    assert (len(run.requests.rows), len(run.requests.waits_us)) == (work.offered, work.final)
+    assert (len(run.requests.rows), len(run.requests.finalities_us)) == (work.offered, work.final)
     assert longest_us == run.summary.figures["longest_wait"]
     answers, waits, shares = slides.charts([run])
     assert answers.sentence == f"{work.final} of {work.offered} transactions were answered."

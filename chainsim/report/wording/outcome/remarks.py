@@ -40,7 +40,8 @@ def uncounted_wait_notes(summary: RunSummary) -> Iterator[str]:
     includes the time in which the user's own client was down, and finality does not."""
     waited, counted_us = summary.measured.get("longest_wait"), summary.finality_us.max or 0
     if waited and waited.value - counted_us >= LONG_OUTAGE_US and summary.service.clients:
-        yield f"the longest wait was {waited}: finality leaves out users' own downtime"
+        routine = " and the daily routine" if summary.transactions.daily else ""
+        yield f"the longest wait was {waited}: finality leaves out users' own downtime{routine}"
 
 
 def losses(summary: RunSummary) -> Iterator[str]:

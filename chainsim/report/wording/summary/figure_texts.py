@@ -61,10 +61,14 @@ def finality_text(summary: RunSummary) -> str:
 def blocks_text(summary: RunSummary) -> str:
     """Returns the row that counts the blocks, their transactions and the changes of leader."""
     work = summary.transactions
-    # Blocks may also hold probes (empty test transactions), hence "user transaction".
-    final = plural(work.final, "user transaction")
+    # Blocks may also hold probes (empty test transactions), hence "user transaction". The daily
+    # openings and fixings are in the count, but no user sends them.
+    noun = "transaction" if work.daily else "user transaction"
+    final = plural(work.final, noun)
     if (due := max(work.offered, work.submitted)) > work.final:
-        final = f"{work.final:,} of {plural(due, 'user transaction')} final"
+        final = f"{work.final:,} of {plural(due, noun)} final"
+    if work.daily:
+        final += f" ({work.daily:,} routine)"
     # A rate means little for business that follows a calendar or a list of steps.
     has_verbs = any(line.subject == "verb" for line in summary.expectations)
     is_planned = summary.clock.is_real or has_verbs

@@ -10,8 +10,8 @@ This module, ``validator_rows`` and ``settings_rows`` make rows with these label
 
 - ``load``: The rate served, the latency and any limit of the first steady load, and of any other
   that falls behind.
-- ``blocks``: How many blocks, user transactions and view changes there were. Probes are not
-  counted.
+- ``blocks``: How many blocks, transactions and view changes there were, and how many transactions
+  were daily routine. Probes are not counted.
 - ``finality``: The times to finality.
 - ``settled``, ``delayed``, ``late``, ``failed``, ``open``: The value of the settlements with each
   outcome.

@@ -99,12 +99,27 @@ def _transactions_scope(_scenario: Scenario, facts: Facts) -> str:
     return plural(offered, "transaction") + lacking
 
 
+def _business_scope(_scenario: Scenario, facts: Facts) -> str:
+    rows = facts.requests.business if facts.requests else ()
+    return _rows_scope(facts, sum(row.refused_us is None for row in rows), "given up")
+
+
 def _finality_scope(_scenario: Scenario, facts: Facts) -> str:
-    timed = facts.count("transactions_final") + facts.count("transactions_open")
-    timed -= facts.count("transactions_never_sent")
-    left_out = facts.count("transactions_offered") - timed
-    lacking = f", but not {left_out:,} never sent or given up" if left_out > 0 else ""
-    return f"{plural(timed, 'transaction')}{lacking}; users' own downtime doesn't count"
+    requests, timed = facts.requests, 0
+    if requests is not None:
+        timed = sum(requests.finality_us(row) is not None for row in requests.business)
+    return (
+        f"{_rows_scope(facts, timed, 'never sent or given up')}; users' own downtime doesn't count"
+    )
+
+
+def _rows_scope(facts: Facts, timed: int, reason: str) -> str:
+    """Describes a statistic of ``timed`` requests, and those that it leaves out: the daily routine,
+    and the rest of the business for the given ``reason``."""
+    rows, business = (facts.requests.rows, facts.requests.business) if facts.requests else ((), ())
+    counts = {"of the daily routine": len(rows) - len(business), reason: len(business) - timed}
+    left_out = " or ".join(f"{count:,} {words}" for words, count in counts.items() if count)
+    return plural(timed, "transaction") + (f", but not {left_out}" if left_out else "")
 
 
 def _service_scope(scenario: Scenario, facts: Facts, *, is_in_hours: bool = True) -> str:
@@ -184,8 +199,9 @@ _FIGURES: Final[dict[Callable[[Scenario, Facts], str], tuple[str, ...]]] = {
         *("transactions_offered", "transactions_submitted", "transactions_final"),
         *("transactions_failed", "transactions_open", "transactions_in_outages"),
         *("transactions_never_sent", "transactions_held", "longest_wait"),
-        *("submit_to_final_p50", "submit_to_final_p99", "offered_rate", "sent_rate", "final_rate"),
+        *("offered_rate", "sent_rate", "final_rate"),
     ),
+    _business_scope: ("submit_to_final_p50", "submit_to_final_p99"),
     _main_workload_scope: ("main_offered_rate", "main_final_rate"),
     partial(_steady_loads_scope, count=1): (LOAD_THROUGHPUT,),
     _percentiles_scope: tuple(LOAD_PERCENTILES.values()),

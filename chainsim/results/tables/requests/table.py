@@ -34,9 +34,13 @@ from chainsim.results.values.normal_wait import NormalWait
 from chainsim.results.values.service.periods import OUTAGE_STATES, Absence, Service
 from chainsim.results.values.spans import NEVER_US, Spans
 from consensus.types import Digest, NodeId
+from nodes.ledger.transactions import types_with_trait
 from nodes.ledger.values.receipts import Receipt
 from scenarios.verbs.spec import Leftover, Seat
 from scenarios.workload import Submission
+
+DAILY: Final = types_with_trait("daily")
+"""The types that operators send on every business day, such as its opening and its fixings."""
 
 Outcome = Literal["final", "open", "never-sent", "executed", "no-result", "held", "not-due"]
 """The state of a request at the end of the run.
@@ -152,7 +156,7 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def finality_us(self, row: RequestRow) -> int | None:
         """A request's time to finality (so far, if open); None if the statistics exclude it."""
         outcome = self.outcome(row)
-        if outcome not in ("final", "open", "held"):
+        if outcome not in ("final", "open", "held") or row.type in self.untimed_types:
             return None
         if outcome == "held" and (
             row.step in self._behind_refusals or self._is_stranded(row, self._machines.of(row))
@@ -177,6 +181,19 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
         return [row for row in self.rows if row.open]
 
     @cached_property
+    def untimed_types(self) -> frozenset[str]:
+        """The types that the statistics of finality leave out. Daily transactions mostly meet an
+        idle network, so the quiet days of a long run would hide how long its business took. A run
+        without other transactions has only them to measure."""
+        has_business = any(row.type not in DAILY for row in self.rows)
+        return DAILY if has_business else frozenset()
+
+    @cached_property
+    def business(self) -> list[RequestRow]:
+        """The ``rows`` that the statistics of finality describe."""
+        return [row for row in self.rows if row.type not in self.untimed_types]
+
+    @cached_property
     def under_way(self) -> Spans:
         """The times at which some request had been sent, and had no result yet."""
         sent = ((row.sent_us, self.ended_us(row)) for row in self.rows if row.sent_us is not None)
@@ -192,17 +209,11 @@ class Requests(msgspec.Struct, frozen=True, kw_only=True, dict=True):
 
     @cached_property
     def finalities_us(self) -> list[int]:
-        """The sorted times to finality of the final requests."""
-        final = (row for row in self.rows if row.final_us is not None)
+        """The sorted times to finality of the final requests in ``business``."""
+        final = (row for row in self.business if row.final_us is not None)
         if not self.downtime:
             return sorted(map(self.wait_us, final))
         return sorted(self.wait_us(row) - self.uncounted_us(row) for row in final)
-
-    @cached_property
-    def waits_us(self) -> list[int]:
-        """The sorted waits of the final requests, except those that draw or repay credit."""
-        rows = (row for row in self.rows if not row.is_credit)
-        return sorted(self.wait_us(row) for row in rows if row.final_us is not None)
 
     def later_us(self, row: RequestRow) -> int:
         """The time from the run's end to an open request's result; ``NEVER_US`` without one."""
