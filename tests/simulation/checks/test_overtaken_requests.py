@@ -30,6 +30,7 @@ include = "clients"
 kind = "requests"
 senders = ["c1"]
 rate = "7/s"
+arrivals = "even"
 start = "10ms"
 stop = "2500ms"
 [[faults]]

@@ -21,7 +21,7 @@ name = "stall"
 duration = "6s"
 validators = 4
 consensus.signatures = "fast"
-workload = [{ kind = "requests", rate = "2/s", start = "1s", stop = "4s" }]
+workload = [{ kind = "requests", rate = "2/s", arrivals = "even", start = "1s", stop = "4s" }]
 """
 WITHIN = "expect.within=1s"
 QBFT, RAFT = "consensus.protocol=qbft", "consensus.protocol=raft"

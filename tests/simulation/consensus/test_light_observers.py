@@ -88,7 +88,7 @@ def test_rule_29_the_summary_counts_proven_receipts_and_balances() -> None:
 
 def test_rule_29_an_observer_that_crashes_starts_again_from_genesis() -> None:
     crash = 'faults[4].node="auditor"'
-    _, result, records = run(1, crash)
+    _, result, records = run(1, crash, "workload[0].arrivals=even")
     (line,) = result.watchers
     assert result.exit_code == 0, failures(result)
     blocks = [r for r in records if isinstance(r, Proven) and r.what == "blocks"]

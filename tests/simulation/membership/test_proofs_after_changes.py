@@ -23,7 +23,7 @@ name = "changed"
 duration = "60s"
 validators = 4
 observers = [{ id = "auditor", light = true, watch = ["dealer-a/cash"] }]
-workload = [{ kind = "transfers", rate = "2/s", stop = "16s" }]
+workload = [{ kind = "transfers", rate = "2/s", arrivals = "even", stop = "16s" }]
 consensus.signatures = "ed25519"
 """
 # In both stories, the leader of epoch 1 crashes, and its successor forges a NEW-VIEW. Under the

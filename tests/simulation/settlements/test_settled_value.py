@@ -64,7 +64,7 @@ def test_sale_that_a_move_overtakes_reports_the_refusal_and_meets_either_code(ex
 
 
 def test_random_trades_that_limits_stop_are_void_with_those_that_needed_their_proceeds():
-    workload = [DAYS, {"kind": "trades", "rate": "5/s"}]
+    workload = [DAYS, {"kind": "trades", "rate": "5/s", "arrivals": "even"}]
     expect = {"obligations": "on-time"}
     done = run({"max_abroad": "3%"}, duration="30s", workload=workload, expect=expect)
     codes = {reason.rpartition(" ")[2] for reason in done.settlements["reason"]}

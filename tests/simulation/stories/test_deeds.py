@@ -160,7 +160,7 @@ def test_the_waits_of_a_short_attack_leave_out_the_requests_after_it() -> None:
 
 
 def test_the_waits_of_an_attack_include_the_change_of_leader_after_its_last_act() -> None:
-    scenario = load("sandbox", ["--fault=equivocate", "duration=21s"])
+    scenario = load("sandbox", ["--fault=equivocate", "duration=21s", "workload[0].arrivals=even"])
     summary = summarise(scenario, build(scenario).run(), 0)
     assert summary.faults[0].deeds[0].last_us < summary.service.longest_outage().from_us
     assert summary.highlights.attack_waits.during.max > 4 * SECOND

@@ -59,7 +59,7 @@ def test_short_load_with_a_limit_gets_the_verdict_of_a_load_test():
 
 
 def test_load_without_a_verdict_is_not_slowed_by_one_retransmission():
-    load = {"kind": "transfers", "rate": "10/s", "start": "1s", "stop": "4s"}
+    load = {"kind": "transfers", "rate": "10/s", "arrivals": "even", "start": "1s", "stop": "4s"}
     scenario = {"schema": 6, "name": "g", "duration": "18s", "validators": 4, "workload": [load]}
     served = first_load_alone(chainsim.load(scenario, [FAST, "network.loss=0.05"], seed=1))
     assert (served.keeps_up, served.results, served.served_per_hour) == (None, 30, 10 * 3600)
@@ -161,7 +161,7 @@ def test_blocks_that_grow_to_a_steady_size_are_no_overload():
     """The CPU is 70 % busy, but latency rises for a minute, until blocks are 6 s apart."""
     settings = ["consensus.protocol=raft", "cpu.execute=500ms", "consensus.block_interval=2s"]
     settings += ["consensus.request_timeout=12s", "consensus.view_change_timeout=12s"]
-    settings += ["consensus.block_max_txs=8"]
+    settings += ["consensus.block_max_txs=8", "workload[0].arrivals=even"]
     run = chainsim.run(steady((1.4, 1, 71), duration="140s", validators=5, seed=112), settings)
     assert run.summary.load.steady[0].keeps_up is None
 
