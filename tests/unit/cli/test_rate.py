@@ -225,7 +225,7 @@ def test_lists_give_a_row_for_each_size_and_rate_with_the_figures_of_single_runs
 def test_range_is_searched_once_for_each_size(chainsim: Chainsim):
     done = chainsim(
         *("run", "--rate", "20..200", "--validators", "4,7", "--limit", "p99 < 1s", "--burst"),
-        *(*CHEAP, *SLOW_CPU, "--csv"),
+        *(*CHEAP, *SLOW_CPU, "--set", "workload[0].arrivals=even", "--csv"),
     )
     found = {it["validators"]: it["holds_up_to"] for it in csv.DictReader(done.stdout.splitlines())}
     assert list(found) == ["4", "7"]
