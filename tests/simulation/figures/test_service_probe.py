@@ -37,7 +37,7 @@ parties = [
 """
 PAYMENT = '{ at = "3s", pay = "1 EUR", from = "ash", to = "elm" }'
 SPARSE = f"steps = [{PAYMENT}]"
-STEADY = 'workload = [{ kind = "transfers", rate = "8/s", stop = "39s" }]'
+STEADY = 'workload = [{ kind = "transfers", rate = "8/s", arrivals = "even", stop = "39s" }]'
 DEAD_LEADER = "crash node=primary at=10s for=20s"
 DEAD_BACKUP = "crash node=v2 at=10s for=20s"
 QBFT = "consensus.protocol=qbft"

@@ -22,7 +22,7 @@ from tests.unit.dashboard.support import live, until
 
 END_US = sized(5_500_000, 19_000_000)
 """The faults begin at 5 s, and most end at 15 s."""
-QUICK = ["consensus.signatures=fast", "--typed="]
+QUICK = ["consensus.signatures=fast", "workload[0].arrivals=even", "--typed="]
 
 
 def digest_of(scenario):

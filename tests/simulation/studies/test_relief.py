@@ -76,7 +76,8 @@ def test_load_too_large_for_a_trial_gives_candidates_and_an_option_that_tests_th
     assert (load.bottleneck.is_tested, load_limit_of(load).name) == (False, "")
     assert load.bottleneck.settings[0] == "consensus.block_max_txs"
     path, value = re.search(r"--vary (\S+)=5,(\d+)$", load.bottleneck.description).groups()
-    assert load_of(9, *BLOCKS_OF_FIVE, f"{path}={value}").keeps_up
+    # At nine tenths of the new capacity, random arrivals would need a longer load for a verdict.
+    assert load_of(9, *BLOCKS_OF_FIVE, f"{path}={value}", "workload[0].arrivals=even").keeps_up
 
 
 def test_full_pool_is_the_untested_candidate_and_the_time_out_is_none(monkeypatch):

@@ -43,7 +43,9 @@ def test_membership_periods_of_validators_are_tracked_across_epochs() -> None:
 def summary(tmp_path_factory: pytest.TempPathFactory) -> RunSummary:
     """Exchange-b joins, then v0 leaves."""
     runs = tmp_path_factory.mktemp("runs")
-    return run_recorded(load("add-and-remove-validator"), runs, "off")
+    return run_recorded(
+        load("add-and-remove-validator", ["workload[0].arrivals=even"]), runs, "off"
+    )
 
 
 def test_summary_records_when_validators_joined_and_left(summary: RunSummary) -> None:

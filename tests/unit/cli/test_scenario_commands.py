@@ -111,15 +111,13 @@ def test_smallest_coalitions_contain_no_redundant_role() -> None:
 
 
 @pytest.mark.slow
-def test_validate_and_run_warn_once_if_the_load_is_synchronised_with_the_block_interval(
-    chainsim,
-) -> None:
-    settings = ("--set", "consensus.block_interval=1s", "--set", "workload[0].rate=2/s")
+def test_validate_and_varied_runs_give_a_scenarios_warning_once(chainsim) -> None:
+    settings = ("--set", "consensus.request_timeout=100ms", "--set", "workload[0].rate=2/s")
     # The runs fail, because quick expects more transfers than this load has.
     for command, code in ((("validate",), 0), (("run", "--vary", "seed=1,2", "--jobs", "1"), 1)):
         done = chainsim(*command, "quick", "--set", "consensus.signatures=fast", *settings)
         assert done.returncode == code, done.stderr
-        assert done.stderr.count("workload[0] is evenly spaced at 2/s") == 1
+        assert done.stderr.count("validators may replace a healthy leader") == 1
 
 
 def test_show_writes_toml_as_utf_8_in_any_locale() -> None:

@@ -16,7 +16,7 @@ OVER_THE_CAP = "Ministry of Finance, GOLD: 240.00m USD over the cap"
 
 @cache
 def programme() -> App:
-    app = App(live(load("programme")), 1_000)
+    app = App(live(load("programme", ["workload[0].arrivals=even"])), 1_000)
     until(app.run, 13_000_000)
     return app
 

@@ -141,7 +141,8 @@ def test_day_says_why_its_gauge_omits_a_payment_that_is_under_way() -> None:
 
 
 def test_due_panel_calls_neither_a_past_step_nor_a_distant_one_next() -> None:
-    app = App(live(load("programme", ["consensus.signatures=fast"])), 1_000)
+    settings = ["consensus.signatures=fast", "workload[0].arrivals=even"]
+    app = App(live(load("programme", settings)), 1_000)
     until(app.run, 8_200_000)
     old = app.scene().market
     until(app.run, 10_700_000)

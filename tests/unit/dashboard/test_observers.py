@@ -50,7 +50,8 @@ for = "1s"
 
 def reconfiguring_app(at_us: int) -> App:
     """An app in which exchange-b joins the committee at 3 s and v0 leaves at 14 s."""
-    app = in_view(App(live(load("add-and-remove-validator")), 1_000), "consensus")
+    scenario = load("add-and-remove-validator", ["workload[0].arrivals=even"])
+    app = in_view(App(live(scenario), 1_000), "consensus")
     until(app.run, at_us)
     return app
 

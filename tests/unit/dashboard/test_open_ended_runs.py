@@ -67,7 +67,8 @@ def saved(run: LiveRun, folder: Path) -> RunResult:
 
 @pytest.mark.parametrize("protocol", sized(["pbft"], ["pbft", "qbft"]))
 def test_all_verbs_succeed_in_the_programme_and_repeat(protocol: str) -> None:
-    app = App(live(market(f"consensus.protocol={protocol}")), 1_000)
+    # The verbs fall between the trades, so that a halt or a suspension stops none.
+    app = App(live(market(f"consensus.protocol={protocol}", "workload[0].arrivals=even")), 1_000)
     for number, line in enumerate(VERBS):
         until(app.run, (10 + 2 * number) * SECOND_US)
         press(app, ":", *line, "enter")

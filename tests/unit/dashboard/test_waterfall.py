@@ -63,7 +63,8 @@ def test_stuck_block_shows_whose_votes_are_missing(protocol: str, tally: str) ->
 
 
 def test_versions_keep_their_letters_and_differ_in_colour() -> None:
-    app = App(live(load("equivocating-primary", ["consensus.signatures=fast"])), 1_000)
+    settings = ["consensus.signatures=fast", "workload[0].arrivals=even"]
+    app = App(live(load("equivocating-primary", settings)), 1_000)
     until(app.run, 1_300_000)
     letters = [re.findall(r"\b[AB]\b", line) for line in picture(app)[2:]]
     assert letters == [["A", "B"], ["A"], ["A"], ["B"]]

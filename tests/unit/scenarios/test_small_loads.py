@@ -35,7 +35,8 @@ def test_a_load_without_a_stop_lasts_until_the_duration() -> None:
     ],
 )
 def test_transfers_run_among_the_accounts_that_earlier_steps_fund(steps, owners, start_s) -> None:
-    scenario = load_text(with_steps(*steps))
+    # Even arrivals leave the last transfer time to become final.
+    scenario = load_text(with_steps(*steps), overrides=["workload[0].arrivals=even"])
     [load] = (load for load in scenario.workload if hasattr(load, "rate"))
     assert [account.partition("/")[0] for account in load.between] == owners.split()
     assert load.start == start_s * SECOND

@@ -22,13 +22,13 @@ def transfers(**changes: str) -> Scenario:
 
 
 class TestTransfers:
-    def test_transfers_are_evenly_spaced_from_start_to_stop(self) -> None:
-        scenario = transfers(rate='"3/s"', start='"2s"', stop='"5s"')
+    def test_even_transfers_are_equally_spaced_from_start_to_stop(self) -> None:
+        scenario = transfers(rate='"3/s"', arrivals='"even"', start='"2s"', stop='"5s"')
         times = [submission.at_us for submission in plan(scenario)]
         assert times == [2_000_000 + k * 1_000_000 // 3 for k in range(9)]
 
     def test_fractional_transfer_interval_accumulates_no_rounding_error(self) -> None:
-        scenario = transfers(rate='"7/m"', start='"0s"', stop='"30s"')
+        scenario = transfers(rate='"7/m"', arrivals='"even"', start='"0s"', stop='"30s"')
         assert [s.at_us for s in plan(scenario)] == [0, 8_571_428, 17_142_857, 25_714_285]
 
     @pytest.mark.slow

@@ -139,6 +139,7 @@ def test_a_generated_market_ends_as_its_balances_and_settlements_say(tmp_path, s
 @pytest.mark.parametrize("protocol", ["pbft", "qbft", "raft"])
 def test_the_slowest_life_tells_the_crash_and_the_new_leader(tmp_path, protocol):
     changes = FAST | {"consensus.protocol": protocol, "workload[0].rate": "3/s"}
+    changes["workload[0].arrivals"] = "even"
     run = chainsim.run("primary-crash", settings=changes, out=tmp_path)
     slowest = run.chain.transaction(run.chain.find("slowest").transactions[0].id)
     assert slowest.wait_us == max(run.requests["wait_us"])
