@@ -26,6 +26,7 @@ from tests.unit.dashboard.support import (
 pytestmark = pytest.mark.slow
 
 FAST = "consensus.signatures=fast"
+EVEN = "workload[0].arrivals=even"
 
 
 def paused(name: str, at_us: int, *settings: str) -> App:
@@ -46,7 +47,7 @@ def test_frames_at_turning_points_are_whole_and_match_the_votes(name: str, proto
 
 
 def test_table_shows_who_signed_which_version_of_an_equivocating_leader() -> None:
-    text = screen(paused("equivocating-primary", 2_900_000), 80, 24)
+    text = screen(paused("equivocating-primary", 2_900_000, EVEN), 80, 24)
     assert label(text, "NOW") == (
         "v0 leads view 0, and has proposed two versions of block 2. "
         "Block 2 has waited 1.77 s for v1 to catch up and execute it."
@@ -66,7 +67,7 @@ def test_validator_that_has_not_attacked_is_marked_as_such() -> None:
 
 
 def test_forged_vote_and_far_view_of_a_byzantine_validator_change_no_table() -> None:
-    app = paused("equivocating-primary", 1_300_000)
+    app = paused("equivocating-primary", 1_300_000, EVEN)
     before, model = screen(app, 80, 24), app.run.model
     forged = Commit(app.run.simulation.context.chain, 0, "v3", 0, 2, b"x" * 32)
     model.ballots.on_sent(Sent(1_300_000, "v0", ("v1",), replace(forged, signature=b"0" * 64)))
@@ -105,7 +106,7 @@ def test_view_change_shows_who_wants_which_view_and_who_would_lead(
 
 
 def test_keys_select_blocks_and_escape_follows_the_run_again() -> None:
-    app = paused("equivocating-primary", 2_900_000)
+    app = paused("equivocating-primary", 2_900_000, EVEN)
     for keys, title in (
         (["]"], "Block 3 in view 0 (selected), not final"),
         (["["] * 5, "Block 1 in view 0 (selected), final"),
