@@ -1,7 +1,8 @@
 """In generated markets, the programme's history equals a recount of the exported postings.
 
 The recount reads only exported files. It values each issue by the rates and prices that the
-transactions fixed, in exact fractions, and never reads the ledger's own count of the cap.
+transactions fixed, in exact fractions, and never reads the ledger's own count of the cap. It
+derives market values with formulas of its own.
 """
 
 import csv
@@ -10,6 +11,7 @@ import json
 from collections import Counter, defaultdict
 from fractions import Fraction
 from itertools import groupby
+from typing import NamedTuple
 
 import pytest
 
@@ -17,21 +19,24 @@ import chainsim
 from chainsim.cli.study_run.export import command as export
 from scenarios.support.rng import Stream
 from tests.cases import sized
+from tests.properties.price_recount import PriceRecount
 
 pytestmark = pytest.mark.slow
 
 START, DAYS, DAY_S, PPM = datetime.date(2027, 3, 1), 8, 20, 10**6
+DEBTS = ("EUR SHORT", "EUR LONG", "USD DOLLAR", "EUR BOND")
 BANKS = {"home": "DE", "near": "DE", "gulf": "AE", "nowhere": None}
 
 
 def drawn_market(seed: int) -> dict:
-    """Bills that mature and gold, under a tight cap, with changing rates, prices and stocks."""
+    """A bond, bills that mature and gold, under a tight cap, with changing rates, prices and
+    stocks."""
     draw, steps = Stream(seed, "history"), []
     prices = [draw.between(70, 130) for _ in range(DAYS)]
-    for second in sorted(draw.between(2, DAYS * DAY_S - 20) for _ in range(40)):
+    for second in sorted(draw.between(2, DAYS * DAY_S - 20) for _ in range(48)):
         giver, taker = draw.sample(list(BANKS), 2)
         gold = f"{draw.between(1, 5)} oz GOLD"
-        debt = f"{draw.between(1, 9)}00 {draw.pick(('EUR SHORT', 'EUR LONG', 'USD DOLLAR'))}"
+        debt = f"{draw.between(1, 9)}00 {draw.pick(DEBTS)}"
         verbs = (
             {
                 "issue": f"{draw.between(3, 9)} oz GOLD",
@@ -43,7 +48,13 @@ def drawn_market(seed: int) -> dict:
             {"redeem": gold, "from": giver},
         )
         stock = {"attest": f"{draw.between(2, 60)} oz GOLD"}
-        verb = draw.pick((*verbs, *verbs, stock))
+        fixings = (
+            {"fix": "GOLD", "price": f"{draw.between(70, 190)} EUR"},
+            {"fix": draw.pick(("LONG", "BOND")), "price": draw.between(90, 102)},
+            {"fix": draw.pick(("LONG", "BOND")), "yield": f"{draw.between(1, 14)}%"},
+            {"fix": "EUR", "per_usd": draw.between(70, 130) / 100},
+        )
+        verb = draw.pick((*verbs, *verbs, stock, draw.pick(fixings), draw.pick(fixings)))
         steps.append(verb | {"at": f"{second}s", "expect_code": "any", "wait": False})
     dates = [START + datetime.timedelta(days) for days in (2, 4, 8)]
     rates = [{"date": date, "per_usd": {"EUR": draw.between(70, 130) / 100}} for date in dates]
@@ -53,7 +64,7 @@ def drawn_market(seed: int) -> dict:
         {"id": "vault", "role": "vault"},
     ]
     for bank, country in BANKS.items():
-        balance = ["90000 EUR", "90000 USD", f"{draw.between(1, 9)}00 EUR SHORT"]
+        balance = ["90000 EUR", "90000 USD", f"{draw.between(1, 9)}00 EUR SHORT", "100 EUR BOND"]
         place = {"country": country} if country else {}
         parties.append({"id": bank, "role": "bank", "balance": balance} | place)
     bills = (("SHORT", "EUR", 7), ("LONG", "EUR", 91), ("DOLLAR", "USD", 9))
@@ -67,6 +78,9 @@ def drawn_market(seed: int) -> dict:
         }
         for id_, currency, days in bills
     ]
+    bond = {"instrument": "bond", "coupon": "6%", "maturity_date": START.replace(year=2032)}
+    bond |= {"denomination": "100 EUR", "terms": {"frequency": 1}}
+    series.append({"id": "BOND", "price": draw.between(95, 105)} | bond)
     return {
         "schema": 6,
         "name": "drawn",
@@ -91,10 +105,17 @@ def drawn_market(seed: int) -> dict:
     }
 
 
+class Peaks(NamedTuple):
+    cap_cents: Fraction
+    value_cents: float
+    abroad_ppm: int
+
+
 class Recount:
     """The tokens' holdings, their values in US cents and the vaults' stocks, block by block."""
 
-    def __init__(self, genesis: dict) -> None:
+    def __init__(self, genesis: dict, market: PriceRecount | None) -> None:
+        self.market = market
         self.home = genesis["currencies"][0]
         self.series = {series["id"]: series for series in genesis["series"]}
         self.owners = {account["id"]: account["owner"] for account in genesis["accounts"]}
@@ -117,7 +138,7 @@ class Recount:
         """Follows an accepted transaction, apart from its postings."""
         if type_ == "FX_FIX":
             self.rates[body.get("currency") or self.home] = body["rate_e4"]
-        elif type_ == "PRICE_FIX":
+        elif type_ == "PRICE_FIX" and "metal" in body:
             self.prices[body["metal"]] = body["price_e4"]
         elif type_ == "SERIES_DEFINE":
             self.series[body["id"]] = body
@@ -158,6 +179,25 @@ class Recount:
     def total_cents(self) -> Fraction:
         return sum(cents.total() for cents in self.cents.values())
 
+    def market_value(self, asset: str) -> tuple:
+        """The price, the yield and the market value in cents; None for what is unknown."""
+        series, outstanding = self.series[asset], self.held[asset].total()
+        price, percent = self.market.price_and_yield(asset) if self.market else (None, None)
+        # A commodity is counted in thousandths, and priced in the home currency.
+        currency, scale = (
+            (self.home, 1000) if series.get("metal") else (series.get("currency"), 100)
+        )
+        if price is None or currency not in self.rates:
+            return price, percent, None
+        return price, percent, outstanding * price * scale / self.rates[currency]
+
+    def peaks(self) -> Peaks:
+        """The present values of the figures that are peaks."""
+        held = [asset for asset in self.series if self.held[asset].total()]
+        values = [self.market_value(asset)[2] or 0 for asset in held]
+        shares_ppm = [self.token(asset)[1] or 0 for asset in held]
+        return Peaks(self.total_cents(), sum(values), max(shares_ppm, default=0))
+
     def token(self, asset: str) -> tuple:
         """The amount outstanding, the shares abroad and backed, and the value in cents."""
         held, outstanding = self.held[asset], self.held[asset].total()
@@ -175,39 +215,52 @@ def read(path) -> list[dict]:
 
 
 def recounted_days(folder, recount: Recount, date: datetime.date):
-    """Yields each day with its tokens at its end, and its peak in cents."""
+    """Yields each day with its peaks, while the ``recount`` stands at the day's end."""
     bodies = {(row["height"], row["position"]): row for row in read(folder / "transactions.csv")}
     moves = defaultdict(lambda: defaultdict(Counter))
     for row in read(folder / "postings.csv"):
         moves[row["height"], row["position"]][row["asset"]][row["account"]] += int(row["delta"])
-    peak = recount.total_cents()
+    peaks = recount.peaks()
     for height, rows in groupby(read(folder / "receipts.csv"), lambda row: row["height"]):
         accepted = [(row["type"], (height, row["position"])) for row in rows if row["code"] == "OK"]
         sent = {at: json.loads(bodies[at]["body"])["body"] for _, at in accepted if at in bodies}
         for opened in (sent[at]["date"] for type_, at in accepted if type_ == "DAY_OPEN"):
             while date < datetime.date.fromisoformat(opened):
-                yield date, {asset: recount.token(asset) for asset in recount.series}, peak
-                date, peak = date + datetime.timedelta(1), recount.total_cents()
+                yield date, peaks
+                date, peaks = date + datetime.timedelta(1), recount.peaks()
         for type_, at in accepted:
             recount.learn(type_, sent.get(at, {}))
-            for asset in moves[at].keys() & recount.series.keys():
+            tokens = moves[at].keys() & recount.series.keys()
+            for asset in tokens:
                 recount.post(asset, moves[at][asset])
-        peak = max(peak, recount.total_cents())
-    yield date, {asset: recount.token(asset) for asset in recount.series}, peak
+            if recount.market:
+                recount.market.learn(type_, sent.get(at, {}), has_issued=bool(tokens))
+        peaks = Peaks(*map(max, peaks, recount.peaks()))
+    yield date, peaks
 
 
-@pytest.mark.parametrize("seed", sized(range(20), range(200)))
+def assert_same_market_value(row: dict, recounted: tuple) -> None:
+    """The product rounds a value twice to a cent, and a yield to four decimal places."""
+    tolerances = {"price": 1e-4, "yield_percent": 1e-4, "market_value": 1.5}
+    for (name, tolerance), expected in zip(tolerances.items(), recounted, strict=True):
+        exported = float(row[name]) if row[name] else None
+        assert exported == pytest.approx(expected, abs=tolerance), (name, row)
+
+
+@pytest.mark.parametrize("seed", sized(range(12), range(200)))
 def test_the_history_equals_a_recount_of_the_exported_postings(seed, tmp_path):
     # The explorer's markets add auctions, offers, buy-backs, seizures and new parties.
-    market = "explore-money" if seed % 4 == 3 else drawn_market(seed)
+    # The recount doesn't know the conventions that their prices need.
+    is_drawn = seed % 4 != 3
+    market = drawn_market(seed) if is_drawn else "explore-money"
     run = chainsim.run(market, seed=seed, out=tmp_path)
     for format_, target in (("csv", tmp_path / "csv"), ("genesis", tmp_path / "start.json")):
         export.main(
             [str(run.folder), "--format", format_, "-o", str(target)], standalone_mode=False
         )
     genesis = json.loads((tmp_path / "start.json").read_text())
-    recount, cap = Recount(genesis), genesis["policies"]["programme_cap_cents"]
-    days = list(recounted_days(tmp_path / "csv", recount, run.scenario.calendar.start))
+    recount = Recount(genesis, PriceRecount(genesis) if is_drawn else None)
+    cap = genesis["policies"]["programme_cap_cents"]
     exported = read(tmp_path / "csv" / "programme_history.csv")
     rows = {(row["date"], row["series"]): row for row in exported}
     assert len(rows) == len(exported) > 5
@@ -216,8 +269,11 @@ def test_the_history_equals_a_recount_of_the_exported_postings(seed, tmp_path):
         """The ledger rounds each posting's value to a cent."""
         return abs(Fraction(ppm * cap, PPM) - cents) <= recount.roundings + 1
 
-    for date, tokens, peak in days:
-        for asset, (*exact, cents) in tokens.items():
+    days, slack_cents = {}, 1.5 * len(recount.series)
+    for date, peaks in recounted_days(tmp_path / "csv", recount, run.scenario.calendar.start):
+        days[date] = peaks
+        for asset in recount.series:
+            *exact, cents = recount.token(asset)
             row = rows.pop((str(date), asset), None)
             if row is None:
                 assert exact[0] == 0, (date, asset)
@@ -226,12 +282,21 @@ def test_the_history_equals_a_recount_of_the_exported_postings(seed, tmp_path):
             assert [int(cell) if cell else None for cell in cells] == exact, (date, asset)
             assert abs(int(row["cap_used"]) - cents) <= recount.roundings
             assert is_near(int(row["cap_used_ppm"]), cents)
-            assert is_near(int(row["programme_peak_ppm"]), peak)
+            assert is_near(int(row["programme_peak_ppm"]), peaks.cap_cents)
+            if is_drawn:
+                assert_same_market_value(row, recount.market_value(asset))
+                assert abs(int(row["peak_market_value"]) - peaks.value_cents) <= slack_cents
     assert not rows
     programme, figure = run.chain.programme(), run.summary.figures["cap_used_ppm"]
     assert figure == max(programme.cap_peak.daily_ppm) <= PPM
-    assert is_near(figure, max(peak for _, _, peak in days))
-    assert is_near(figure, next(peak for date, _, peak in days if date == programme.cap_peak.date))
+    assert is_near(figure, max(peaks.cap_cents for peaks in days.values()))
+    assert is_near(figure, days[programme.cap_peak.date].cap_cents)
+    highest = max(int(row["peak_market_value"]) for row in exported)
+    assert run.summary.figures["market_value"] == programme.value_peak.value.minor == highest
+    assert bool(run.summary.highlights.above_cap) == (highest > cap)
+    if is_drawn:  # The explorer's markets repay their holders in several blocks.
+        abroad_ppm = max(peaks.abroad_ppm for peaks in days.values())
+        assert run.summary.figures["share_abroad_ppm"] - abroad_ppm in (0, 1)
     last = {row["series"]: int(row["cap_used"]) for row in exported}
     assert last == {
         token.id: token.cap_used.minor for token in programme.tokens if token.id in last

@@ -72,7 +72,7 @@ class Present(NamedTuple):
     fork: Fork | None
     node_labels: Mapping[str, str]
     """Node id -> the display name that the scenario gives the node, or an empty string."""
-    stated_prices: Mapping[str, Decimal]
+    stated_prices: Mapping[str, Decimal] = {}
     """The ``price`` of each series that states one in the scenario."""
 
 

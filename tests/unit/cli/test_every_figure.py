@@ -21,11 +21,18 @@ from tests.unit.cli.stress_market import RATE
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_runs")]
 
-LOWEST = {"count": 0, "share": 0, "duration": "0s", "rate": "1/h", "money": "0.00 EUR"}
+LOWEST = {
+    "count": 0,
+    "share": 0,
+    "duration": "0s",
+    "rate": "1/h",
+    "money": "0.00 EUR",
+    "dollars": "0.00 USD",
+}
 URGENT = ("genesis.rules_version=7", "workload[1].steps[4].body.urgent=true")
 HALT = "faults[0].node=city:north"
 ISSUERS = """parties = [
-  { id = "state", role = "ministry", city = "south" },
+  { id = "state", role = "ministry", city = "south", country = "DE" },
   { id = "vault", role = "vault", city = "south" },"""
 ACCOUNTS = 'accounts = [\n  { id = "state/a", owner = "state" },'
 CAP = 'policies.programme_cap = "1m USD"\n'

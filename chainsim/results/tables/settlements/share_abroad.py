@@ -36,7 +36,7 @@ class AbroadMeter:
         self._changed: Final[set[str]] = set()
         """The tokens whose holdings have changed since ``_peak`` was brought up to date."""
         self._repaid: Final[set[str]] = set()
-        self._peak: ShareAbroad | None = None
+        self._peak = ShareAbroad(0, 0)
         self._height = 0
         for (account, asset, _), amount in books.balances.items():
             if asset in books.securities:
@@ -59,10 +59,10 @@ class AbroadMeter:
                 self._post(posting.account, posting.asset, posting.delta)
 
     def peak(self, blocks: int) -> ShareAbroad | None:
-        """The peak in a chain of so many ``blocks``. Returns None if no issuer with a country ever
-        had a token outstanding, or if the checks have not seen all blocks."""
+        """The peak in a chain of so many ``blocks``. Returns None if no token has an issuer with a
+        country, or if the checks have not seen all blocks."""
         books = self._books
-        issuers = (books.securities[token].terms.issuer_account for token in self._held)
+        issuers = (security.terms.issuer_account for security in books.securities.values())
         has_home = any(self._country(account) != UNKNOWN_COUNTRY for account in issuers)
         return self._peak_so_far() if has_home and books.counts["blocks"] >= blocks else None
 
@@ -76,21 +76,17 @@ class AbroadMeter:
         owner = self._books.parties.get(record.owner) if record else None
         return owner.country if owner else UNKNOWN_COUNTRY
 
-    def _peak_so_far(self) -> ShareAbroad | None:
-        shares = [self._share(token) for token in self._changed - self._repaid]
-        known = [share for share in (self._peak, *shares) if share]
-        if not known:
-            return None
+    def _peak_so_far(self) -> ShareAbroad:
+        shares = [self._peak, *map(self._present_share, self._changed - self._repaid)]
         return ShareAbroad(
-            max(share.known_ppm for share in known), max(share.possible_ppm for share in known)
+            max(share.known_ppm for share in shares), max(share.possible_ppm for share in shares)
         )
 
-    def _share(self, token: str) -> ShareAbroad | None:
-        """The token's present share abroad; None if none of it is outstanding."""
+    def _present_share(self, token: str) -> ShareAbroad:
         held = self._held[token]
         outstanding = held.total()
         if outstanding <= 0:
-            return None
+            return ShareAbroad(0, 0)
         home = self._country(self._books.securities[token].terms.issuer_account)
         if home == UNKNOWN_COUNTRY:
             return ShareAbroad(0, PPM)

@@ -1,0 +1,172 @@
+"""Market values on pages, in the figure ``market value`` and in the summary, worked out by hand."""
+
+import datetime
+import json
+import shutil
+import tomllib
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+
+import chainsim
+from chainsim.cli.write_and_run.variation_table import brief_tables
+from chainsim.report.wording.outcome.above_cap import above_cap_clause
+from chainsim.support.exit_codes import Refused
+from chainsim.testing import Cluster
+from tests.unit.chain.edits import execute
+
+pytestmark = pytest.mark.slow
+
+# The bond of 2,000 EUR and 2 oz of gold at 1,000 EUR are 5,000 USD, which is the whole cap. On
+# Tuesday, gold rises to 1,500 EUR, and for an hour to 2,000. On Wednesday, the bond falls to 90,
+# and the euro to 1 USD.
+MARKET = """
+schema = 6
+name = "values"
+duration = 2027-03-03T12:00:00
+calendar.start = 2027-03-01
+validators = 4
+consensus.signatures = "fast"
+workload = [{ kind = "days", per_usd = { EUR = 0.8 } }]
+steps = [
+  { at = 2027-03-01T10:00:00, issue = "2 oz GOLD", to = "away" },
+  { at = 2027-03-02T10:00:00, fix = "GOLD", price = "1500 EUR" },
+  { at = 2027-03-02T11:00:00, fix = "GOLD", price = "2000 EUR" },
+  { at = 2027-03-02T12:00:00, fix = "GOLD", price = "1500 EUR" },
+  { at = 2027-03-03T10:00:00, fix = "BOND", price = 90 },
+  { at = 2027-03-03T11:00:00, fix = "EUR", per_usd = 1 },
+]
+
+[genesis]
+include = "none"
+currencies = ["EUR"]
+country = "DE"
+policies.programme_cap = "5000 USD"
+parties = [
+  { id = "mof", role = "ministry", balance = ["9000 EUR"] },
+  { id = "cb", role = "central-bank" },
+  { id = "vault", role = "vault" },
+  { id = "home", role = "bank", balance = ["1000 EUR BOND"] },
+  { id = "away", role = "bank", country = "AE", balance = ["600 EUR BOND", "5 EUR"] },
+]
+accounts = [{ id = "away/second", owner = "away", balance = ["400 EUR BOND"] }]
+series = [
+  { id = "BOND", instrument = "bond", coupon = "4%", maturity_date = 2029-03-01, denomination = "100 EUR" },
+  { id = "GOLD", instrument = "commodity", price = "1000 EUR" },
+]
+"""  # noqa: E501
+TUESDAY = datetime.date(2027, 3, 2)
+STORED = Path(__file__).parents[3] / "stored/225bf6b/programme-1-d05f2caf"
+
+
+def market(**changes):
+    return tomllib.loads(MARKET) | changes
+
+
+def dollars(values) -> dict:
+    return {
+        value.quantity.asset: value.market_value and value.market_value.major for value in values
+    }
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory):
+    return chainsim.run(market(), out=tmp_path_factory.mktemp("values"))
+
+
+def test_the_programme_has_each_tokens_value_and_a_peak_of_one_hour(run, golden):
+    programme = run.chain.programme()
+    assert dollars(programme.values) == {"BOND": 1800, "GOLD": 3000}
+    assert (programme.market_value.major, programme.cap_used.major) == (4800, 5000)
+    assert (programme.value_peak.value.major, programme.value_peak.date) == (7500, TUESDAY)
+    assert run.summary.figures["market_value"] == 7500_00
+    golden("browse-market-values.txt", f"{programme!r}\n\n{above_cap_clause(run.summary)}\n")
+
+
+def test_the_history_has_each_days_closing_value_and_peak(run):
+    names = "price", "market_value_major", "peak_market_value_major"
+    rows = [tuple(map(row.get, names)) for row in run.programme_history.rows()]
+    assert rows[0::2] == [(100, 2500, 5000), (100, 2500, 7500), (90, 1800, 6250)]
+    assert rows[1::2] == [(1000, 2500, 5000), (1500, 3750, 7500), (1500, 3000, 6250)]
+
+
+def test_a_holders_page_adds_up_its_accounts_at_the_prices_of_the_moment(run):
+    assert dollars(run.chain.account("away").values) == {"BOND": 900, "GOLD": 3000}
+    assert dollars(run.chain.account("away/second").values) == {"BOND": 360}
+    earlier = run.chain.at("2027-03-02T11:30")
+    assert dollars(earlier.account("away").values) == {"BOND": 1250, "GOLD": 5000}
+    assert earlier.holders("GOLD").value.price == 2000
+    assert (run.chain.account("mof").values, run.chain.holders("EUR").value) == ((), None)
+
+
+def test_the_summary_has_the_first_time_above_the_cap_and_that_of_the_peak(run):
+    above, clock = run.summary.highlights.above_cap, run.summary.clock
+    times = [f"{clock.moment(at_us):%d %H:%M}" for at_us in (above.from_us, above.peak_us)]
+    assert (times, above.peak_cents) == (["02 10:00", "02 11:00"], 7500_00)
+    assert run.ok
+
+
+def test_a_value_that_only_reaches_the_cap_is_not_above_it():
+    run = chainsim.run(market(steps=market()["steps"][:1]))
+    assert run.summary.figures["market_value"] == 5000_00
+    assert not above_cap_clause(run.summary)
+
+
+def test_a_limit_judges_the_peak_to_the_cent_and_only_in_dollars(run):
+    run.check("market value <= 7500 USD", "market value < 2bn USD")
+    with pytest.raises(AssertionError, match=r"0\.01 USD too much"):
+        run.check("market value <= 7499.99 USD")
+    for bound in ("7500 EUR", "7500"):
+        with pytest.raises(Refused, match="an amount in USD"):
+            run.check(f"market value <= {bound}")
+
+
+def test_the_test_kit_has_the_same_values_and_fails_a_limit_before_the_end(run):
+    cluster = Cluster(chainsim.load(market(expect={"metric": ["market value <= 7000 USD"]})))
+    cluster.run_for("40h")
+    assert cluster.programme().value_peak == run.chain.programme().value_peak
+    [line] = [line for line in cluster.result().expectations if "market_value" in line.name]
+    assert not line.ok
+
+
+def test_a_token_without_a_dollar_rate_makes_the_total_a_lower_bound():
+    scenario = market(steps=[], workload=[], expect={"metric": ["market value <= 2bn USD"]})
+    genesis = scenario["genesis"]
+    del genesis["policies"]
+    assert "market_value" not in chainsim.run(scenario).summary.figures
+    genesis["currencies"].append("USD")
+    genesis["series"].append(genesis["series"][0] | {"id": "NOTE", "denomination": "100 USD"})
+    genesis["parties"][3]["balance"].append("300 USD NOTE")
+    run = chainsim.run(scenario)
+    figure, programme = run.summary.measured["market_value"], run.chain.programme()
+    assert (figure.value, figure.at_least, run.ok) == (300_00, True, False)
+    assert dollars(programme.values) == {"BOND": None, "GOLD": 0, "NOTE": 300}
+    assert "at least 300.00 USD" in repr(programme)
+
+
+def test_a_chain_with_a_gap_has_no_values(run, tmp_path):
+    folder = Path(shutil.copytree(run.folder, tmp_path / "copy"))
+    execute(folder, "DELETE FROM blocks WHERE height = 2")
+    chain = chainsim.open_run(folder).chain
+    assert (chain.programme().market_value, chain.account("away").values) == (None, ())
+
+
+def test_a_run_of_an_earlier_release_is_valued_at_the_prices_of_its_scenario(tmp_path):
+    assert "market_value" not in json.loads((STORED / "summary.json").read_text())["figures"]
+    programme = chainsim.open_run(STORED).chain.programme()
+    assert programme.tokens[0].value.price == Decimal("98.8")
+    assert programme.market_value.major == 1_434_600_000
+    # Without the scenario, the bill would seem to be at par.
+    folder = Path(shutil.copytree(STORED, tmp_path / "copy"))
+    chain = chainsim.open_run(folder).chain
+    (folder / "scenario.toml").unlink()
+    assert chain.programme().market_value is None
+
+
+def test_a_table_of_varied_runs_has_only_the_peaks_that_the_setting_changes():
+    rows = chainsim.vary(market(), {"steps[2].price": ["2000 EUR", "3000 EUR"]}).rows
+    [table] = brief_tables(rows, 200)
+    cells = {" ".join(column.header.split()): list(column.cells) for column in table.columns}
+    assert list(map(str, cells["market value at peak"])) == ["7,500.00 USD", "10,000.00 USD"]
+    assert not {"cap used at peak", "share abroad at peak"} & cells.keys()
