@@ -14,12 +14,11 @@ Names that end in ``_e4`` are scaled by 10,000. ``closed`` has the market's week
 import datetime
 from decimal import Decimal
 from fractions import Fraction
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 import msgspec
 
 from nodes.ledger.conventions.closed_days import ClosedDays
-from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.instruments.presets import conventions
@@ -45,6 +44,14 @@ class Cash(NamedTuple):
 
     currency: str
     amount: int
+
+
+class Currencies(Protocol):
+    """What a valuation needs of a chain's genesis: its home currency, and the minor units."""
+
+    @property
+    def currency(self) -> str: ...
+    def minor_per_unit(self, currency: str) -> int: ...
 
 
 def price_on(series: Series, quote: PriceQuote, day: datetime.date, closed: ClosedDays) -> PriceE4:
@@ -88,7 +95,7 @@ def yield_on(
         return None
 
 
-def value_of(genesis: Genesis, series: Series, quantity: int, price_e4: PriceE4) -> Cash:
+def value_of(genesis: Currencies, series: Series, quantity: int, price_e4: PriceE4) -> Cash:
     """The value of ``quantity`` minor units at a price, rounded as the ledger rounds a payment."""
     if series.metal:
         minor = genesis.minor_per_unit(genesis.currency)
@@ -98,7 +105,7 @@ def value_of(genesis: Genesis, series: Series, quantity: int, price_e4: PriceE4)
 
 
 def cost_of(
-    genesis: Genesis,
+    genesis: Currencies,
     closed: ClosedDays,
     series: Series,
     quantity: int,
