@@ -72,6 +72,13 @@ def test_overload_beside_a_crash_is_limited_by_its_setting():
     assert (served.delay, load_limit_of(served).name) == ("outage", "consensus.block_max_txs")
 
 
+def test_mild_overload_gets_a_verdict_although_a_crash_interrupts_all_its_requests():
+    settings = *BESU, "consensus.block_max_txs=6", "--fault=crash node=v3 at=0s"
+    (served,) = summary_of(load(5, "7s"), *settings).load.steady
+    assert served.probed_us
+    assert served.keeps_up is False
+
+
 def test_saturation_ends_with_the_run_although_the_checks_go_on():
     summary = summary_of(load(5), "duration=10s", "--fault=slow node=v3 factor=5000 at=1s")
     longest_us = max(use.saturated_us for use in summary.resources)

@@ -78,12 +78,18 @@ def _seems_behind(scenario: Scenario, requests: Requests, load: ServedLoad) -> b
         return True
     if load.served_per_hour >= SUSPECT_SHARE * load.counted_per_hour:
         return False
-    # The wait of a request that met a fault's outage says nothing about the capacity.
-    waits_us = [
-        requests.wait_us(row)
-        for row in rows
-        if not requests.during(requests.outages_by_faults, row)
-    ]
+    waits_us = []
+    for row in rows:
+        wait_us = requests.wait_us(row)
+        outages = requests.outages_by_faults.between(row.due_us, requests.ended_us(row))
+        if not outages:
+            waits_us.append(wait_us)
+            continue
+        # A fault's outage says nothing about the capacity, but a request that the network passed
+        # over for long afterwards, or until the next outage, was in a queue.
+        served_us = wait_us - requests.during(outages, row)
+        if served_us > scenario.consensus.request_timeout or len(list(outages)) > 1:
+            return True
     # Even without a queue, a request may wait for the block that is under way, and for its own.
     return bool(waits_us) and max(waits_us) - min(waits_us) > 2 * scenario.consensus.block_interval
 
