@@ -31,6 +31,7 @@ from tests.unit.dashboard.support import (
 pytestmark = pytest.mark.slow
 
 ENDS_WITH_WORK = ["consensus.signatures=fast", "ends_with_work=true"]
+EVEN = "workload[1].arrivals=even"
 
 
 def outage(length: str = 'for = "12s"', expect: str = "") -> Scenario:
@@ -47,7 +48,7 @@ def result_style(app: App) -> str:
 
 @pytest.mark.parametrize(
     "scenario",
-    [small(), outage(), outage(""), load("coupon-day-partition", ENDS_WITH_WORK)],
+    [small(), outage(), outage(""), load("coupon-day-partition", [*ENDS_WITH_WORK, EVEN])],
     ids=["crash", "outage", "endless-outage", "coupons"],
 )
 @pytest.mark.usefixtures("shared_runs")
