@@ -23,6 +23,7 @@ from nodes.ledger.instruments.quotes import PriceE4, PriceQuote, price_on
 from nodes.ledger.outcomes.current_prices import CurrentPrices, priced_name
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.records import Series
+from scenarios.values.units import is_price_change
 from scenarios.verbs.fixings import Fixings
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import authority
@@ -99,7 +100,8 @@ class _Timeline:
 
     def _pricing_bodies(self, verb: Verb, series: Series) -> Iterator[tx.Body]:
         """Yield transactions that change a price as a ``fix`` or an ``issue`` does."""
-        day, current_e4 = self._prices.today, self._prices.price_e4(series.id)
+        day = self._prices.today
+        current_e4 = self._prices.price_e4(series.id) if is_price_change(verb.price) else None
         if verb.fix or series.metal:
             yield price_fixing(verb, series, day, self._prices.closed, current_e4)
         elif verb.rate is not None:

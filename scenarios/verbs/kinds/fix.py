@@ -12,6 +12,7 @@ from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.instruments.pricing import UNIT_E4
 from nodes.ledger.values.records import MAX_RATE_E4
 from scenarios.tables.genesis_spec import currency_unless_home
+from scenarios.values.units import is_price_change
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
 from scenarios.verbs.parts import Part, authority, named_series
 from scenarios.verbs.prices import in_e4, price_fixing
@@ -29,8 +30,10 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         body = _rate_fixing(verb, day, surroundings.genesis.currency)
     else:
         series = named_series(names, verb, *surroundings.genesis.currencies)
-        current_e4 = planning.prices.for_verb(series, request.at_us, day)
         converted = planning.prices.in_home_currency(verb, request.at_us)
+        current_e4 = None
+        if is_price_change(verb.price):  # The price of a yield is costly, so ask only then.
+            current_e4 = planning.prices.for_verb(series, request.at_us, day)
         body = price_fixing(converted, series, day, surroundings.days.closed, current_e4)
     return [Part(authority(names, verb), body, at_us=at_us)]
 
