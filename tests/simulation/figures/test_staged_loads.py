@@ -94,6 +94,11 @@ def test_a_longer_load_judges_a_last_stage_that_ends_with_a_backlog(last_rate, k
     assert load.keeps_up is keeps_up
 
 
+def test_the_shipped_spike_overloads_the_network_which_then_recovers(shipped_run):
+    load = shipped_run("spike").load.steady[0]
+    assert (len(load.spells), load.ends_with_backlog, load.keeps_up) == (1, False, True)
+
+
 def test_two_spikes_are_two_spells():
     first, second = load_of(f"{SPIKE} {SPIKE}").spells
     assert first.cleared_us < 44 * SECOND_US < second.from_us
@@ -102,6 +107,7 @@ def test_two_spikes_are_two_spells():
 def test_a_backlog_that_an_outage_began_says_so():
     crash = ("validators=4", "faults=['crash nodes=v1,v2 at=10s for=5s']")
     assert [spell.in_fault for spell in load_of("5s:4 40s:4", *crash).spells] == [True]
+    assert [spell.in_fault for spell in load_of("5s:2 40s:2", *crash).spells] == [True]
     assert not load_of(SPIKE).spells[0].in_fault
 
 

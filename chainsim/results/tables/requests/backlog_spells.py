@@ -12,8 +12,8 @@ second. So the load is cut into short *slices*, each with the mean latency of it
    queue is surely not empty.
 """
 
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
-from fractions import Fraction
 from typing import Final, NamedTuple
 
 from chainsim.results.history.request_log import RequestRow
@@ -52,8 +52,7 @@ def backlog_spells(
     # A slice spans a block interval, so that its mean doesn't depend on the wait for a block.
     slices = _slices(requests, rows, max(SLICE_US, block_interval_us))
     for spell in _rises(slices, min_rise_us):
-        peak = max(range(len(spell)), key=lambda index: spell[index].latency_us)
-        if _is_backlog(spell[: peak + 1]):
+        if _is_backlog(requests, spell):
             yield _described(requests, spell, _first_queued(spell, min_rise_us), profile)
 
 
@@ -93,16 +92,20 @@ def _rises(slices: Iterator[Slice], min_rise_us: int) -> Iterator[list[Slice]]:
         yield spell
 
 
-def _is_backlog(growth: Sequence[Slice]) -> bool:
-    """Whether latency rose over these slices by more than blocks or chance explain."""
-    rows = [row for each in growth for row in each.rows]
-    rise_us = growth[-1].latency_us - growth[0].latency_us
+def _is_backlog(requests: Requests, spell: Sequence[Slice]) -> bool:
+    """Whether latency rose in these slices by more than blocks or chance explain."""
+    rows = [row for each in spell for row in each.rows]
+    rise_us = max(each.latency_us for each in spell) - spell[0].latency_us
     # Even without a queue, a request may wait for the block that is under way, and for its own.
     if rise_us <= 2 * median_block_gap_us(rows):
         return False
-    queued = len(rows) * Fraction(rise_us, growth[-1].due_us - growth[0].due_us + rise_us)
-    # The variance of a count of random arrivals equals the count.
-    return queued**2 > NOISE_DEVIATIONS**2 * (len(rows) - queued)
+    ended_us = sorted(map(requests.ended_us, rows))
+    for arrived, row in enumerate(rows, 1):
+        served = bisect_right(ended_us, row.due_us)
+        # Chance lets arrivals outrun the service by about the root of their number.
+        if (arrived - served) ** 2 > NOISE_DEVIATIONS**2 * arrived:
+            return True
+    return False
 
 
 def _first_queued(spell: Sequence[Slice], min_rise_us: int) -> Sequence[Slice]:
