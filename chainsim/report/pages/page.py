@@ -39,7 +39,6 @@ from chainsim.report.pages.explorer import explorer_of
 from chainsim.report.pages.money import money_table
 from chainsim.report.replay.observed import Observed
 from chainsim.report.wording.names import Names
-from chainsim.report.wording.network.load_stages import stage_tables
 from chainsim.report.wording.outcome.alarms import holdings
 from chainsim.report.wording.outcome.plain_words import ASSUMED
 from chainsim.report.wording.settlements import money as money_wording
@@ -49,6 +48,7 @@ from chainsim.report.wording.summary import money_tables, network_tables
 from chainsim.report.wording.summary.check_tables import check_table, expectation_table
 from chainsim.report.wording.summary.lanes import Lane, Timeline
 from chainsim.report.wording.summary.overview import overview_of
+from chainsim.report.wording.summary.stage_table import stage_tables
 from chainsim.results.figures.measures import REASONS
 from chainsim.results.storage.run_folder import SCENARIO
 from chainsim.results.values.outcome import Tone

@@ -21,8 +21,8 @@ from chainsim.report.terminal.lanes import timeline_lines
 from chainsim.report.terminal.layout import ASCII, UNICODE, shown_rows, verdict_line
 from chainsim.report.terminal.stall import render_observations
 from chainsim.report.terminal.tables import row_grid, table_view
-from chainsim.report.wording.network.load_stages import stage_tables
 from chainsim.report.wording.summary.overview import Overview
+from chainsim.report.wording.summary.stage_table import stage_tables
 from chainsim.report.wording.summary.table import NOUNS, Row, Topic
 from chainsim.results.values.summary import RunSummary
 from chainsim.support.text.quantities import plural

@@ -21,13 +21,13 @@ from chainsim.report.terminal.short_summary import MAX_STAGES, ShortSummary
 from chainsim.report.terminal.tables import row_grid, table_section
 from chainsim.report.terminal.traffic import traffic_table
 from chainsim.report.wording.names import Ids, names_of
-from chainsim.report.wording.network.load_stages import stage_tables
 from chainsim.report.wording.network.schedule import describe_ending
 from chainsim.report.wording.outcome.verdict import counted, notes, verdict
 from chainsim.report.wording.summary import money_tables, network_tables
 from chainsim.report.wording.summary.check_tables import check_table, expectation_table
 from chainsim.report.wording.summary.log_delays import delay_lines
 from chainsim.report.wording.summary.overview import Overview, overview_of
+from chainsim.report.wording.summary.stage_table import stage_tables
 from chainsim.report.wording.summary.table import Row, Table
 from chainsim.results.values.schedule import ScheduleRun
 from chainsim.results.values.summary import (

@@ -1,11 +1,10 @@
-"""Describes a load whose rate rises and falls in stages: a table of them, and its backlogs.
+"""Describes a load whose rate rises and falls in stages: its backlogs, and its verdict.
 
 A load *offers* arrivals, and the network has *served* one once it has a result. The *backlog* is
 the arrivals that are due but not served, and a *spell* is a time in which it grew.
 """
 
-from collections.abc import Callable, Iterator
-from typing import Final
+from collections.abc import Callable
 
 from chainsim.report.wording.network.steady_load import (
     GAP,
@@ -14,54 +13,12 @@ from chainsim.report.wording.network.steady_load import (
     falls_behind_text,
     rate,
 )
-from chainsim.report.wording.summary.table import Cell, Table, left_out
-from chainsim.results.values.load_stages import BacklogSpell, ServedStage
+from chainsim.results.values.load_stages import BacklogSpell
 from chainsim.results.values.steady_load import ServedLoad
-from chainsim.results.values.summary import RunSummary
-from chainsim.support.text.quantities import long_duration, seconds
-
-_COLUMNS: Final = (">for", ">offered", ">served", ">p50", ">p99", ">backlog")
 
 
-def stage_tables(summary: RunSummary, limit: int | None = None) -> Iterator[Table]:
-    """Yields a table for each load with stages. Of more than ``limit`` stages, it shows those with
-    the highest latency."""
-    loads = summary.load.steady
-    for place, load in enumerate(loads):
-        stages = list(enumerate(load.stages))
-        slowest = sorted(stages, key=lambda numbered: numbered[1].p99_us or 0, reverse=True)
-        rows = [
-            _stage_row(index, stage, f"load.steady.{place}.stages.{index}")
-            for index, stage in sorted(slowest[:limit])
-        ]
-        if rows:
-            name = f"workload[{load.workload}]" if loads[1:] else "the load"
-            # The short summary omits the title, so a heading names one of several loads too.
-            columns = (f">{name} stage" if loads[1:] else ">stage", *_COLUMNS)
-            note = left_out(len(stages) - len(rows), "--verbose prints all")
-            yield Table(f"Stages of {name}", columns, rows, note)
-
-
-def _stage_row(index: int, stage: ServedStage, path: str) -> list[Cell | str]:
-    offered = _rate_or_zero(stage.to_per_hour)
-    if stage.from_per_hour != stage.to_per_hour:
-        offered = f"{_rate_or_zero(stage.from_per_hour)} to {offered}"
-    row: list[Cell | str] = [
-        str(index + 1),
-        long_duration(stage.until_us - stage.from_us),
-        offered,
-        _rate_or_zero(stage.served_per_hour),
-    ]
-    for name, latency_us in (("p50_us", stage.p50_us), ("p99_us", stage.p99_us)):
-        if latency_us is None:
-            row.append("-")
-        else:
-            text = f"{'>= ' if stage.open else ''}{seconds(latency_us)}"
-            row.append(Cell(text, "", f"{path}.{name}", latency_us))
-    return [*row, Cell(f"{stage.backlog:,}", "", f"{path}.backlog", stage.backlog)]
-
-
-def _rate_or_zero(per_hour: int) -> str:
+def rate_or_zero(per_hour: int) -> str:
+    """Formats the rate of a stage, which may be exactly zero."""
     return rate(per_hour) if per_hour else "0/s"
 
 
@@ -69,7 +26,7 @@ def staged_load_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
     """Says when a load's backlog grew and cleared, and whether the network keeps up with its last
     stage. ``moment`` formats a time."""
     lines = [_backlog_text(load, moment), GAP.join(failure_counts(load))]
-    last_rate = _rate_or_zero(load.stages[-1].to_per_hour)
+    last_rate = rate_or_zero(load.stages[-1].to_per_hour)
     if load.keeps_up:
         lines.append("keeps up with the last stage")
     elif load.keeps_up is False:
