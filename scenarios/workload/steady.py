@@ -38,7 +38,8 @@ class Steady(Workload, frozen=True, kw_only=True):
     workload submits at most 10,000,000 transactions. Leave it out if there are ``stages``."""
     stages: tuple[LoadStage, ...] | None = None
     """A rate that rises and falls, in place of ``rate``. The stages follow each other from
-    ``start``, and their time also passes while the market is closed."""
+    ``start``, and their time also passes while the market is closed. They must end while it is
+    open."""
     start: Time = DEFAULT_START_US
     """When the load begins. With ``calendar.hours``, the default is the first opening."""
     stop: Time
@@ -147,6 +148,10 @@ class Steady(Workload, frozen=True, kw_only=True):
         """The number of transactions that the workload plans, without generating them."""
         return self.each * self.volume(self.periods(hours, weeks)) // HOUR_US
 
+    def _closes_before(self, end_us: int, context: Context) -> bool:
+        """Whether the load's last period is over before ``end_us``."""
+        return self.periods(context.hours, context.real_weeks)[-1][1] + self.lasts_us < end_us
+
     def period_problems(self, context: Context) -> Iterator[ScenarioError]:
         """Report a period that is empty, outlasts the run or plans too many submissions."""
         if not is_fully_converted(self.stages):  # The errors in them have been reported.
@@ -176,6 +181,9 @@ class Steady(Workload, frozen=True, kw_only=True):
             yield ScenarioError("stop", "this time is after the end of the run; raise duration")
         elif not self.periods(hours, context.real_weeks):
             yield ScenarioError("", "the market is closed from start to stop; change the times")
+        elif profile and self._closes_before(min(self.stop, profile.end_us), context):
+            problem = "the market is closed when they end, so the last would be cut"
+            yield ScenarioError("stages", f"{problem}; shorten them, or change start")
         elif not self.volume(self.periods(hours, context.real_weeks)):
             yield ScenarioError("stages", "the rate is 0 whenever the load runs; change the times")
         if (count := clipped.steady_count(hours, context.real_weeks)) > MAX_SUBMISSIONS:

@@ -133,8 +133,8 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
     ``absent-client`` if faults caused most of the waiting. Otherwise it is the ``network``, also
     if an overload stopped it, the clients' windows (``request_window``) or ``earlier-steps``."""
     bottleneck: Bottleneck | None = None
-    """The result of a trial, or else the candidates in the second half of ``behind_us``. None if
-    faults explain the backlog, and in real runs, interrupted runs and replays."""
+    """The result of a trial, or else the candidates in the second half of ``behind_us`` or of a
+    spell. None if faults explain the backlog, and in real runs, interrupted runs and replays."""
     needs_us: int | None = None
     """If the load was too short to tell: a length that may suffice."""
     kept_up_us: int | None = None
@@ -178,6 +178,15 @@ class ServedLoad(msgspec.Struct, frozen=True, kw_only=True):
         """Whether a load that got no verdict in ``keeps_up``, such as a short spike, was served
         more slowly than it arrived."""
         return self.keeps_up is None and 0 < (self.served_per_hour or 0) < self.counted_per_hour
+
+    @property
+    def overload_us(self) -> tuple[int, int] | None:
+        """The period whose bottleneck is of interest: that in which the network fell behind, or
+        else the first spell of a backlog that no fault explains."""
+        spell = next((spell for spell in self.spells if not spell.in_fault), None)
+        if self.behind_us or spell is None:
+            return self.behind_us
+        return spell.from_us, spell.cleared_us or self.stages[-1].until_us
 
     @property
     def metered_us(self) -> tuple[int, int] | None:

@@ -47,7 +47,7 @@ def follow_up(
         loads = with_longer_loads(
             scenario, tables.requests, loads, progress, for_all="longer-load" in needs
         )
-    if "bottleneck" in needs and any(load.behind_us for load in loads):
+    if "bottleneck" in needs and any(load.overload_us for load in loads):
         from chainsim.runs.follow_ups.loads.bottleneck import with_bottlenecks
 
         with suppress(Interrupted):  # No verdict depends on it.

@@ -58,7 +58,8 @@ def test_a_spike_that_clears_is_a_warning_and_names_its_start_and_end():
     [spell] = load.spells
     assert (load.keeps_up, outcome.tone, outcome.concerns) == (True, "warning", ("backlog",))
     assert spell.from_us == pytest.approx(11 * SECOND_US, abs=SECOND_US // 2)
-    assert spell.offered_per_hour == pytest.approx(CAPACITY_PER_HOUR, rel=0.15)
+    assert CAPACITY_PER_HOUR < spell.offered_per_hour <= 40 * 3600
+    assert load.bottleneck.relief.setting == "consensus.block_max_txs"
     # The spike leaves 90 requests, of which the spare capacity serves six a second.
     assert spell.cleared_us == pytest.approx((14 + 15) * SECOND_US, abs=3 * SECOND_US)
 
@@ -107,7 +108,8 @@ def test_two_spikes_are_two_spells():
 def test_a_backlog_that_an_outage_began_says_so():
     crash = ("validators=4", "faults=['crash nodes=v1,v2 at=10s for=5s']")
     assert [spell.in_fault for spell in load_of("5s:4 40s:4", *crash).spells] == [True]
-    assert [spell.in_fault for spell in load_of("5s:2 40s:2", *crash).spells] == [True]
+    [spell] = load_of("5s:2 40s:2", *crash).spells
+    assert (spell.in_fault, spell.from_us) == (True, 10 * SECOND_US)
     assert not load_of(SPIKE).spells[0].in_fault
 
 

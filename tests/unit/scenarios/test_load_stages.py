@@ -108,6 +108,11 @@ def test_the_option_lengthens_the_run_and_opens_the_windows_of_the_sandbox():
         (STAGED + '\nrate = "1/s"', [], "workload[0].rate"),
         (STAGED + '\nstop = "5s"', [], "workload[0].stop"),
         (STAGED, ["duration=10s"], "workload[0].stages"),
+        (
+            STAGED,
+            ["calendar.hours=00:00-00:01", "duration=2m", "workload[0].start=50s"],
+            "workload[0].stages",
+        ),
         ("stages = []", [], "workload[0].stages"),
         ('stages = "fast"', [], "workload[0].stages"),
         ('stages = [{ for = "5s", rate = "0/s" }]', [], "workload[0].stages"),

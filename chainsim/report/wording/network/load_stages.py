@@ -25,7 +25,7 @@ def rate_or_zero(per_hour: int) -> str:
 def staged_load_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
     """Says when a load's backlog grew and cleared, and whether the network keeps up with its last
     stage. ``moment`` formats a time."""
-    lines = [_backlog_text(load, moment), GAP.join(failure_counts(load))]
+    lines = [_backlog_text(load, moment), _passing_limit(load), GAP.join(failure_counts(load))]
     last_rate = rate_or_zero(load.stages[-1].to_per_hour)
     if load.keeps_up:
         lines.append("keeps up with the last stage")
@@ -55,6 +55,16 @@ def _backlog_text(load: ServedLoad, moment: Callable[[int], str]) -> str:
         times = "once more" if len(later) == 1 else f"{len(later):,} more times"
         text += f"; it grew {times}, and then {_clearing(load, later[-1], moment)}"
     return text
+
+
+def _passing_limit(load: ServedLoad) -> str:
+    """What limited the network while a backlog grew, if it did not fall behind for good."""
+    bottleneck = load.bottleneck
+    if bottleneck is None or load.keeps_up is False:
+        return ""
+    if bottleneck.relief:
+        return f"limit: {bottleneck.relief.setting}{GAP}{bottleneck.description}"
+    return bottleneck.description
 
 
 def _clearing(load: ServedLoad, spell: BacklogSpell, moment: Callable[[int], str]) -> str:

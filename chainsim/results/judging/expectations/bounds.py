@@ -134,7 +134,7 @@ def limit_line(
         reason = f", but the network falls behind {join_with_and(first_few(behind))}"
         ok, got, words = False, got + reason, words + reason
     elif not ok and figure and (stage := _stage_with(figure, loads)):
-        words += f" (in stage {stage})"
+        words += f" (worst in stage {stage})"
     wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
     return line(f"metric {metric.name}", ok, wanted, got, "", readable)
 

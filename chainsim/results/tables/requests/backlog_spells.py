@@ -126,19 +126,21 @@ def _described(
 ) -> BacklogSpell:
     rows = [row for each in spell for row in each.rows]
     calm_us, served_per_hour = rows[0].due_us, _served_per_hour(queued)
+    fault_starts_us = [
+        max(calm_us, fault.from_us)
+        for fault in requests.history.faults
+        if fault.began
+        and fault.from_us <= queued[0].served_us
+        and calm_us < (fault.until_us or NEVER_US)
+    ]
     due_us = (row.due_us for row in rows if row.due_us <= queued[-1].due_us)
     from_us = next((us for us in due_us if profile.rate_at(us) >= served_per_hour), calm_us)
-    # A sudden step of the rate passes the rate served between two arrivals.
-    offered_per_hour = min(profile.rate_at(from_us), max(served_per_hour, profile.rate_at(calm_us)))
-    faults = (fault for fault in requests.history.faults if fault.began)
+    from_us = max([from_us, *fault_starts_us[:1]])
     return BacklogSpell(
         from_us=from_us,
-        offered_per_hour=offered_per_hour,
+        offered_per_hour=profile.rate_at(from_us),
         cleared_us=None if any(row.open for row in rows) else max(map(requests.ended_us, rows)),
-        in_fault=any(
-            fault.from_us <= queued[0].served_us and calm_us < (fault.until_us or NEVER_US)
-            for fault in faults
-        ),
+        in_fault=bool(fault_starts_us),
     )
 
 

@@ -47,7 +47,7 @@ def with_bottlenecks(
     *,
     may_try: bool = True,
 ) -> tuple[ServedLoad, ...]:
-    """Returns the loads of a finished run, with a bottleneck for each that fell behind.
+    """Returns the loads of a finished run, with a bottleneck for each that overloaded the network.
 
     ``known`` has the bottlenecks of the (start, end) periods that were metered during the run; for
     any other period, the run is repeated. With ``may_try``, each such load gets a trial.
@@ -56,12 +56,12 @@ def with_bottlenecks(
     for load in loads:
         # A load that waited mostly for an outage is examined too: the network may be overloaded
         # as well, and would then fall behind without the outage.
-        if load.behind_us is None or load.delay == "absent-client":
+        if load.overload_us is None or load.delay == "absent-client":
             completed.append(load)
             continue
         bottleneck = (by_trial(scenario, load, progress) if may_try else None) or load.bottleneck
         if bottleneck is None:
-            period = second_half(*load.behind_us)
+            period = second_half(*load.overload_us)
             if period not in bottlenecks:
                 bottlenecks[period] = _find_by_repeating(scenario, period, progress)
             bottleneck = bottlenecks[period]

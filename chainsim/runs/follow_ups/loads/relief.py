@@ -86,8 +86,9 @@ def try_reliefs(
     """Run a trial for ``load``. Returns the probe of the unchanged network, and each relief tried.
     Returns None if two probes would exceed ``MAX_REQUESTS``, or if the network was not
     overloaded."""
-    offered_last = load.stages[-1].to_per_hour if load.stages else 0
-    offer = max(load.offered_per_hour, offered_last, round(OVERLOAD * (load.served_per_hour or 0)))
+    offer = max(load.offered_per_hour, round(OVERLOAD * (load.served_per_hour or 0)))
+    if load.spells:  # The means over all stages may be far below the capacity.
+        offer = max(offer, round(OVERLOAD * load.spells[0].offered_per_hour))
     requests_left = MAX_REQUESTS
     # A relief can show a gain only if the offer is well above what the network serves. The run's
     # served rate was an estimate, so if the first offer turns out too low, try one higher offer.
@@ -128,12 +129,12 @@ def _overload(scenario: Scenario, load: ServedLoad, per_hour: int) -> tuple[Stea
     original run began to fall behind, or else the load's start."""
     workloads: list[Any] = list(scenario.workload)
     level = replace(workloads[load.workload].at_rate(per_hour), arrivals="even")
-    if load.stages and load.behind_us:  # The earlier stages were no overload, so skip them.
-        level = replace(level, start=load.behind_us[0], stop=load.behind_us[1])
+    if load.stages and load.overload_us:  # The earlier stages were no overload, so skip them.
+        level = replace(level, start=load.overload_us[0], stop=load.overload_us[1])
     workloads[load.workload] = level
     steady = steady_load(replace(scenario, workload=tuple(workloads)), f"workload[{load.workload}]")
     assert steady is not None
-    since_us = load.behind_us[0] if load.behind_us else steady.start_us
+    since_us = load.overload_us[0] if load.overload_us else steady.start_us
     stop_us = since_us + probe_length_us(scenario)
     faults = tuple(fault for fault in scenario.faults if (fault.at or 0) <= since_us)
     steady = replace(steady, scenario=replace(steady.scenario, faults=faults))
