@@ -191,19 +191,18 @@ class Issues:
         prices, surroundings = self._planned_prices, self._surroundings
         if not prices.follows_market(series, surroundings.after_fixings_us(at_us)):
             return self._first_fixing_parts(verb, series, at_us)
-        price_e4, day = self._price_e4(verb, series, at_us), surroundings.today(at_us)
-        if price_e4 is None:
+        current = prices.repeated_by_verb(series, at_us)
+        fixing = current if verb.price is None else prices.fixing(verb, series, at_us)
+        if fixing is None:
             return []
-        key, date = (series.metal, day), self._days.date_of(day)
+        key = series.metal, surroundings.today(at_us)
         # The ledger accepts only a recent price, so the day's first issue fixes the current one
         # again. Later issues of the commodity wait for that one, unless they have `wait = false`.
         is_fixed = verb.wait is not False and self._fixed_us.get(key, at_us + 1) <= at_us
-        is_current = price_e4 == prices.for_verb(series, at_us, date)
-        if is_current and (is_fixed or surroundings.fixes_price(*key)):
+        if fixing == current and (is_fixed or surroundings.fixes_price(*key)):
             return []
         if verb.wait is not False and not is_fixed:
             self._fixed_us[key] = at_us
-        fixing = tx.PriceFixing(date=date, metal=series.metal, price_e4=price_e4)
         return [Part(self._names.with_role("sbp"), fixing)]
 
     def _first_fixing_parts(self, verb: Verb, series: Series, at_us: int) -> list[Part]:

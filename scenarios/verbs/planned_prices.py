@@ -11,12 +11,15 @@ fixings of commodities. Stored runs must keep those prices, so ``fixings`` still
 """
 
 import datetime
-from bisect import bisect_right
+from bisect import bisect_right, insort
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from operator import attrgetter, itemgetter
 from typing import Final, NamedTuple
+
+from msgspec import UNSET
+from msgspec.structs import replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote, price_on
@@ -28,7 +31,13 @@ from scenarios.verbs.fixings import Fixings
 from scenarios.verbs.names import Names
 from scenarios.verbs.parts import authority
 from scenarios.verbs.planned_rates import Moment, PlannedRates
-from scenarios.verbs.prices import in_e4, price_fixing, stated_price_e4
+from scenarios.verbs.prices import (
+    commodity_fixing,
+    in_e4,
+    price_fixing,
+    stated_price_e4,
+    stated_rate_e4,
+)
 from scenarios.verbs.spec import ANY_CODE, Verb, VerbError
 from scenarios.verbs.surroundings import PricingStep, Surroundings
 
@@ -62,10 +71,13 @@ class _Timeline:
         one, because the series of one commodity may start with different prices."""
 
     def add(self, event: _Event) -> None:
-        index = bisect_right(self._events, event.moment, key=attrgetter("moment"))
-        self._events.insert(index, event)
-        if index < len(self._standings):
-            self._standings.clear()  # Later events may depend on the price that this one leaves.
+        insort(self._events, event, key=attrgetter("moment"))
+        self.note_change(event.moment)
+
+    def note_change(self, moment: Moment) -> None:
+        """Take account of a new price or rate at ``moment``, on which later events may depend."""
+        if self._standings and self._standings[-1].moment > moment:
+            self._standings.clear()
 
     def forget_foreseen(self) -> None:
         self._events = [event for event in self._events if not event.moment.is_foreseen]
@@ -85,11 +97,12 @@ class _Timeline:
         else:
             quote, is_fixed, self._prices = None, False, _opening_prices(self._surroundings)
         self._prices.today = self._surroundings.date_at(moment.sent_us)
+        if quote and quote.usd_price_e4 and (rate_e4 := self._rates.per_usd_e4(moment)):
+            self._prices.note(tx.FxFixing(date=self._prices.today, rate_e4=rate_e4))
         bodies: list[tx.Body] = []
         if isinstance(cause, Verb):
             with suppress(VerbError):  # The error is reported when the verb is planned.
-                verb = self._rates.in_home_currency(cause, moment)
-                bodies = list(self._pricing_bodies(verb, series))
+                bodies = list(self._pricing_bodies(cause, series, moment))
                 is_fixed = is_fixed or bool(cause.fix)
         elif not (is_fixed and cause.is_daily):
             bodies = [cause.body]
@@ -98,20 +111,38 @@ class _Timeline:
                 quote = self._prices.quote(series.id)
         self._standings.append(_Standing(moment, quote, is_fixed))
 
-    def _pricing_bodies(self, verb: Verb, series: Series) -> Iterator[tx.Body]:
+    def _pricing_bodies(self, verb: Verb, series: Series, moment: Moment) -> Iterator[tx.Body]:
         """Yield transactions that change a price as a ``fix`` or an ``issue`` does."""
         day = self._prices.today
-        current_e4 = self._prices.price_e4(series.id) if is_price_change(verb.price) else None
         if verb.fix or series.metal:
-            yield price_fixing(verb, series, day, self._prices.closed, current_e4)
+            current = self._prices.quote(series.id)
+            yield _fixing(self._surroundings, self._rates, verb, series, moment, current)
         elif verb.rate is not None:
             rate_e4 = in_e4(verb.rate, "rate", -100, 100)
             yield tx.AuctionOpen(id="", series=series.id, target=1, settlement_days=0)
             yield tx.AuctionClose(auction="", cutoff_e4=rate_e4, amount=1)
         elif verb.price is not None:
+            current_e4 = self._prices.price_e4(series.id) if is_price_change(verb.price) else None
             price_e4, face = stated_price_e4(verb.price, series, current_e4), tx.Money(series.id, 1)
             yield tx.OfferOpen(id="", amount=face, price_e4=price_e4, settlement_date=day)
             yield tx.OfferSettle(offer="")
+
+
+def _fixing(
+    surroundings: Surroundings,
+    rates: PlannedRates,
+    verb: Verb,
+    series: Series,
+    moment: Moment,
+    current: PriceQuote | None,
+) -> tx.PriceFixing:
+    """The fixing of the price that a verb states, when the series' quote is ``current``."""
+    day, may_be_in_dollars = surroundings.date_at(moment.sent_us), isinstance(verb.price, str)
+    rate_e4 = rates.per_usd_e4(moment) if series.metal and may_be_in_dollars else None
+    fixing = price_fixing(verb, series, day, surroundings.days.closed, current, rate_e4)
+    if surroundings.genesis.rules.market_prices:
+        return fixing
+    return replace(fixing, usd_price_e4=UNSET)  # Older rules know only the home price.
 
 
 def _opening_prices(surroundings: Surroundings) -> CurrentPrices:
@@ -156,12 +187,29 @@ class PlannedPrices:
         if series is not None:
             self._timelines[priced_name(series)].add(_Event(moment, series, verb))
         elif verb.fix == self._surroundings.genesis.currency and verb.per_usd:
-            self._rates.note(moment, verb.per_usd)
+            self._rates.note(moment, stated_rate_e4(verb.per_usd))
+            for timeline in self._timelines.values():
+                timeline.note_change(moment)
 
-    def in_home_currency(self, verb: Verb, at_us: int) -> Verb:
-        """A verb that begins at ``at_us``, with any dollar price converted. Raises
+    def fixing(self, verb: Verb, series: Series, at_us: int) -> tx.PriceFixing:
+        """The fixing of the price that a verb which begins at ``at_us`` states. Raises
         ``VerbError``."""
-        return self._rates.in_home_currency(verb, self._moment_of_verb(at_us))
+        moment = self._moment_of_verb(at_us)
+        current = self._quote(series, moment) if is_price_change(verb.price) else None
+        return _fixing(self._surroundings, self._rates, verb, series, moment, current)
+
+    def repeated_by_verb(self, series: Series, at_us: int) -> tx.PriceFixing | None:
+        """The fixing with which a verb that begins at ``at_us`` would repeat a commodity's current
+        price; None if the commodity has none."""
+        return self._repeated_fixing(series, self._moment_of_verb(at_us))
+
+    def repeated_at(self, series: Series, at_us: int) -> tx.PriceFixing | None:
+        """The same for a workload's transaction, which doesn't wait for the day's fixings."""
+        return self._repeated_fixing(series, Moment(at_us, at_us))
+
+    def _repeated_fixing(self, series: Series, moment: Moment) -> tx.PriceFixing | None:
+        quote, day = self._quote(series, moment), self._surroundings.date_at(moment.sent_us)
+        return commodity_fixing(series, day, quote) if quote else None
 
     def foresee(self, workloads: Iterable[Iterable[Verb]]) -> None:
         """Take account of the verbs of ``workloads``, in place of those of an earlier call.
@@ -208,10 +256,21 @@ class PlannedPrices:
     def _moment_of_verb(self, at_us: int) -> Moment:
         return Moment(self._surroundings.after_fixings_us(at_us), at_us)
 
+    def _quote(self, series: Series, moment: Moment) -> PriceQuote | None:
+        """A series' quote at ``moment``, at the exchange rate of that moment."""
+        if not self.follows_market(series, moment.sent_us):
+            price_e4 = self.fixings.usual_e4(series, moment.due_us)
+            day = self._surroundings.date_at(moment.sent_us)
+            return None if price_e4 is None else PriceQuote(day, price_e4)
+        quote = self._timeline(series).at(moment).quote or self._opening.opening_quote(series.id)
+        if quote and quote.usd_price_e4:
+            return quote.at_rate(self._rates.per_usd_e4(moment))
+        return quote
+
     def _price_e4(self, series: Series, moment: Moment, day: datetime.date) -> PriceE4 | None:
         if not self.follows_market(series, moment.sent_us):
             return self.fixings.usual_e4(series, moment.due_us)
-        quote = self._timeline(series).at(moment).quote or self._opening.opening_quote(series.id)
+        quote = self._quote(series, moment)
         if quote is None:
             return None
         key = series.id, quote, day

@@ -1,23 +1,17 @@
 """Predicts the home currency's rate against the US dollar, to convert a price like "4400 USD".
 
-The ledger prices a commodity in the home currency, so the *verb* (scenario action) ``fix`` converts
-a dollar price once, at the rate of its time. That rate is the one of the latest ``fix`` of the home
-currency, or else the latest *fixing* (official rate) of the genesis, a script or the workload
-``days``. Names that end in ``_e4`` are in ten-thousandths.
+The ledger prices a commodity in the home currency, so a dollar price is converted whenever it is
+used. The rate is that of the latest *verb* (scenario action) ``fix`` of the home currency, or else
+the latest *fixing* (official rate) of the genesis, a script or the workload ``days``. Names that
+end in ``_e4`` are in ten-thousandths.
 """
 
 from bisect import bisect_right, insort
-from decimal import Decimal
 from functools import cached_property
 from operator import itemgetter
 from typing import Final, NamedTuple
 
-from msgspec.structs import replace
-
-from nodes.ledger.conventions.currencies import USD
-from nodes.ledger.instruments.pricing import to_e4
 from nodes.ledger.transactions import FxFixing
-from scenarios.verbs.spec import Verb, VerbError
 from scenarios.verbs.surroundings import Surroundings
 
 
@@ -36,17 +30,17 @@ class PlannedRates:
 
     def __init__(self, surroundings: Surroundings) -> None:
         self._surroundings: Final = surroundings
-        self._of_verbs: list[tuple[Moment, Decimal]] = []
+        self._of_verbs: list[tuple[Moment, int]] = []
 
-    def note(self, moment: Moment, per_usd: Decimal) -> None:
+    def note(self, moment: Moment, per_usd_e4: int) -> None:
         """Take account of a ``fix`` of the home currency."""
-        insort(self._of_verbs, (moment, per_usd), key=itemgetter(0))
+        insort(self._of_verbs, (moment, per_usd_e4), key=itemgetter(0))
 
     def forget_foreseen(self) -> None:
         self._of_verbs = [rate for rate in self._of_verbs if not rate[0].is_foreseen]
 
     @cached_property
-    def _of_workloads(self) -> list[tuple[Moment, Decimal]]:
+    def _of_workloads(self) -> list[tuple[Moment, int]]:
         surroundings, genesis = self._surroundings, self._surroundings.genesis
         rates = [
             (0, fix.rate_e4, fix.currency)
@@ -56,19 +50,14 @@ class PlannedRates:
             if isinstance(body, FxFixing) and surroundings.takes_fixing(at_us, sender, body.date):
                 rates.append((at_us, body.rate_e4, body.currency))
         return [
-            (Moment(at_us, at_us), Decimal(rate_e4).scaleb(-4))
+            (Moment(at_us, at_us), rate_e4)
             for at_us, rate_e4, currency in sorted(rates, key=itemgetter(0))
             if (currency or genesis.currency) == genesis.currency
         ]
 
-    def in_home_currency(self, verb: Verb, moment: Moment) -> Verb:
-        """The verb with any dollar price converted. Raises ``VerbError`` if there is no rate."""
-        if not (isinstance(verb.price, str) and verb.price.endswith(USD)):
-            return verb
+    def per_usd_e4(self, moment: Moment) -> int | None:
+        """The units of the home currency for a US dollar; None if it has had no rate."""
         for rates in (self._of_verbs, self._of_workloads):
             if count := bisect_right(rates, moment, key=itemgetter(0)):
-                price = Decimal(verb.price.removesuffix(USD)) * rates[count - 1][1]
-                return replace(verb, price=Decimal(to_e4(price)).scaleb(-4))
-        home = self._surroundings.genesis.currency
-        remedy = f"give the price in {home}, or first fix that currency's `per_usd`"
-        raise VerbError("price", f"{home} has no rate against {USD} yet; {remedy}")
+                return rates[count - 1][1]
+        return None

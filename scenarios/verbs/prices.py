@@ -14,11 +14,12 @@ from typing import Final
 from msgspec import UNSET
 
 from nodes.ledger.conventions.closed_days import ClosedDays
+from nodes.ledger.conventions.currencies import USD
 from nodes.ledger.instruments.pricing import LOWEST_YIELD, UNIT_E4, round_half_up
 from nodes.ledger.instruments.quotes import PriceE4, PriceQuote, price_on
 from nodes.ledger.transactions import PriceFixing
-from nodes.ledger.values.records import Series
-from scenarios.values.units import UnitError, ten_thousandths
+from nodes.ledger.values.records import MAX_RATE_E4, Series
+from scenarios.values.units import UnitError, is_price_change, ten_thousandths
 from scenarios.verbs.spec import Verb, VerbError
 
 PAR: Final = Decimal(100)
@@ -49,6 +50,11 @@ def stated_price_e4(price: Decimal | str, series: Series, current_e4: PriceE4 | 
     return in_e4(price, "price", 0, _highest_price(series))
 
 
+def stated_rate_e4(per_usd: Decimal) -> int:
+    """The value of a verb's ``per_usd``."""
+    return in_e4(per_usd, "per_usd", 0, MAX_RATE_E4 // UNIT_E4, "rate")
+
+
 def _highest_price(series: Series) -> int:
     return MAX_COMMODITY_PRICE if series.metal else MAX_DEBT_PRICE
 
@@ -73,20 +79,61 @@ def stated_quote(
     raise VerbError("yield", f"expected a yield that gives a price from 0 to {MAX_DEBT_PRICE:,}")
 
 
+def commodity_quote(
+    price: Decimal | str,
+    series: Series,
+    day: datetime.date,
+    current: PriceQuote | None,
+    per_usd_e4: int | None,
+) -> PriceQuote:
+    """The quote that a verb's ``price`` gives a commodity. A price in US dollars stays in dollars,
+    and so does a change to such a price. ``per_usd_e4`` is the home currency's rate, if any."""
+    if isinstance(price, str) and price.endswith(USD):
+        usd_price_e4 = stated_price_e4(Decimal(price.removesuffix(USD)), series, None)
+    elif isinstance(price, str) and current and current.usd_price_e4:
+        usd_price_e4 = stated_price_e4(price, series, current.usd_price_e4)
+    else:
+        current_e4 = current.price_e4 if current else None
+        return PriceQuote(day, stated_price_e4(price, series, current_e4))
+    if per_usd_e4 is None:
+        remedy = "give the price in that currency, or first fix its `per_usd`"
+        raise VerbError("price", f"the home currency has no rate against {USD} yet; {remedy}")
+    return PriceQuote(day, usd_price_e4=usd_price_e4).at_rate(per_usd_e4)
+
+
+def commodity_fixing(series: Series, day: datetime.date, quote: PriceQuote) -> PriceFixing:
+    """The transaction that fixes a commodity at ``quote`` on ``day``."""
+    assert quote.price_e4 is not None
+    # An extreme exchange rate can take a dollar price beyond the range that the ledger accepts.
+    price_e4 = min(max(round_half_up(Fraction(quote.price_e4)), 1), MAX_COMMODITY_PRICE * UNIT_E4)
+    return PriceFixing(
+        date=day, metal=series.metal, price_e4=price_e4, usd_price_e4=quote.usd_price_e4 or UNSET
+    )
+
+
 def price_fixing(
-    verb: Verb, series: Series, day: datetime.date, closed: ClosedDays, current_e4: PriceE4 | None
+    verb: Verb,
+    series: Series,
+    day: datetime.date,
+    closed: ClosedDays,
+    current: PriceQuote | None,
+    per_usd_e4: int | None,
 ) -> PriceFixing:
-    """The transaction with which the verb ``fix`` prices a series."""
+    """The transaction with which a verb prices a series whose quote is ``current``."""
     fields = "`price`" if series.metal else "`price` or `yield`"
     if verb.per_usd is not None:
         raise VerbError("per_usd", f"{series.id} is no currency; give its {fields}")
+    if series.metal and verb.price is not None and verb.yield_ is None:
+        stated = commodity_quote(verb.price, series, day, current, per_usd_e4)
+        return commodity_fixing(series, day, stated)
+    current_e4 = None
+    if current and is_price_change(verb.price):  # The price of a yield is costly, so ask only then.
+        current_e4 = price_on(series, current, day, closed)
     quote = stated_quote(verb, series, day, closed, current_e4)
     if quote is None:
         raise VerbError("price", f"expected the new {fields} of {series.id}")
-    price_e4 = UNSET if quote.price_e4 is None else int(quote.price_e4)
-    if series.metal:
-        return PriceFixing(date=day, metal=series.metal, price_e4=price_e4)
     _require_before_maturity(series, day, "fix")
+    price_e4 = UNSET if quote.price_e4 is None else int(quote.price_e4)
     yield_e4 = UNSET if quote.yield_e4 is None else quote.yield_e4
     return PriceFixing(date=day, series=series.id, price_e4=price_e4, yield_e4=yield_e4)
 

@@ -103,16 +103,17 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         banks = {party.id for party in context.genesis.parties if party.role == "sbp"}
         scripts = (load for load in context.workloads if isinstance(load, Script))
         changes = (change for script in scripts for change in script.price_fixings(context))
-        scripted = defaultdict[date, list[tuple[int, int]]](list)
+        scripted = defaultdict[date, list[tuple[int, tx.PriceFixing]]](list)
         for at_us, sender, body, *_ in changes:
             if isinstance(body, tx.PriceFixing) and body.metal == metal and sender in banks:
-                scripted[body.date].append((at_us, body.price_e4 or 0))
-        fixings, price_e4 = {}, ten_thousandths(self.price)
+                scripted[body.date].append((at_us, body))
+        fixings = {}
+        latest = tx.PriceFixing(date=date.min, metal=metal, price_e4=ten_thousandths(self.price))
         for at_us, day in islice(context.days(self.start), self.count):
             if timely := [each for each in scripted[day] if 0 <= each[0] - at_us < context.day_us]:
-                _, price_e4 = min(timely, key=itemgetter(0))
+                _, latest = min(timely, key=itemgetter(0))
             else:
-                fixings[at_us] = tx.PriceFixing(date=day, metal=metal, price_e4=price_e4)
+                fixings[at_us] = msgspec.structs.replace(latest, date=day)
         return fixings
 
     def _steps(self, context: Context) -> Iterator[Submission]:
@@ -127,11 +128,10 @@ class Commodity(Workload, frozen=True, kw_only=True, tag="commodity"):
         reports, prices = planner.reports, planner.prices
         opening_stock = self._attestation(self.bars)
         fixings = self._fixings(context, series.metal)
-        for number, (at_us, day) in enumerate(islice(context.days(self.start), self.count)):
+        for number, (at_us, _) in enumerate(islice(context.days(self.start), self.count)):
             if fixing := fixings.get(at_us):
-                if prices.is_fixed(series, at_us + _ATTEST_US):
-                    price_e4 = prices.at(series, at_us + _ATTEST_US, day)
-                    fixing = msgspec.structs.replace(fixing, price_e4=price_e4)
+                if fixing.usd_price_e4 or prices.is_fixed(series, at_us + _ATTEST_US):
+                    fixing = prices.repeated_at(series, at_us + _ATTEST_US) or fixing
                 yield Submission.of(at_us + _ATTEST_US, sbp, fixing)
             if number not in self.silent:
                 # Once the scenario has reported the real stock, a new attestation would hide a

@@ -29,6 +29,7 @@ E4_UNITS = {
     "cutoff": "per 100 of face value, or percent if bids are rates",
     "FX_FIX.rate": "units per US dollar",
     "PRICE_FIX.price": "per 100 of face value, or per unit of a commodity",
+    "usd_price": "US dollars per unit of a commodity",
     "yield": "percent",
 }
 """The unit of each field with four decimals. A new such field needs an entry."""

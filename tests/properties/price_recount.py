@@ -14,6 +14,7 @@ class Quote(NamedTuple):
     day: datetime.date
     price: float | None = None
     yield_percent: float | None = None
+    dollars: float | None = None
 
 
 def _date(text: str) -> datetime.date:
@@ -52,9 +53,8 @@ class PriceRecount:
         if type_ == "DAY_OPEN":
             self.today = _date(body["date"])
         elif type_ == "PRICE_FIX":
-            stated = (
-                body[key] / 10_000 if key in body else None for key in ("price_e4", "yield_e4")
-            )
+            keys = "price_e4", "yield_e4", "usd_price_e4"
+            stated = (body[key] / 10_000 if key in body else None for key in keys)
             self.quotes[body.get("metal") or body["series"]] = Quote(self.today, *stated)
         elif type_ == "OFFER_OPEN":
             self.offers[body["id"]] = body
@@ -63,15 +63,18 @@ class PriceRecount:
             day, price = _date(offer["settlement_date"]), offer["price_e4"] / 10_000
             self.quotes[offer["amount"]["asset"]] = Quote(day, price)
 
-    def price_and_yield(self, id_: str) -> tuple[float | None, float | None]:
+    def price_and_yield(self, id_: str, per_usd: float) -> tuple[float | None, float | None]:
+        """``per_usd`` is the latest rate of the home currency."""
         series, today = self.series[id_], self.today
         if series.get("metal"):
             quote = self.quotes.get(series["metal"])
+            if quote and quote.dollars:
+                return quote.dollars * per_usd, None
             return quote and quote.price, None
         matures = _date(series["maturity_date"])
         if today >= matures:
             return PAR, None
-        day, price, percent = self.quotes.get(id_, Quote(self.first_day, PAR))
+        day, price, percent, _ = self.quotes.get(id_, Quote(self.first_day, PAR))
         if series["instrument"] == "bond":
             if price is None:
                 return _bond_price(series, today, percent), percent

@@ -50,6 +50,7 @@ def drawn_market(seed: int) -> dict:
         stock = {"attest": f"{draw.between(2, 60)} oz GOLD"}
         fixings = (
             {"fix": "GOLD", "price": f"{draw.between(70, 190)} EUR"},
+            {"fix": "GOLD", "price": f"{draw.between(70, 190)} USD"},
             {"fix": draw.pick(("LONG", "BOND")), "price": draw.between(90, 102)},
             {"fix": draw.pick(("LONG", "BOND")), "yield": f"{draw.between(1, 14)}%"},
             {"fix": "EUR", "per_usd": draw.between(70, 130) / 100},
@@ -139,7 +140,7 @@ class Recount:
         if type_ == "FX_FIX":
             self.rates[body.get("currency") or self.home] = body["rate_e4"]
         elif type_ == "PRICE_FIX" and "metal" in body:
-            self.prices[body["metal"]] = body["price_e4"]
+            self.prices[body["metal"]] = body
         elif type_ == "SERIES_DEFINE":
             self.series[body["id"]] = body
         elif type_ == "ACCOUNT_OPEN":
@@ -160,7 +161,10 @@ class Recount:
     def _unit_cents(self, asset: str) -> Fraction:
         series = self.series[asset]
         if metal := series.get("metal"):  # A commodity is counted in thousandths.
-            return Fraction(self.prices[metal], 10 * self.rates[self.home])
+            fixing = self.prices[metal]
+            if "usd_price_e4" in fixing:
+                return Fraction(fixing["usd_price_e4"], 10 * 10_000)
+            return Fraction(fixing["price_e4"], 10 * self.rates[self.home])
         return Fraction(10_000, self.rates[series.get("currency", "PKR")])
 
     def post(self, asset: str, moved: Counter) -> None:
@@ -182,7 +186,10 @@ class Recount:
     def market_value(self, asset: str) -> tuple:
         """The price, the yield and the market value in cents; None for what is unknown."""
         series, outstanding = self.series[asset], self.held[asset].total()
-        price, percent = self.market.price_and_yield(asset) if self.market else (None, None)
+        per_usd = self.rates.get(self.home, 0) / 10_000
+        price, percent = (
+            self.market.price_and_yield(asset, per_usd) if self.market else (None, None)
+        )
         # A commodity is counted in thousandths, and priced in the home currency.
         currency, scale = (
             (self.home, 1000) if series.get("metal") else (series.get("currency"), 100)

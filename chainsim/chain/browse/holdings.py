@@ -41,6 +41,7 @@ from chainsim.chain.browse.values import (
     Statement,
 )
 from nodes.ledger.instruments.presets import conventions
+from nodes.ledger.instruments.quotes import fixing_at_rate
 from nodes.ledger.outcomes.custody import Custody, custodian_of
 from nodes.ledger.store import kinds
 from nodes.ledger.succession import opening_balances
@@ -183,6 +184,7 @@ class Holdings:
                 backing = stated_backing(source.database, state, name, quantity)
             if backing and backing.is_short:
                 price, currency = state.get(kinds.PRICE, series.metal), state.genesis.currency
+                price = fixing_at_rate(price, state.get(kinds.FX)) if price else None
                 shares = uncovered_shares(
                     asset.holders, backing.missing, price, source.amount, currency
                 )

@@ -12,6 +12,7 @@ from chainsim.chain.state import LedgerState
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.conventions.currencies import USD, decimal_places_of
 from nodes.ledger.instruments.pricing import UNIT_E4
+from nodes.ledger.instruments.quotes import fixing_at_rate
 from nodes.ledger.store import kinds
 from nodes.ledger.store.state import latest_fx_key
 from nodes.ledger.values.records import Series, Supply
@@ -45,7 +46,8 @@ def _unit_value(state: LedgerState, series: Series) -> Fraction:
     zero if a price or an exchange rate is missing."""
     if series.metal:
         price = state.get(kinds.PRICE, series.metal)
-        return Fraction(price.price_e4 if price else 0, UNIT_E4)
+        price_e4 = fixing_at_rate(price, state.get(kinds.FX)).price_e4 if price else 0
+        return Fraction(price_e4, UNIT_E4)
     home, currency = state.genesis.currency, unit_of(series)
     if currency == home:
         return Fraction(1)

@@ -113,6 +113,8 @@ class Books:
         """The metal prices and exchange rates, keyed by (metal or ``rate_name``, date)."""
         self.latest_fixing: Final = dict(sorted(self.fixings))
         """The date of the latest fixing of each metal or rate."""
+        self.dollar_prices: Final[dict[tuple[str, date], int]] = {}
+        """The price in US dollars of each metal's fixing, by (metal, date); 0 if it states none."""
         self.debt_fixings: Final[dict[str, tuple[object, ...]]] = {}
         """The date, price and yield of the latest fixing of each bond or bill."""
 
@@ -279,6 +281,9 @@ class Books:
         latest = self.latest_fixing.get(metal, date.min)
         if latest < self.day(-self.policies.fx_max_age_business_days):
             raise Unknown(f"there is no recent {metal.replace('/', ' in ') or 'exchange'} rate")
+        if dollars_e4 := self.dollar_prices.get((metal, latest)):
+            # A dollar price is converted at the latest rate, and rounded half up.
+            return max(1, (dollars_e4 * self.fixing() + 5_000) // 10_000)
         return self.fixings[metal, latest]
 
     def rate_name(self, currency: str) -> str:

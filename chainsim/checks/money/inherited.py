@@ -85,6 +85,7 @@ def _load_calendar(books: Books, entries: Entries) -> None:
         books.fixings[books.rate_name(fix.currency or ""), fix.date] = fix.rate_e4
     for fix in entries["price"].values():
         books.fixings[fix.metal, fix.date] = fix.price_e4
+        books.dollar_prices[fix.metal, fix.date] = fix.usd_price_e4 or 0
     for (series,), fix in entries["debt-price"].items():
         books.debt_fixings[series] = astuple(fix)
     books.latest_fixing.update(sorted(books.fixings))

@@ -276,6 +276,8 @@ def _fix(step: AuditStep, body: FxFixing | PriceFixing) -> Objections:
     if step.succeeded:
         books.fixings[name, body.date] = value
         books.latest_fixing[name] = body.date
+        if isinstance(body, PriceFixing):
+            books.dollar_prices[name, body.date] = body.usd_price_e4 or 0
 
 
 def _fix_price(step: AuditStep, body: PriceFixing) -> Objections:

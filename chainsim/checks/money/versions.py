@@ -125,7 +125,7 @@ def _version_of_fields(body: Body) -> int:
     match body:
         case RulesUpgrade():
             return body.version
-        case PriceFixing(series=str()):
+        case PriceFixing(series=str()) | PriceFixing(usd_price_e4=int()):
             return RULES_V13
         case VaultAttest(redeemed=int()) | SeriesHalt(redemptions=str()):
             return RULES_V12

@@ -3,7 +3,8 @@
 A *quote* is a price or a yield as it was stated for one day, for example by an auction. A *series*
 is one bond, bill or commodity token. Until the next quote:
 
-- A commodity keeps its price, and a bond its clean price (without accrued interest).
+- A commodity keeps its price, in the currency in which that was stated.
+- A bond keeps its clean price (without accrued interest).
 - Debt without coupons, such as a bill, keeps the yield of its price, and so rises to par.
 - Debt that was quoted as a yield keeps that yield.
 
@@ -24,7 +25,7 @@ from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, decimal_of, round_half_up
 from nodes.ledger.instruments.schedule import ex_coupons
-from nodes.ledger.values.records import Series
+from nodes.ledger.values.records import FxFix, PriceFix, Series
 from nodes.ledger.versions import LATEST_RULES
 
 type PriceE4 = Fraction | int
@@ -37,6 +38,16 @@ class PriceQuote(msgspec.Struct, frozen=True):
     date: datetime.date
     price_e4: PriceE4 | None = None
     yield_e4: int | None = None
+    usd_price_e4: int | None = None
+    """A commodity's price in US dollars, if it was stated so. ``price_e4`` is then its equivalent
+    in the home currency, which ``at_rate`` updates."""
+
+    def at_rate(self, per_usd_e4: int | None) -> PriceQuote:
+        """The quote when a US dollar costs ``per_usd_e4`` of the home currency, if known."""
+        if self.usd_price_e4 is None or per_usd_e4 is None:
+            return self
+        price_e4 = Fraction(self.usd_price_e4 * per_usd_e4, UNIT_E4)
+        return msgspec.structs.replace(self, price_e4=price_e4)
 
 
 class Cash(NamedTuple):
@@ -52,6 +63,14 @@ class Currencies(Protocol):
     @property
     def currency(self) -> str: ...
     def minor_per_unit(self, currency: str) -> int: ...
+
+
+def fixing_at_rate(fixing: PriceFix, rate: FxFix | None) -> PriceFix:
+    """A commodity's fixing, with any dollar price converted at the home currency's ``rate``."""
+    if fixing.usd_price_e4 is msgspec.UNSET or rate is None:
+        return fixing
+    price_e4 = round_half_up(Fraction(fixing.usd_price_e4 * rate.rate_e4, UNIT_E4))
+    return msgspec.structs.replace(fixing, price_e4=max(price_e4, 1))
 
 
 def price_on(series: Series, quote: PriceQuote, day: datetime.date, closed: ClosedDays) -> PriceE4:
@@ -99,9 +118,14 @@ def value_of(genesis: Currencies, series: Series, quantity: int, price_e4: Price
     """The value of ``quantity`` minor units at a price, rounded as the ledger rounds a payment."""
     if series.metal:
         minor = genesis.minor_per_unit(genesis.currency)
-        value = Fraction(quantity * price_e4 * minor, UNITS_PER_OUNCE * UNIT_E4)
-        return Cash(genesis.currency, round_half_up(value))
+        return Cash(genesis.currency, commodity_value(quantity, price_e4, minor))
     return Cash(series.currency, bonds.cash_value(series, quantity, price_e4))
+
+
+def commodity_value(quantity: int, price_e4: PriceE4, minor_per_unit: int) -> int:
+    """The value of ``quantity`` minor units of a commodity, in minor units of the price's
+    currency."""
+    return round_half_up(Fraction(quantity * price_e4 * minor_per_unit, UNITS_PER_OUNCE * UNIT_E4))
 
 
 def cost_of(

@@ -95,7 +95,8 @@ class CurrentPrices:
             case tx.PriceFixing():
                 name = _commodity_name(body.metal) if body.metal else body.series or ""
                 yield_e4 = None if body.yield_e4 is UNSET else body.yield_e4
-                return self._set(name, PriceQuote(body.date, body.price_e4 or None, yield_e4))
+                price_e4, usd_price_e4 = body.price_e4 or None, body.usd_price_e4 or None
+                return self._set(name, PriceQuote(body.date, price_e4, yield_e4, usd_price_e4))
             case tx.AuctionClose() if body.auction in self._auctions:
                 return self._close_auction(body)
             case tx.OfferSettle() if body.offer in self._offers and ("settled", "0") not in data:
@@ -133,8 +134,12 @@ class CurrentPrices:
         return self._set(priced_name(series), PriceQuote(day, offer.price_e4))
 
     def quote(self, id_: str) -> PriceQuote | None:
-        """The latest quote of a series; None for a commodity that has had no price."""
-        return self._latest.get(priced_name(self.series[id_])) or self.opening_quote(id_)
+        """The latest quote of a series, at the latest exchange rate. It is None for a commodity
+        that has had no price."""
+        quote = self._latest.get(priced_name(self.series[id_]))
+        if quote is None:
+            return self.opening_quote(id_)
+        return quote.at_rate(self.per_usd_e4(self._genesis.currency))
 
     def opening_quote(self, id_: str) -> PriceQuote | None:
         """The quote of a series before any issue or fixing."""
@@ -158,9 +163,12 @@ class CurrentPrices:
     def value_cents(self, id_: str, quantity: int) -> int | None:
         """Today's value of ``quantity`` minor units of a series, in US cents and without accrued
         interest. It is None if the price or the exchange rate is unknown."""
-        price_e4 = self.price_e4(id_)
-        if price_e4 is None:
+        quote = self.quote(id_)
+        if quote is None:
             return None
+        if quote.usd_price_e4:
+            return quotes.commodity_value(quantity, quote.usd_price_e4, minor_per_unit=100)
+        price_e4 = quotes.price_on(self.series[id_], quote, self.today, self.closed)
         currency, amount = quotes.value_of(self._genesis, self.series[id_], quantity, price_e4)
         rate_e4 = self.per_usd_e4(currency)
         if rate_e4 is None:

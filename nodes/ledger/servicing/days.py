@@ -22,6 +22,7 @@ from nodes.ledger.conventions.calendar import (
 )
 from nodes.ledger.conventions.currencies import CURRENCIES, PKR, USD
 from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4
+from nodes.ledger.instruments.quotes import fixing_at_rate
 from nodes.ledger.rules import RuleSet
 from nodes.ledger.settlement.entitlement import create_market_claims
 from nodes.ledger.store.kinds import DAY, DEBT_PRICE, PRICE
@@ -137,6 +138,9 @@ class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
         msgspec.UNSET
     )
     """With ``series``, in place of the price: the yield in percent."""
+    usd_price_e4: Annotated[int, msgspec.Meta(gt=0, le=10**13)] | msgspec.UnsetType = msgspec.UNSET
+    """From rules version 13, beside a commodity's price: that price in US dollars. The commodity
+    keeps it, so that its home price follows the exchange rate."""
 
     def __post_init__(self) -> None:
         if (self.metal is msgspec.UNSET) == (self.series is msgspec.UNSET):
@@ -144,9 +148,11 @@ class PriceFixing(Body, frozen=True, kw_only=True, tag="PRICE_FIX"):
         has_yield = self.yield_e4 is not msgspec.UNSET
         if bool(self.price_e4) == has_yield or (self.metal and has_yield):
             raise ValueError("Expected a `price`, or else a `yield` if `series` names debt")
+        if self.series and self.usd_price_e4:
+            raise ValueError("Expected no `usd_price` for debt, which is priced per 100")
 
     def rules_needed(self) -> int:
-        return self.SINCE if self.series is msgspec.UNSET else RuleSet.market_prices.since
+        return RuleSet.market_prices.since if self.series or self.usd_price_e4 else self.SINCE
 
 
 def fix_price(ctx: TxContext, body: PriceFixing) -> None:
@@ -161,7 +167,9 @@ def fix_price(ctx: TxContext, body: PriceFixing) -> None:
         raise Refused(E_DUP, f"the price of {body.metal} on {body.date} is fixed")
     if ctx.rules.known_subjects and not any(ctx.group("commodity", body.metal)):
         raise Refused(E_TERMS, f"metal: no series has the metal {body.metal}")
-    fix = PriceFix(date=body.date, metal=body.metal, price_e4=body.price_e4)
+    fix = PriceFix(
+        date=body.date, metal=body.metal, price_e4=body.price_e4, usd_price_e4=body.usd_price_e4
+    )
     ctx.put(key, fix)
     ctx.put((PRICE, body.metal), fix)
 
@@ -204,12 +212,13 @@ def current_fx(ctx: TxContext, currency: str = "") -> FxFix:
 
 
 def current_price(ctx: TxContext, metal: str) -> PriceFix:
-    """The latest price of a metal; E_FX_STALE if it is missing or older than the FX age limit."""
+    """The latest price of a metal, at the latest exchange rate if it is in US dollars. E_FX_STALE
+    if it is missing or older than the FX age limit."""
     fix = ctx.get((PRICE, metal))
     oldest = _oldest_usable_date(ctx)
     if fix is None or fix.date < oldest:
         raise Refused(E_FX_STALE, f"no price of {metal} since {oldest}")
-    return fix
+    return fixing_at_rate(fix, current_fx(ctx)) if fix.usd_price_e4 else fix
 
 
 def _oldest_usable_date(ctx: TxContext) -> datetime.date:

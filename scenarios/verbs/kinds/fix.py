@@ -9,13 +9,10 @@ from typing import Final
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import USD
-from nodes.ledger.instruments.pricing import UNIT_E4
-from nodes.ledger.values.records import MAX_RATE_E4
 from scenarios.tables.genesis_spec import currency_unless_home
-from scenarios.values.units import is_price_change
 from scenarios.verbs.declaration import Planning, Request, Sent, VerbKind
 from scenarios.verbs.parts import Part, authority, named_series
-from scenarios.verbs.prices import in_e4, price_fixing
+from scenarios.verbs.prices import stated_rate_e4
 from scenarios.verbs.spec import Verb, VerbError
 
 
@@ -30,11 +27,7 @@ def _parts(planning: Planning, request: Request) -> list[Part]:
         body = _rate_fixing(verb, day, surroundings.genesis.currency)
     else:
         series = named_series(names, verb, *surroundings.genesis.currencies)
-        converted = planning.prices.in_home_currency(verb, request.at_us)
-        current_e4 = None
-        if is_price_change(verb.price):  # The price of a yield is costly, so ask only then.
-            current_e4 = planning.prices.for_verb(series, request.at_us, day)
-        body = price_fixing(converted, series, day, surroundings.days.closed, current_e4)
+        body = planning.prices.fixing(verb, series, request.at_us)
     return [Part(authority(names, verb), body, at_us=at_us)]
 
 
@@ -45,7 +38,7 @@ def _rate_fixing(verb: Verb, day: datetime.date, home: str) -> tx.FxFixing:
     if verb.per_usd is None or (verb.price, verb.yield_) != (None, None):
         problem = f"{currency} is a currency; give `per_usd`, its units for a US dollar"
         raise VerbError("per_usd", f"{problem}, and no `price` or `yield`")
-    rate_e4 = in_e4(verb.per_usd, "per_usd", 0, MAX_RATE_E4 // UNIT_E4, "rate")
+    rate_e4 = stated_rate_e4(verb.per_usd)
     return tx.FxFixing(date=day, rate_e4=rate_e4, currency=currency_unless_home(currency, home))
 
 

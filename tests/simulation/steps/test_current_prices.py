@@ -73,6 +73,15 @@ def cents_paid(document: dict) -> list[int]:
     return [trade.payment.amount.amount for trade in planned(document, tx.DvpPropose)]
 
 
+def prices_on_chain(net, document: dict) -> CurrentPrices:
+    prices = CurrentPrices(cheap_context(load(document)).genesis)
+    for block in net.chain(net.nodes[0]):
+        for request, receipt in zip(block.batch.requests, block.receipts, strict=True):
+            assert receipt.code == "OK"
+            prices.note(tx.decode(request.operation).body, receipt.data)
+    return prices
+
+
 def bill_cents(price: float, days_left: int) -> int:
     """The value of a bill that had ``price`` 91 days before its maturity, at that simple yield."""
     return round(1_000_000 / (1 + (100 / price - 1) * days_left / 91))
@@ -143,11 +152,8 @@ def test_random_trades_follow_a_fix():
 def test_a_reader_of_the_chain_finds_the_prices_that_the_plan_used():
     steps = issue("5s", "BILL", price=97), fix("25s", "BILL", price="-1%"), sale("65s", "BILL")
     document = market(*steps, fix("66s", "GOLD", price="4400 USD"), fix("67s", "EUR", per_usd=310))
-    net, prices = after("75s", document), CurrentPrices(cheap_context(load(document)).genesis)
-    for block in net.chain(net.nodes[0]):
-        for request, receipt in zip(block.batch.requests, block.receipts, strict=True):
-            assert receipt.code == "OK"
-            prices.note(tx.decode(request.operation).body, receipt.data)
+    net = after("75s", document)
+    prices = prices_on_chain(net, document)
     assert [prices.value_cents("BILL", 1_000_000)] == cents_paid(document)
     assert (prices.value_cents("GOLD", 1_000), prices.per_usd_e4("EUR")) == (440_000, 3_100_000)
     net.check()
@@ -176,16 +182,43 @@ def test_a_fixed_rate_is_repeated_every_day(days):
     assert daily == dict.fromkeys((2, 3, 4, 5, 8, 9), 3_100_000)
 
 
-def test_a_dollar_price_is_converted_at_the_rate_of_its_time():
-    steps = fix("5s", "GOLD", price="4400 USD"), fix("6s", "EUR", per_usd=310)
-    document = market(*steps, workload=(DAYS,), currencies=["EUR", "USD"])
+def euro_market(*steps: dict, workload: tuple[dict, ...]) -> dict:
+    """A market whose home currency is EUR, and in which gold is fixed at 4400 USD at 5 s."""
+    steps = fix("5s", "GOLD", price="4400 USD"), *steps
+    document = market(*steps, workload=workload, currencies=["EUR", "USD"])
     document["genesis"]["series"][0]["price"] = 1
-    net = after("10s", document)
+    return document
+
+
+def test_a_dollar_price_from_the_kit_is_saved():
+    net = after("10s", euro_market(fix("6s", "EUR", per_usd=310), workload=(DAYS,)))
     assert net.party("cb").fix("GOLD", price="10 USD").ok
     assert saved_digest(net) == net.digest
-    document["steps"].append(fix("7s", "GOLD", price="10 USD"))
+
+
+def test_sales_and_daily_fixings_convert_a_dollar_price_at_the_latest_rate():
+    days = DAYS | {"rate_changes": [{"date": date(2027, 3, 2), "per_usd": {"EUR": 300}}]}
+    steps = [sale("25s", "GOLD"), fix("45s", "EUR", per_usd=310), sale("46s", "GOLD")]
+    steps += [fix("65s", "GOLD", price="+50%"), fix("66s", "EUR", per_usd=320), sale("67s", "GOLD")]
+    steps += [fix("85s", "GOLD", price=9), fix("86s", "EUR", per_usd=330), sale("87s", "GOLD")]
+    document = euro_market(*steps, workload=(days, DAILY_GOLD))
+    assert cents_paid(document) == [4400_00 * 300, 4400_00 * 310, 6600_00 * 320, 9_00]
     prices = [fixing.price_e4 // 10**4 for fixing in planned(document, tx.PriceFixing)]
-    assert prices == [4400 * 280, 10 * 310]
+    before_change = [3000, 4400 * 280, 4400 * 300, 4400 * 300, 4400 * 310]
+    assert prices == [*before_change, 6600 * 310, 6600 * 320, 9, 9, 9]
+
+
+@pytest.mark.parametrize("workload", [(DAYS,), (DAYS, DAILY_GOLD)])
+def test_a_dollar_price_outlasts_a_fall_of_the_home_currency_and_an_issue(workload):
+    steps = fix("6s", "EUR", per_usd=310), issue("7s", "GOLD"), fix("25s", "EUR", per_usd=333)
+    document = euro_market(*steps, workload=workload)
+    net = after("30s", document)
+    (mint,) = receipts(net, "COMMODITY_MINT")
+    assert int(dict(mint.data)["price_e4"]) == 4400 * 310 * 10**4
+    prices = prices_on_chain(net, document)
+    assert prices.price_e4("GOLD") == 4400 * 333 * 10**4
+    assert prices.value_cents("GOLD", 1_000) == 4400_00
+    net.check()
 
 
 def test_a_delayed_issue_does_not_undo_a_later_fix():

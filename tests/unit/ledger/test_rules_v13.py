@@ -250,6 +250,16 @@ def test_a_later_fixing_replaces_the_days_first(version: int, code: str, kept_e4
     assert desk.ledger.get("fx") == FxFix(date=AUCTION_DAY, rate_e4=kept_e4)
 
 
+@pytest.mark.parametrize(("version", "code"), [(12, "E_SCHEMA"), (13, "OK")])
+def test_a_fixing_can_state_a_commoditys_dollar_price(version: int, code: str) -> None:
+    desk = Desk(replace(GENESIS, rules_version=version))
+    desk.open_day()
+    define_gold(desk)
+    fields = {"date": AUCTION_DAY, "metal": "gold", "price_e4": 2800, "usd_price_e4": 10}
+    assert desk.do("sbp", "PRICE_FIX", **fields).code == code
+    assert desk.ledger.get("price", "gold") == (PriceFix(**fields) if code == "OK" else None)
+
+
 @pytest.mark.parametrize(
     ("version", "series", "code"),
     [(13, PIB.id, "OK"), (13, "gold", "E_TERMS"), (13, "x", "E_TERMS"), (12, PIB.id, "E_SCHEMA")],
