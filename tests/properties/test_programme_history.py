@@ -221,29 +221,71 @@ def read(path) -> list[dict]:
     return list(csv.DictReader(path.read_text("utf-8-sig").splitlines()))
 
 
+class Changes:
+    """Finds where a market value counts, which is not between fixings that belong together."""
+
+    def __init__(self, recount: Recount) -> None:
+        self.recount, self.fixed, self.fixed_us = recount, set(), None
+
+    def newly_fixed(self, type_: str, body: dict) -> str | None:
+        """The currency, metal or series to which a transaction gives a new value."""
+        recount = self.recount
+        if type_ == "FX_FIX":
+            currency = body.get("currency") or recount.home
+            return currency if body["rate_e4"] != recount.rates.get(currency) else None
+        if type_ == "PRICE_FIX" and "metal" in body and recount.market:
+            price = recount.market.price_and_yield("GOLD")[0] or 0
+            return body["metal"] if body["price_e4"] != round(price * 10_000) else None
+        return body.get("series") if type_ == "PRICE_FIX" else None
+
+    def ends_before_block(self, types: set[str], time_us: int) -> bool:
+        has_fixing = bool(types & {"FX_FIX", "PRICE_FIX"})
+        is_soon = self.fixed_us is not None and time_us - self.fixed_us <= 10_000_000
+        self.fixed_us = time_us if has_fixing or "DAY_OPEN" in types else None
+        if has_fixing and is_soon and "DAY_OPEN" not in types:
+            return False
+        self.fixed = set()
+        return True
+
+    def ends_before_transaction(self, type_: str, body: dict) -> bool:
+        thing = self.newly_fixed(type_, body)
+        is_again = thing is not None and thing in self.fixed
+        self.fixed = {thing} if is_again else self.fixed | {thing}
+        return is_again
+
+
 def recounted_days(folder, recount: Recount, date: datetime.date):
     """Yields each day with its peaks, while the ``recount`` stands at the day's end."""
     bodies = {(row["height"], row["position"]): row for row in read(folder / "transactions.csv")}
     moves = defaultdict(lambda: defaultdict(Counter))
     for row in read(folder / "postings.csv"):
         moves[row["height"], row["position"]][row["asset"]][row["account"]] += int(row["delta"])
-    peaks = recount.peaks()
+    times_us = {row["height"]: int(row["time_us"]) for row in read(folder / "blocks.csv")}
+    peaks, changes = recount.peaks(), Changes(recount)
     for height, rows in groupby(read(folder / "receipts.csv"), lambda row: row["height"]):
         accepted = [(row["type"], (height, row["position"])) for row in rows if row["code"] == "OK"]
         sent = {at: json.loads(bodies[at]["body"])["body"] for _, at in accepted if at in bodies}
+        types = {type_ for type_, _ in accepted}
+        supply = (moved.total() for _, at in accepted for moved in moves[at].values())
+        changes_value = any(supply) or types & {"DAY_OPEN", "FX_FIX", "PRICE_FIX"}
+        if changes_value and changes.ends_before_block(types, times_us[height]):
+            peaks = Peaks(*map(max, peaks, recount.peaks()))
         for opened in (sent[at]["date"] for type_, at in accepted if type_ == "DAY_OPEN"):
             while date < datetime.date.fromisoformat(opened):
                 yield date, peaks
                 date, peaks = date + datetime.timedelta(1), recount.peaks()
         for type_, at in accepted:
+            if changes.ends_before_transaction(type_, sent.get(at, {})):
+                peaks = peaks._replace(value_cents=max(peaks.value_cents, recount.peaks()[1]))
             recount.learn(type_, sent.get(at, {}))
             tokens = moves[at].keys() & recount.series.keys()
             for asset in tokens:
                 recount.post(asset, moves[at][asset])
             if recount.market:
                 recount.market.learn(type_, sent.get(at, {}), has_issued=bool(tokens))
-        peaks = Peaks(*map(max, peaks, recount.peaks()))
-    yield date, peaks
+        # The other peaks count after every block.
+        peaks = Peaks(*map(max, peaks, recount.peaks()._replace(value_cents=0)))
+    yield date, Peaks(*map(max, peaks, recount.peaks()))
 
 
 def assert_same_market_value(row: dict, recounted: tuple) -> None:

@@ -4,7 +4,8 @@ The history is not stored, but computed when a page, a chart or a table asks for
 called a *series*. The *cap* is the limit in USD on all tokens together, and its *use* is the total
 that counts towards that limit. The ledger notes this total in the receipt of each issue and
 redemption. The *market value* counts the tokens at their current prices instead. A day's *peak* of
-either is the highest at the day's start or after any of its blocks.
+either is the highest at the day's start or after any of its blocks. For the market value, blocks
+whose fixings belong together count as one *change*, as ``MarketValues`` defines it.
 
 Amounts are in minor units, and "ppm" is parts per million.
 """
@@ -16,7 +17,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from functools import cached_property
-from operator import itemgetter
+from operator import attrgetter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
@@ -29,7 +30,7 @@ from chainsim.chain.database import Database
 from chainsim.chain.state import LedgerState
 from chainsim.chain.token_days import TokenDay
 from chainsim.results.tables.settlements.cap_use import CAP_NOTE, share_ppm_up
-from chainsim.results.tables.settlements.market_value import MarketValues
+from chainsim.results.tables.settlements.market_value import MarketValues, Total, ValuedBlock
 from chainsim.results.values.reserves import backing_of
 from chainsim.support.text.amounts import unit_of
 from nodes.ledger.outcomes.current_prices import FOLLOWED_TYPES, CurrentPrices
@@ -59,7 +60,7 @@ class CapPeak(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ValuePeak(msgspec.Struct, frozen=True, kw_only=True):
-    """The highest market value of all tokens together after any block."""
+    """The highest market value of all tokens together after any change."""
 
     value: Amount
     """The amount in USD. It leaves out the tokens that had no price or exchange rate then."""
@@ -176,8 +177,11 @@ class ProgrammeHistory:
         if self._stated is None:
             return None
         values = self._opening_values(self._stated)
-        days = list(self._replay_values(values))
-        cents, height = max(days, key=itemgetter(0))
+        for blocks in self._valued_blocks_by_day:
+            for block in blocks:
+                values.apply(block)
+        days = self._daily_peaks(values.totals())
+        cents, height = max(days, key=attrgetter("cents"))
         peak = ValuePeak(value=dollars(cents), date=self._date(self._day_of[height]), height=height)
         return ValueHistory(peak, [cents for cents, _ in days], values.prices)
 
@@ -187,41 +191,50 @@ class ProgrammeHistory:
             supply[asset] += balance.total
         return MarketValues(self._state.genesis, stated, supply)
 
-    def _replay_values(self, values: MarketValues) -> Iterator[tuple[int, int]]:
-        """Brings the opening ``values`` to the end of each day in turn, and then yields the day's
-        peak in US cents, with the block that brought it."""
-        priced, minted = defaultdict(list), defaultdict(list)
+    @cached_property
+    def _valued_blocks_by_day(self) -> list[list[ValuedBlock]]:
+        """For each day, the blocks that bear on the tokens' values, in order."""
+        blocks: dict[int, ValuedBlock] = {}
         for receipt in lookup.accepted(self._database, FOLLOWED_TYPES):
-            priced[receipt.height].append(receipt)
+            if receipt.body:
+                empty = ValuedBlock(receipt.height, receipt.time_us, [], [])
+                block = blocks.setdefault(receipt.height, empty)
+                block.priced.append((receipt.body, receipt.data.items()))
         for height, asset, change, _ in lookup.supply_changes(self._database):
-            minted[height].append((asset, change))
-        heights = defaultdict(list)
-        for height in sorted(priced.keys() | minted.keys()):
-            heights[self._day_of[height]].append(height)
-        total = values.total_cents(), 0
+            block = blocks.setdefault(height, ValuedBlock(height, 0, [], []))
+            block.minted.append((asset, change))
+        days: list[list[ValuedBlock]] = [[] for _ in self._days]
+        for height in sorted(blocks):
+            days[self._day_of[height]].append(blocks[height])
+        return days
+
+    def _daily_peaks(self, totals: Sequence[Total]) -> list[Total]:
+        """The highest of each day's ``totals``, and of the one with which the day began."""
+        by_day = defaultdict(list)
+        for total in totals:
+            by_day[self._day_of[total.height]].append(total)
+        peaks, latest = [], totals[0]
         for day in self._days:
-            totals = [total]
-            for height in heights[day]:
-                for receipt in priced[height]:
-                    if receipt.body:
-                        values.note(receipt.body, receipt.data.items())
-                for asset, change in minted[height]:
-                    values.change_supply(asset, change)
-                total = values.total_cents(), height
-                totals.append(total)
-            yield max(totals, key=itemgetter(0))
+            candidates = [latest, *by_day[day]]
+            peaks.append(max(candidates, key=attrgetter("cents")))
+            latest = candidates[-1]
+        return peaks
 
     def rows(self) -> list[TokenDay]:
         """The table of the history, by date and then by token."""
         if self._stated is None:
             return [row for day in self._rows_by_day() for row in day]
-        values, rows = self._opening_values(self._stated), []
-        for day, (peak_cents, _) in zip(
-            self._rows_by_day(), self._replay_values(values), strict=True
-        ):
-            for row in day:
-                rows.append(_with_value(row, values.prices)._replace(peak_market_value=peak_cents))
-        return rows
+        values, days = self._opening_values(self._stated), []
+        for rows, blocks in zip(self._rows_by_day(), self._valued_blocks_by_day, strict=True):
+            for block in blocks:
+                values.apply(block)
+            days.append([_with_value(row, values.prices) for row in rows])
+        peaks = self._daily_peaks(values.totals())
+        return [
+            row._replace(peak_market_value=peak.cents)
+            for rows, peak in zip(days, peaks, strict=True)
+            for row in rows
+        ]
 
     def _rows_by_day(self) -> Iterator[list[TokenDay]]:
         """Yields the rows of each day, without prices and values."""

@@ -3,11 +3,22 @@
 A token is worth its quantity times its current price, without accrued interest, at the latest
 exchange rate. ``CurrentPrices`` knows those prices and rates. ``MarketValues`` adds them up, both
 for a run's figure and for the pages of a stored chain. Values are in US cents.
+
+A *fixing* sets a price, an exchange rate or a floating coupon's rate. Fixings that belong together
+can't share a transaction, and the value between two of them depends on their accidental order. So
+the total is taken only after each whole *change*, which is usually one block:
+
+- A block with a fixing continues the change of a day's opening or a fixing just before it.
+- A day's opening begins a new change.
+- So does a second new value for the same thing, even within a block. A price that is fixed up and
+  at once down again thus gives its peak.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
+from fractions import Fraction
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from chainsim.checks.money.books import Books
@@ -17,13 +28,40 @@ from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
+from nodes.ledger.instruments.pricing import round_half_up
 from nodes.ledger.outcomes.current_prices import FOLLOWED_TYPES, CurrentPrices
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
 
+MAX_FIXING_GAP_US: Final = 10_000_000
+"""The longest time between two blocks of one change. It leaves room for slow blocks."""
+_FIXINGS: Final = (tx.FxFixing, tx.PriceFixing, tx.RateFixing)
+_ANNOUNCEMENTS: Final = (tx.SeriesDefine, tx.AuctionOpen, tx.OfferOpen)
+"""The transactions that ``CurrentPrices`` follows although they change no value yet."""
+
+
+class ValuedBlock(NamedTuple):
+    """The contents of a block that bear on the tokens' values."""
+
+    height: int
+    time_us: int
+    """The time in its header. Only blocks with a fixing or a day's opening need it."""
+    priced: list[tuple[tx.Body, Iterable[tuple[str, str]]]]
+    """The successful transactions of ``FOLLOWED_TYPES``, each with the data of its receipt."""
+    minted: list[tuple[str, int]]
+    """The changes of supply, as (asset, minor units)."""
+
+
+class Total(NamedTuple):
+    """The value of all tokens that have a price and an exchange rate, after a whole change."""
+
+    cents: int
+    height: int
+    """The last block of the change; 0 for the opening holdings."""
+
 
 class MarketValues:
-    """The tokens' values after the transactions that have been noted so far."""
+    """The tokens' values after the blocks that have been applied so far."""
 
     def __init__(
         self, genesis: Genesis, stated: Mapping[str, Decimal], opening: Mapping[str, int]
@@ -37,23 +75,77 @@ class MarketValues:
         """The values that nothing has changed since they were computed. Pricing a bill is slow."""
         self._ever_outstanding: Final[set[str]] = set()
         self._ever_valued: Final[set[str]] = set()
+        self._totals: Final[list[Total]] = []
+        """The totals after all changes but the latest, which a further block may continue."""
+        self._height = 0
+        """The last block of the latest change."""
+        self._fixed_us: int | None = None
+        """The time of that block, if it has a fixing or a day's opening."""
+        self._fixed: Final[set[tuple[str, str]]] = set()
+        """The things to which the latest change has given a new value."""
         for asset, amount in opening.items():
-            self.change_supply(asset, amount)
+            self._change_supply(asset, amount)
 
-    def note(self, body: tx.Body, data: Iterable[tuple[str, str]]) -> None:
-        """Takes account of a successful transaction, with the ``data`` of its receipt."""
+    def apply(self, block: ValuedBlock) -> None:
+        """Takes account of the next block that has any such contents."""
+        bodies = [body for body, _ in block.priced if not isinstance(body, _ANNOUNCEMENTS)]
+        if bodies or any(asset in self.prices.series for asset, _ in block.minted):
+            self._continue_or_begin_change(block, bodies)
+        for body, data in block.priced:
+            if thing := self._newly_fixed(body):
+                if thing in self._fixed:
+                    self._end_change()
+                self._fixed.add(thing)
+            self._note(body, data)
+        for asset, change in block.minted:
+            self._change_supply(asset, change)
+
+    def totals(self) -> Sequence[Total]:
+        """The totals at the start and after each change so far, in order."""
+        return [*self._totals, Total(self._total_cents(), self._height)]
+
+    def _continue_or_begin_change(self, block: ValuedBlock, bodies: Sequence[tx.Body]) -> None:
+        opens_day = any(isinstance(body, tx.DayOpen) for body in bodies)
+        has_fixing = any(isinstance(body, _FIXINGS) for body in bodies)
+        is_soon = self._fixed_us is not None and block.time_us - self._fixed_us <= MAX_FIXING_GAP_US
+        fixes_again = has_fixing and self._newly_fixed(bodies[0]) in self._fixed
+        if opens_day or fixes_again or not (has_fixing and is_soon):
+            self._end_change()
+        self._height = block.height
+        self._fixed_us = block.time_us if opens_day or has_fixing else None
+
+    def _end_change(self) -> None:
+        self._totals.append(Total(self._total_cents(), self._height))
+        self._fixed.clear()
+
+    def _newly_fixed(self, body: tx.Body) -> tuple[str, str] | None:
+        """The kind and name of the thing to which a fixing gives a new value. Returns None for
+        other transactions, and for the daily fixings that only repeat a rate or a price."""
         prices = self.prices
-        if isinstance(body, tx.FxFixing):
-            earlier_e4 = prices.per_usd_e4(body.currency or self._home)
-            if body.rate_e4 == earlier_e4:  # Most days repeat the rate of the day before.
-                return
+        match body:
+            case tx.FxFixing():
+                currency = body.currency or self._home
+                return None if body.rate_e4 == prices.per_usd_e4(currency) else ("rate", currency)
+            case tx.PriceFixing(metal=str(metal)):
+                tokens = (series.id for series in prices.series.values() if series.metal == metal)
+                current = (round_half_up(Fraction(prices.price_e4(id_) or 0)) for id_ in tokens)
+                is_repeat = all(price_e4 == body.price_e4 for price_e4 in current)
+                return None if is_repeat else ("commodity", metal)
+            case tx.PriceFixing(series=str(id_)):
+                return "debt", id_
+        return None
+
+    def _note(self, body: tx.Body, data: Iterable[tuple[str, str]]) -> None:
+        prices = self.prices
+        if isinstance(body, tx.FxFixing) and not self._newly_fixed(body):
+            return  # Most days repeat the rate of the day before.
         repriced = prices.note(body, data)
         if repriced in prices.series:
             self._cents.pop(repriced, None)
         else:
             self._cents.clear()
 
-    def change_supply(self, asset: str, change: int) -> None:
+    def _change_supply(self, asset: str, change: int) -> None:
         """Takes account of an issue or a redemption. Cash is ignored."""
         if asset not in self.prices.series:
             return
@@ -62,7 +154,7 @@ class MarketValues:
         if not self._outstanding[asset]:
             del self._outstanding[asset]
 
-    def total_cents(self) -> int:
+    def _total_cents(self) -> int:
         """The present value of all tokens that have a price and an exchange rate."""
         for token in self._outstanding.keys() - self._cents.keys():
             self._cents[token] = self.prices.value_cents(token, self._outstanding[token])
@@ -87,36 +179,34 @@ class PeakValue(NamedTuple):
 
 
 class ValueMeter:
-    """Tracks the highest market value of a run, at the start or after any block."""
+    """Tracks the highest market value of a run, at the start or after any change."""
 
     def __init__(self, books: Books, stated: Mapping[str, Decimal]) -> None:
         """``books`` is the checks' own copy of the ledger's state, before the first block."""
         self._books: Final = books
         self._values: Final = MarketValues(books.genesis, stated, books.supply)
-        self._height = self._at_us = 0
-        """The block that last changed a price or a supply, and when it was executed."""
-        self._peak_cents = self._peak_us = 0
-        self._above_cap_us: int | None = None
+        self._block: ValuedBlock | None = None
+        """The block whose receipts are being collected."""
+        self._executed_us: Final = {0: 0}
+        """Height -> the time of execution, for the blocks that bear on values."""
 
     def on_receipt(self, record: Executed, receipt: Receipt, request: Request | None) -> None:
         is_followed = receipt.type in FOLLOWED_TYPES and receipt.code == OK
         if not (is_followed or receipt.minted):
             return
-        # A block takes effect as a whole, so it is valued only once a later one changes something.
-        if record.sequence != self._height:
-            self._measure()
-        self._height, self._at_us = record.sequence, record.at_us
+        if self._block is None or self._block.height != record.sequence:
+            self._apply_block()
+            assert record.block is not None, "the checks read receipts from the record's block"
+            self._block = ValuedBlock(record.sequence, record.block.header.time_us, [], [])
+            self._executed_us[record.sequence] = record.at_us
         if is_followed and request and (body := transaction_body_of(request)):
-            self._values.note(body, receipt.data)
-        for asset, change in receipt.minted:
-            self._values.change_supply(asset, change)
+            self._block.priced.append((body, receipt.data))
+        self._block.minted.extend(receipt.minted)
 
-    def _measure(self) -> None:
-        cents, cap_cents = self._values.total_cents(), self._books.policies.programme_cap_cents
-        if cents > self._peak_cents:
-            self._peak_cents, self._peak_us = cents, self._at_us
-        if self._above_cap_us is None and cap_cents is not None and cents > cap_cents:
-            self._above_cap_us = self._at_us
+    def _apply_block(self) -> None:
+        if self._block is not None:
+            self._values.apply(self._block)
+            self._block = None
 
     def peak(self, blocks: int) -> PeakValue | None:
         """The peak in a chain of so many ``blocks``. Returns None if there is no token, if none of
@@ -124,16 +214,19 @@ class ValueMeter:
         books = self._books
         if not books.securities or books.counts["blocks"] < blocks:
             return None
-        self._measure()
+        self._apply_block()
+        totals = self._values.totals()
+        peak = max(totals, key=attrgetter("cents"))
         is_lower_bound = self._values.lacks_a_token
-        if is_lower_bound and not self._peak_cents:
+        if is_lower_bound and not peak.cents:
             return None
-        above_cap = None
-        if self._above_cap_us is not None:
+        above_cap, cap_cents = None, books.policies.programme_cap_cents
+        if cap_cents is not None and peak.cents > cap_cents:
+            first = next(total for total in totals if total.cents > cap_cents)
             above_cap = AboveCap(
-                cap_cents=books.policies.programme_cap_cents or 0,
-                from_us=self._above_cap_us,
-                peak_cents=self._peak_cents,
-                peak_us=self._peak_us,
+                cap_cents=cap_cents,
+                from_us=self._executed_us[first.height],
+                peak_cents=peak.cents,
+                peak_us=self._executed_us[peak.height],
             )
-        return PeakValue(self._peak_cents, is_lower_bound, above_cap)
+        return PeakValue(peak.cents, is_lower_bound, above_cap)

@@ -113,6 +113,44 @@ def test_a_value_that_only_reaches_the_cap_is_not_above_it():
     assert not above_cap_clause(run.summary)
 
 
+GOLD_UP = {"fix": "GOLD", "price": "2000 EUR"}
+GOLD_DOWN = {"fix": "GOLD", "price": "1000 EUR"}
+EURO_DOWN = {"fix": "EUR", "per_usd": 1.6}
+
+
+@pytest.mark.parametrize(
+    ("fixings", "gap_s", "peak_usd"),
+    [
+        ((GOLD_UP, EURO_DOWN), 0, 5000),
+        ((EURO_DOWN, GOLD_UP), 0, 5000),
+        ((GOLD_UP, EURO_DOWN), 9, 5000),
+        ((GOLD_UP, EURO_DOWN), 11, 7500),
+        ((GOLD_UP, GOLD_DOWN), 0, 7500),
+    ],
+)
+def test_fixings_of_different_things_within_ten_seconds_are_one_change(
+    fixings, gap_s, peak_usd, tmp_path
+):
+    first = datetime.datetime.combine(TUESDAY, datetime.time(10))
+    times = first, first + datetime.timedelta(seconds=gap_s)
+    steps = [step | {"at": at} for step, at in zip(fixings, times, strict=True)]
+    run = chainsim.run(market(steps=[market()["steps"][0], *steps]), out=tmp_path)
+    daily = [row["peak_market_value_major"] for row in run.programme_history.rows()]
+    assert run.summary.figures["market_value"] == 100 * peak_usd
+    assert run.chain.programme().value_peak.value.major == max(daily) == peak_usd
+    assert bool(run.summary.highlights.above_cap) == (peak_usd > 5000)
+
+
+def test_a_days_opening_and_its_rate_are_one_change():
+    """The bill has risen overnight, but it never has that price at the day before's rate."""
+    falls = [{"date": TUESDAY, "per_usd": {"EUR": 1.6}}]
+    days = {"kind": "days", "per_usd": {"EUR": 0.8}, "rate_changes": falls}
+    scenario = market(steps=[], workload=[days])
+    bill = {"id": "BOND", "instrument": "bill", "price": 98, "denomination": "100 EUR"}
+    scenario["genesis"]["series"][0] = bill | {"maturity_date": datetime.date(2027, 5, 31)}
+    assert chainsim.run(scenario).summary.figures["market_value"] == 2450_00
+
+
 def test_a_limit_judges_the_peak_to_the_cent_and_only_in_dollars(run):
     run.check("market value <= 7500 USD", "market value < 2bn USD")
     with pytest.raises(AssertionError, match=r"0\.01 USD too much"):
