@@ -23,12 +23,14 @@ from nodes.ledger.instruments.periods import YEAR, count_days, periods
 from nodes.ledger.instruments.presets import conventions
 from nodes.ledger.instruments.pricing import (
     CONTEXT,
+    FOR_LEDGER,
     HIGHEST_YIELD,
     HUNDRED,
     LOWEST_YIELD,
     PER_100_E4,
     ROUNDINGS,
     UNIT_E4,
+    Accuracy,
     decimal_of,
     present_value,
     solve_yield,
@@ -121,18 +123,26 @@ def accrued_e4(series: Series, settlement: date, ex_coupons: int = 0) -> Fractio
     return -rate * period.years(terms.day_count, settlement, period.end) - later
 
 
+@lru_cache(maxsize=1 << 8)
+def _whole_periods(series: Series) -> tuple[tuple[Fraction, Fraction], ...]:
+    """Each interest period, as (its years for a yield, its coupon per 100 of face)."""
+    terms = conventions(series)
+    day_count = terms.yield_day_count or terms.day_count
+    whole = []
+    for number, period in enumerate(periods(series), 1):
+        coupon = Fraction(0) if terms.coupon_type == "zero" else coupon_e4(series, number)
+        whole.append((period.years(day_count, period.start, period.end), coupon / UNIT_E4))
+    return tuple(whole)
+
+
 def _payments(series: Series, settlement: date, ex_coupons: int) -> list[tuple[Fraction, Fraction]]:
     """The buyer's coupons, as (years since the previous one, payment per 100 of face)."""
-    terms, first = conventions(series), _current_period_number(series, settlement)
-    day_count = terms.yield_day_count or terms.day_count
-    payments = []
-    for number, period in enumerate(periods(series)[first - 1 :], first):
-        years = period.years(day_count, period.start, period.end)
-        if number == first:
-            years -= period.years(day_count, period.start, settlement)
-        is_paid = terms.coupon_type != "zero" and number >= first + ex_coupons
-        payment = coupon_e4(series, number) if is_paid else Fraction(0)
-        payments.append((years, payment / UNIT_E4))
+    terms, index = conventions(series), _current_period_number(series, settlement) - 1
+    payments = list(_whole_periods(series)[index:])
+    payments[:ex_coupons] = [(years, Fraction(0)) for years, _ in payments[:ex_coupons]]
+    period, (years, payment) = periods(series)[index], payments[0]
+    elapsed = period.years(terms.yield_day_count or terms.day_count, period.start, settlement)
+    payments[0] = years - elapsed, payment
     return payments
 
 
@@ -193,7 +203,13 @@ def clean_price(
 
 
 @lru_cache(maxsize=1 << 12)
-def yield_of(series: Series, settlement: date, price: Decimal, ex_coupons: int = 0) -> Decimal:
+def yield_of(
+    series: Series,
+    settlement: date,
+    price: Decimal,
+    ex_coupons: int = 0,
+    accuracy: Accuracy = FOR_LEDGER,
+) -> Decimal:
     """Yield in percent at a clean price per 100 of face; ``ValueError`` if no yield gives it."""
     if _in_simple_last_period(series, settlement):
         return _last_period_yield(series, settlement, price, ex_coupons)
@@ -202,7 +218,9 @@ def yield_of(series: Series, settlement: date, price: Decimal, ex_coupons: int =
         if terms.yield_basis == "compound":
             flows, per_period = _flows(series, settlement, ex_coupons), terms.frequency * HUNDRED
             dirty = price + decimal_of(accrued_e4(series, settlement, ex_coupons) / UNIT_E4)
-            return solve_yield(lambda guess: present_value(flows, 1 + guess / per_period), dirty)
+            return solve_yield(
+                lambda guess: present_value(flows, 1 + guess / per_period), dirty, accuracy
+            )
         days, year = _time_to_maturity(series, settlement)
         if price <= 0 or not days:
             raise ValueError(f"no yield gives a price of {price}")

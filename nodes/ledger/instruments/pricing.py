@@ -11,6 +11,7 @@ is in percent, as ``Decimal``.
 from collections.abc import Callable, Sequence
 from decimal import ROUND_HALF_UP, Context, Decimal, localcontext
 from fractions import Fraction
+from functools import cache
 from typing import Final, NamedTuple
 
 PRECISION: Final = 50
@@ -21,11 +22,26 @@ PER_100_E4: Final = 100 * UNIT_E4
 """The price of par, 100.0000, in units of 10^-4."""
 
 HUNDRED: Final = Decimal(100)
-TOLERANCE: Final = Decimal(1).scaleb(-40)
-"""The yield solver stops when its bracket is this narrow, in percentage points."""
 MAX_STEPS: Final = 400
 LOWEST_YIELD: Final = Decimal(-99)
 HIGHEST_YIELD: Final = Decimal(100_000)
+
+
+class Accuracy(NamedTuple):
+    """How closely ``solve_yield`` finds a yield. Yields are in percent."""
+
+    digits: int
+    """The significant digits of its arithmetic."""
+    tolerance: Decimal
+    """The solver stops when its bracket is this narrow."""
+    likely: tuple[Decimal, Decimal] | None = None
+    """A narrow bracket to try first, which saves the search through all possible yields."""
+
+
+FOR_LEDGER: Final = Accuracy(PRECISION, Decimal("1e-40"))
+"""The accuracy of every yield that affects a payment. Stored chains depend on its last digit."""
+FOR_DISPLAY: Final = Accuracy(18, Decimal("1e-10"), likely=(Decimal(-2), Decimal(30)))
+"""The accuracy of a yield that is only shown, which takes a fraction of the time."""
 
 
 class Ceiling(NamedTuple):
@@ -111,20 +127,26 @@ def present_value(flows: Sequence[tuple[Decimal, Decimal]], growth: Decimal) -> 
     return value
 
 
-def solve_yield(price_at: Callable[[Decimal], Decimal], target: Decimal) -> Decimal:
+def solve_yield(
+    price_at: Callable[[Decimal], Decimal], target: Decimal, accuracy: Accuracy
+) -> Decimal:
     """The yield (percent) at which the decreasing function ``price_at`` gives ``target``.
 
     Illinois variant of regula falsi: the root stays bracketed, the stale end is halved.
     Raises ``ValueError`` if no yield between -99 % and 100,000 % has that price.
     """
-    with localcontext(CONTEXT):
-        low, high = _narrow(price_at, target)
+    with localcontext(CONTEXT, prec=accuracy.digits):
+        price_at = cache(price_at)  # The ends of a bracket are priced more than once.
+        if accuracy.likely and _is_between(price_at, target, *accuracy.likely):
+            low, high = accuracy.likely
+        else:
+            low, high = _narrow(price_at, target)
         above, below = price_at(low) - target, price_at(high) - target
         # The end that moved last: 1 for ``low``, -1 for ``high``. If the same end moves twice, the
         # other end's error is halved.
         side = 0
         for _ in range(MAX_STEPS):
-            if high - low <= TOLERANCE or above == below:
+            if high - low <= accuracy.tolerance or above == below:
                 break
             guess = (low * below - high * above) / (below - above)
             error = price_at(guess) - target
@@ -141,10 +163,17 @@ def solve_yield(price_at: Callable[[Decimal], Decimal], target: Decimal) -> Deci
         return (low + high) / 2
 
 
+def _is_between(
+    price_at: Callable[[Decimal], Decimal], target: Decimal, low: Decimal, high: Decimal
+) -> bool:
+    """Whether a yield from ``low`` to ``high`` gives the price ``target``."""
+    return price_at(low) >= target >= price_at(high)
+
+
 def _narrow(price_at: Callable[[Decimal], Decimal], target: Decimal) -> tuple[Decimal, Decimal]:
     """Bisect the yield to a one-point bracket; regula falsi converges slowly on a wide one."""
     low, high = LOWEST_YIELD, HIGHEST_YIELD
-    if not price_at(low) >= target >= price_at(high):
+    if not _is_between(price_at, target, low, high):
         raise ValueError(f"no yield gives a price of {target}")
     while high - low > 1:
         middle = (low + high) / 2

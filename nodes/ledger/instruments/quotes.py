@@ -23,7 +23,14 @@ from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.instruments import bonds
 from nodes.ledger.instruments.metals import UNITS_PER_OUNCE
 from nodes.ledger.instruments.presets import conventions
-from nodes.ledger.instruments.pricing import PER_100_E4, UNIT_E4, decimal_of, round_half_up
+from nodes.ledger.instruments.pricing import (
+    FOR_DISPLAY,
+    FOR_LEDGER,
+    PER_100_E4,
+    UNIT_E4,
+    decimal_of,
+    round_half_up,
+)
 from nodes.ledger.instruments.schedule import ex_coupons
 from nodes.ledger.values.records import FxFix, PriceFix, Series
 from nodes.ledger.versions import LATEST_RULES
@@ -104,12 +111,14 @@ def yield_on(
     if quote.yield_e4 is not None:
         return Decimal(quote.yield_e4).scaleb(-4)
     assert quote.price_e4 is not None
+    # A coupon bond's yield is only shown, while that of other debt gives its later prices.
+    accuracy = FOR_DISPLAY
     if conventions(series).coupon_type == "zero":
-        day = quote.date
+        day, accuracy = quote.date, FOR_LEDGER
     day = max(day, series.issue_date)
     price = decimal_of(Fraction(quote.price_e4, UNIT_E4))
     try:
-        return bonds.yield_of(series, day, price, ex_coupons(series, closed, day))
+        return bonds.yield_of(series, day, price, ex_coupons(series, closed, day), accuracy)
     except ValueError:
         return None
 

@@ -20,7 +20,7 @@ MAY_DIVIDE = {
     "bonds.py": {
         "clean_price",
         "yield_of",
-        "_payments",
+        "_whole_periods",
         "_last_period_price",
         "_last_period_yield",
     },
