@@ -233,6 +233,8 @@ def _sums_by_series(state: LedgerState) -> dict[str, _Sums]:
 
 def _is_secondary(state: LedgerState, trade: Instruction) -> bool:
     """Whether a trade is of a series, and not a sale or a purchase by the series' issuer."""
+    if trade.redeemed:  # The series was repaid first, so the trade delivered only its proceeds.
+        return False
     series = state.get(kinds.SERIES, trade.series)
     if series is None:  # The trade exchanges two currencies.
         return False

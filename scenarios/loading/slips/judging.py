@@ -17,6 +17,7 @@ from scenarios.loading.slips.ignored_values import (
     ignored_order_slips,
     lost_node_slips,
 )
+from scenarios.loading.slips.late_sales import late_sale_slips
 from scenarios.loading.slips.names import added_id_slips, city_slips, owner_slips
 from scenarios.loading.slips.numbers import (
     bare_amount_slips,
@@ -36,6 +37,7 @@ RULES: Final[tuple[Callable[[Valid], Iterable[Slip]], ...]] = (
     percentage_slips,
     bare_amount_slips,
     unequal_coupon_slips,
+    late_sale_slips,
     country_code_slips,
     added_id_slips,
     owner_slips,

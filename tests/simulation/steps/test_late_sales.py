@@ -139,6 +139,16 @@ def test_a_sale_that_settles_on_the_day_of_maturity_includes_the_last_coupon_and
     assert cash(chainsim.run(document)) == (seller + 1_000_000_00, buyer + 3_000_000_00)
 
 
+def test_a_sale_that_delivers_the_proceeds_of_a_redemption_is_no_turnover():
+    sale = SALE | {"settle_at": june(11, 10), "expect_code": "any"}
+    run = chainsim.run(market(sale, maturity_date=date(2027, 6, 10)))
+    [bond] = run.chain.programme().tokens
+    assert [row["outcome"] for row in run.settlements.rows() if row["kind"] == "trade"] == [
+        "on-time"
+    ]
+    assert (bond.trades, bond.turnover) == (0, ())
+
+
 def test_a_late_issue_includes_the_coupon_that_its_buyer_paid_for():
     run = chainsim.run(
         market({"at": WEDNESDAY, "issue": "1m USD BOND", "to": "buyer"}, down="buyer")

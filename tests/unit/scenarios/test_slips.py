@@ -109,6 +109,18 @@ def test_slip_loads_under_an_older_schema_and_from_the_files_that_chainsim_saves
     assert warnings_of(text, stored=True) == []
 
 
+@pytest.mark.parametrize(("delay", "is_late"), [("T+1", False), ("T+2", True), ("T+3", True)])
+def test_sale_that_settles_on_or_after_the_maturity_is_refused(delay, is_late):
+    sale = f'sell = "100 USD BOND", from = "north", to = "ministry", settle_at = "{delay}"'
+    text = MARKET.replace("98.5 }", f"98.5 }}, {{ {sale} }}").replace('"1m"', '"120h"')
+    text = text.replace('"bond", coupon = 5', '"bill"').replace("2030-01-05", "2027-03-03")
+    if is_late:
+        assert refusal(text).path == "workload[1].steps[1].settle_at"
+        load_text(text.replace("schema = 6", "schema = 5"))
+        text = text.replace(sale, f'{sale}, expect_code = "any"')
+    load_text(text)
+
+
 def test_slip_in_an_override_of_a_saved_file_is_refused():
     saved = resolved_toml(load_text(MARKET))
     path = "genesis.series[0].coupon"
