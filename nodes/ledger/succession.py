@@ -6,12 +6,16 @@ keys. Heights and request numbers begin again. That is safe because each request
 the predecessor's requests can't be replayed.
 """
 
-from collections.abc import Mapping
+import datetime
+from collections.abc import Iterator, Mapping
+from fractions import Fraction
 from functools import lru_cache
 
 from msgspec.structs import replace
 
 from nodes.ledger.genesis import Genesis, Predecessor, Seat
+from nodes.ledger.instruments.pricing import round_half_up
+from nodes.ledger.instruments.quotes import PriceQuote, price_on
 from nodes.ledger.store import kinds
 from nodes.ledger.store.kinds import Entries, Kind, Parts, Value, decode_entry
 from nodes.ledger.store.state import State, of_kind, opening_state
@@ -33,20 +37,33 @@ def successor_of(
     for id_, key in party_keys.items():
         known = parties.get(id_, Party(id=id_, role="validator", public_key=key))
         parties[id_] = replace(known, public_key=key)
+    first_day = entries[kinds.DAY].date if kinds.DAY in entries else old.first_business_day
     return replace(
         old,
         validators=validators,
         parties=tuple(parties.values()),
-        first_business_day=entries[kinds.DAY].date
-        if kinds.DAY in entries
-        else old.first_business_day,
+        first_business_day=first_day,
         accounts=every(kinds.ACCOUNT),
         series=every(kinds.SERIES),
         assets=every(kinds.ASSET),
         balances=(),
         fx_fixes=(),
         predecessor=last,
+        prices=tuple(_opening_prices_on(first_day, old, entries)) if old.prices else old.prices,
     )
+
+
+def _opening_prices_on(
+    day: datetime.date, old: Genesis, entries: Entries
+) -> Iterator[tuple[str, int]]:
+    """Yield what the opening prices of ``old`` have become by ``day``, since bills rise to par."""
+    series = {series.id: series for _, series in of_kind(entries, kinds.SERIES)}
+    for id_, price_e4 in old.prices or ():
+        if id_ not in series:  # The series has not been defined yet.
+            yield id_, price_e4
+            continue
+        quote = PriceQuote(old.first_business_day, price_e4)
+        yield id_, round_half_up(Fraction(price_on(series[id_], quote, day, old.closed)))
 
 
 def first_state(genesis: Genesis) -> State:

@@ -7,19 +7,22 @@ The current price of a *series* (a bond, bill or commodity token) comes from its
 - the price of a fixed-price sale, from its first delivery;
 - a *fixing*, which is the central bank's PRICE_FIX.
 
+A chain that continues a retired one, its *predecessor*, begins with the quotes in that one's state.
+
 Trades set no price. ``nodes.ledger.instruments.quotes`` derives a day's price from a quote. Plans
 pass this module the transactions that they expect to succeed, and reports those that did. Names
 that end in ``_e4`` are scaled by 10,000.
 """
 
 import datetime
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from fractions import Fraction
-from typing import Final
+from operator import attrgetter, itemgetter
+from typing import Final, NamedTuple
 
 from msgspec import UNSET
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from nodes.ledger import transactions as tx
 from nodes.ledger.conventions.currencies import USD
@@ -31,6 +34,9 @@ from nodes.ledger.instruments.registry import auction_rules
 from nodes.ledger.issuance.auction import settlement_date
 from nodes.ledger.issuance.series import series_from_body
 from nodes.ledger.servicing.coupons import with_rate_fixing
+from nodes.ledger.store import kinds
+from nodes.ledger.store.kinds import Entries, decode_entry
+from nodes.ledger.store.state import closed_days, of_kind
 from nodes.ledger.values.records import Series
 
 PRICING_TYPES: Final = ("PRICE_FIX", "AUCTION_OPEN", "AUCTION_CLOSE", "OFFER_OPEN", "OFFER_SETTLE")
@@ -50,6 +56,37 @@ def _commodity_name(metal: str) -> str:
     return f"metal:{metal}"
 
 
+class _OpenAuction(NamedTuple):
+    series: str
+    settlement_date: datetime.date
+    has_rate_bids: bool = False
+    """Whether a predecessor's state says that the bids are rates. The series may already have the
+    coupon that they set."""
+
+
+def _sales(entries: Entries) -> Iterator[tuple[datetime.date, tx.Body]]:
+    """Yield dated transactions that set prices as a state's fixed-price offers did."""
+    for _, offer in of_kind(entries, kinds.OFFER):
+        if offer.buyback or offer.status == "CANCELLED":
+            continue
+        day, face = offer.settlement_date, tx.Money(offer.series, offer.size)
+        yield (
+            day,
+            tx.OfferOpen(id=offer.id, amount=face, price_e4=offer.price_e4, settlement_date=day),
+        )
+        if offer.served:
+            yield day, tx.OfferSettle(offer=offer.id)
+
+
+def _latest_fixings(entries: Entries) -> Iterator[tuple[datetime.date, tx.Body]]:
+    """Yield the latest price fixing of each commodity, bond and bill in a state, with its date."""
+    for key, price in of_kind(entries, kinds.PRICE):
+        if key == (kinds.PRICE, price.metal):  # The other keys hold the prices of past days.
+            yield price.date, tx.PriceFixing(**asdict(price))
+    for (_, series), debt in of_kind(entries, kinds.DEBT_PRICE):
+        yield debt.date, tx.PriceFixing(series=series, **asdict(debt))
+
+
 class CurrentPrices:
     """The prices and exchange rates after the transactions that have been noted so far."""
 
@@ -66,10 +103,36 @@ class CurrentPrices:
         """The latest quote that a transaction has set, by ``priced_name``."""
         fixings = sorted(genesis.fx_fixes, key=lambda fixing: fixing.date)
         self._rates_e4: Final = {fix.currency or genesis.currency: fix.rate_e4 for fix in fixings}
-        self._auctions: Final[dict[str, tuple[str, datetime.date]]] = {}
-        """The series and the settlement date of each open auction."""
+        self._auctions: Final[dict[str, _OpenAuction]] = {}
         self._offers: Final[dict[str, tx.OfferOpen]] = {}
         """The fixed-price sales that have delivered nothing yet."""
+        if genesis.predecessor:
+            self._inherit(Entries(decode_entry(*entry) for entry in genesis.predecessor.entries))
+
+    def _inherit(self, entries: Entries) -> None:
+        """Take the holidays, rates and quotes from a predecessor's last state.
+
+        That state has the days of its fixings and sales, but not their order within a day. There, a
+        fixing counts as the latest.
+        """
+        self.closed = closed_days(self._genesis, entries.get(kinds.HOLIDAYS))
+        rates = (rate for _, rate in of_kind(entries, kinds.FX))
+        for rate in sorted(rates, key=attrgetter("date")):
+            self._rates_e4[rate.currency or self._genesis.currency] = rate.rate_e4
+        steps: list[tuple[datetime.date, tx.Body]] = []
+        for _, auction in of_kind(entries, kinds.AUCTION):
+            self._auctions[auction.id] = _OpenAuction(
+                auction.series, auction.settlement_date, auction.by_rate
+            )
+            if auction.status != "OPEN":
+                close = tx.AuctionClose(
+                    auction=auction.id, cutoff_e4=auction.cutoff_e4, amount=auction.amount
+                )
+                steps.append((auction.date, close))
+        steps += _sales(entries)
+        steps += _latest_fixings(entries)
+        for _, body in sorted(steps, key=itemgetter(0)):
+            self.note(body)
 
     def note(self, body: tx.Body, data: Iterable[tuple[str, str]] = ()) -> str:
         """Take account of a successful transaction, with its receipt's ``data`` if it has run.
@@ -86,10 +149,8 @@ class CurrentPrices:
             case tx.RateFixing() if body.series in self.series:
                 self.series[body.series] = with_rate_fixing(self.series[body.series], body)
             case tx.AuctionOpen() if body.series in self.series:
-                self._auctions[body.id] = (
-                    body.series,
-                    settlement_date(body, self.today, self.closed),
-                )
+                day = settlement_date(body, self.today, self.closed)
+                self._auctions[body.id] = _OpenAuction(body.series, day)
             case tx.OfferOpen() if not body.buyback and body.amount.asset in self.series:
                 self._offers[body.id] = body
             case tx.PriceFixing():
@@ -108,7 +169,7 @@ class CurrentPrices:
         return name
 
     def _close_auction(self, close: tx.AuctionClose) -> str:
-        id_, day = self._auctions.pop(close.auction)
+        id_, day, has_rate_bids = self._auctions.pop(close.auction)
         series = self.series[id_]
         if not close.amount:
             return ""
@@ -117,7 +178,7 @@ class CurrentPrices:
         if rules.by_yield:
             cutoff = PriceQuote(day, yield_e4=close.cutoff_e4)
             price_e4 = quotes.price_on(series, cutoff, day, self.closed)
-        elif rules.sets_coupon and not series.coupon_e4:
+        elif rules.sets_coupon and (has_rate_bids or not series.coupon_e4):
             # The bids were coupon rates. The cut-off becomes the coupon, and the winners pay par.
             self.series[id_] = replace(series, coupon_e4=close.cutoff_e4)
             price_e4 = PER_100_E4

@@ -11,7 +11,10 @@ from chainsim.api.loading import load
 from chainsim.dashboard.actions.command_syntax import read_verb
 from chainsim.support.exit_codes import Refused
 from nodes.ledger import transactions as tx
+from nodes.ledger.execution import Ledger
+from nodes.ledger.genesis import Predecessor
 from nodes.ledger.outcomes.current_prices import CurrentPrices
+from nodes.ledger.succession import successor_of
 from scenarios.loading.user_notation.scenario_toml import resolved_toml
 from scenarios.plan.context import cheap_context
 from scenarios.plan.order import body_of
@@ -300,3 +303,53 @@ def test_a_sale_at_a_price_adds_interest_up_to_its_second_business_day():
 def test_a_senseless_price_is_an_error_of_its_field(step, field):
     with pytest.raises(Refused, match=rf"1 error\s+steps\[0\]\.{field}: "):
         load(market(step))
+
+
+# A chain that continues the state of a retired one
+
+
+def market_with_priced_bill() -> dict:
+    document = market(workload=(DAYS,))
+    (bill,) = (series for series in document["genesis"]["series"] if series["id"] == "BILL")
+    bill["price"] = 97
+    return document
+
+
+def market_with_auction() -> dict:
+    bids = [{"dealer": "north", "amount": "10000 USD", "price": 98}]
+    auction = {"kind": "auction", "id": "a", "series": "BILL", "target": "10000 USD", "bids": bids}
+    times = {"opens": "3s", "first_bid": "5s", "closes": "9s", "allots": "11s", "settles": "45s"}
+    return market(workload=(auction | times,))
+
+
+RETIRED_MARKETS = {
+    "opening price": market_with_priced_bill,
+    "auction": market_with_auction,
+    "fixings": lambda: market(fix("5s", "GOLD", price=2500), fix("6s", "BOND", **{"yield": 13})),
+    "dollar price": lambda: euro_market(fix("25s", "EUR", per_usd=310), workload=(DAYS,)),
+    "later sale": lambda: market(fix("5s", "BILL", price=96), issue("25s", "BILL", price=97)),
+    "later fixing": lambda: market(issue("5s", "BILL", price=97), fix("7s", "BILL", price=96)),
+}
+
+
+@pytest.mark.parametrize("name", RETIRED_MARKETS)
+def test_a_successor_starts_with_the_last_prices_of_its_predecessor(name):
+    document = RETIRED_MARKETS[name]()
+    net, genesis = after("70s", document), cheap_context(load(document)).genesis
+    ledger, time_us = Ledger(genesis), 0
+    for block in net.chain(net.nodes[0]):
+        time_us = ledger.execute_block(block.header.height, time_us, block.batch).time_us
+    last = Predecessor(
+        chain=genesis.hash,
+        height=block.header.height,
+        block=block.header.hash,
+        time_us=time_us,
+        reply_root=ledger.reply_root,
+        entries=tuple(ledger.trees[0].items()),
+    )
+    old = prices_on_chain(net, document)
+    new = CurrentPrices(successor_of(genesis, last, genesis.validators, {}))
+    assert (new.today, new.per_usd_e4("EUR")) == (old.today, old.per_usd_e4("EUR"))
+    for series in ("GOLD", "BILL", "BOND"):
+        # A genesis keeps four decimals of a price.
+        assert abs(new.price_e4(series) - old.price_e4(series)) < 1, series
