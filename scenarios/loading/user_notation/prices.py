@@ -6,6 +6,7 @@ price of one unit of a commodity, which may have any size, so prices of commodit
 """
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from scenarios.errors import ScenarioError
@@ -13,6 +14,7 @@ from scenarios.loading.user_notation.amounts import amounts_of, commodity_at
 from scenarios.syntax.raw import Raw, table_at, tables_with_paths
 from scenarios.values.price_doubts import (
     PRICE_FIELDS,
+    fixed_price_error,
     high_price_doubt,
     is_price_field,
     low_price_error,
@@ -32,13 +34,16 @@ class _Doubtful(NamedTuple):
     doubt: str
 
 
-def low_price_errors(document: Raw, imported: Sequence[str]) -> list[ScenarioError]:
-    """An error for each very low price of debt without a percent sign. ``imported`` has the paths
-    of the arrays from data files, whose readers judge their own prices."""
-    return [
-        ScenarioError(price.path, price.doubt)
-        for price in _doubtful_prices(document, imported, low_price_error)
-    ]
+def unclear_price_errors(document: Raw, imported: Sequence[str]) -> list[ScenarioError]:
+    """An error for each very low price of debt without a percent sign, and for each unclear price
+    of the verb ``fix``. ``imported`` has the paths of the arrays from data files, whose readers
+    judge their own prices."""
+    low = _doubtful_prices(document, imported, low_price_error)
+    messages = {price.path: price.doubt for price in low}
+    for price in _doubtful_prices(document, imported, partial(fixed_price_error, is_debt=True)):
+        if "fix" in price.table:
+            messages[price.path] = price.doubt
+    return [ScenarioError(path, message) for path, message in messages.items()]
 
 
 def high_price_doubts(document: Raw, imported: Sequence[str]) -> dict[str, str]:

@@ -7,7 +7,9 @@ import pytest
 
 from scenarios.loader import ScenarioErrors, brief_toml, load, load_text, resolved_toml, shipped
 from scenarios.loading.stage1_read.saved_by import COPY_HEADER
+from scenarios.loading.user_notation.verb_amounts import require_clear_price
 from scenarios.syntax.similar_names import similar_pairs
+from scenarios.verbs.spec import VerbError
 
 MARKET = """
 schema = 6
@@ -119,6 +121,24 @@ def test_sale_that_settles_on_or_after_the_maturity_is_refused(delay, is_late):
         load_text(text.replace("schema = 6", "schema = 5"))
         text = text.replace(sale, f'{sale}, expect_code = "any"')
     load_text(text)
+
+
+@pytest.mark.parametrize(
+    ("series", "number", "remedies"),
+    [("BOND", 5, ('"+5%"', "5")), ("GOLD", 5, ('"+5%"', "5")), ("BOND", 1, ('"+1%"', '"-99%"'))],
+)
+def test_fix_refuses_a_percentage_without_a_sign(series, number, remedies):
+    def with_price(price):
+        return MARKET.replace("98.5 }", f'98.5 }}, {{ fix = "{series}", price = {price} }}')
+
+    error = refusal(with_price(f'"{number}%"'))
+    assert error.path == "workload[1].steps[1].price"
+    with pytest.raises(VerbError) as typed:
+        require_clear_price({"fix": series, "price": f"{number}%"}, {"BOND"})
+    for remedy in remedies:
+        assert f" {remedy}" in error.message
+        assert f" {remedy}" in str(typed.value)
+        load_text(resolved_toml(load_text(with_price(remedy))))
 
 
 def test_slip_in_an_override_of_a_saved_file_is_refused():
