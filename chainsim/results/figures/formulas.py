@@ -317,7 +317,7 @@ def _market_value(tables: Tables) -> Value:
 def _share_abroad(tables: Tables) -> Value:
     if tables.share_abroad is None:
         return None
-    known_ppm, possible_ppm = tables.share_abroad
+    known_ppm, possible_ppm, _ = tables.share_abroad
     return known_ppm if known_ppm == possible_ppm else AtLeast(known_ppm, possible_ppm)
 
 

@@ -27,6 +27,7 @@ from chainsim.results.values.money.clock import RealCalendar
 from chainsim.results.values.money.market import LogDelays
 from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.peak_abroad import PeakAbroad
 from chainsim.results.values.reserves import Shortfall
 from chainsim.results.values.schedule import ScheduleRun
 from chainsim.results.values.service.periods import Service
@@ -108,6 +109,11 @@ class RunResult(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     def above_cap(self) -> AboveCap | None:
         peak = self.measures.tables.market_value
         return peak.above_cap if peak else None
+
+    @property
+    def peak_abroad(self) -> PeakAbroad | None:
+        share = self.measures.tables.share_abroad
+        return share.reached if share else None
 
     @cached_property
     def held_back(self) -> HeldBack | None:

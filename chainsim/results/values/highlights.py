@@ -20,6 +20,7 @@ from msgspec.structs import replace
 from chainsim.results.values.above_cap import AboveCap
 from chainsim.results.values.acts import RULINGS, Act, AssetTotal, is_refusal
 from chainsim.results.values.money.obligations import Kind
+from chainsim.results.values.peak_abroad import PeakAbroad
 from chainsim.results.values.reserves import Shortfall
 from chainsim.results.values.settings_changes import SettingsChange
 from chainsim.results.values.work import Wait
@@ -296,6 +297,8 @@ class Highlights(msgspec.Struct, frozen=True, kw_only=True):
     """The changes of the consensus settings that the ledger accepted; unset if there is none."""
     above_cap: AboveCap | msgspec.UnsetType = msgspec.UNSET
     """Set only if the tokens' market value exceeded the cap on issuance."""
+    peak_abroad: PeakAbroad | msgspec.UnsetType = msgspec.UNSET
+    """The token and time of the figure ``share abroad``; unset if nothing was held abroad."""
 
     @property
     def all_acts(self) -> tuple[Act, ...]:

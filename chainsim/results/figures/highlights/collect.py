@@ -132,6 +132,7 @@ def highlights_of(result: RunResult) -> Highlights:
         leader_kept=history.views_with_same_leader or UNSET,
         settings_changes=tuple(changes) or UNSET,
         above_cap=result.above_cap or UNSET,
+        peak_abroad=result.peak_abroad or UNSET,
     )
 
 

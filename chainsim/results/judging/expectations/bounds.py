@@ -26,8 +26,10 @@ from chainsim.results.judging.expectations.facts import Facts, line
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.figures import money_figure
 from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.peak_abroad import PeakAbroad
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import ExpectationLine, FaultLine, Shown
+from chainsim.support.text.moments import clock_of
 from chainsim.support.text.prose import first_few, join_with_and
 from scenarios.market.genesis import decimals_of
 from scenarios.schema import Scenario
@@ -107,7 +109,9 @@ def metrics(scenario: Scenario, facts: Facts) -> Iterator[ExpectationLine]:
             covered = asset_scope(figure.asset, facts)
         else:
             covered = of_figure(metric.name, scenario, facts)
-        verdict = limit_line(metric, scenario, facts.figures, facts.money, facts.loads)
+        verdict = limit_line(
+            metric, scenario, facts.figures, facts.money, facts.loads, facts.peak_abroad
+        )
         verdict = unless_untested(replace(verdict, covered=covered), metric, facts.faults)
         # A limit in one currency can hold while payments in another fail or are late, so say so.
         left_out = (
@@ -125,6 +129,7 @@ def limit_line(
     figures: Mapping[str, Measured],
     money: Settlements,
     loads: Sequence[ServedLoad],
+    peak_abroad: PeakAbroad | None,
 ) -> ExpectationLine:
     """Compare one ``[[expect.metric]]`` with the figures so far, even during a run."""
     figure, bound = _figure_and_bound(metric, scenario, figures, money)
@@ -135,6 +140,8 @@ def limit_line(
         ok, got, words = False, got + reason, words + reason
     elif not ok and figure and (stage := _stage_with(figure, loads)):
         words += f" (worst in stage {stage})"
+    elif not ok and peak_abroad and metric.name == SHARE_ABROAD:
+        words += f" ({peak_abroad.token} at {clock_of(scenario).at(peak_abroad.at_us)})"
     wanted, readable = f"{metric.op} {metric.value}", Shown(metric_wanted(metric), words)
     return line(f"metric {metric.name}", ok, wanted, got, "", readable)
 

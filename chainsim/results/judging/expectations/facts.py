@@ -24,6 +24,7 @@ from chainsim.results.values.fork import Fork
 from chainsim.results.values.measured import Measured
 from chainsim.results.values.money.obligations import Obligations, ValueDate
 from chainsim.results.values.money.totals import Settlements
+from chainsim.results.values.peak_abroad import PeakAbroad
 from chainsim.results.values.service.periods import OUTAGE_STATES
 from chainsim.results.values.steady_load import ServedLoad
 from chainsim.results.values.summary import ExpectationLine, FaultLine, Shown
@@ -59,6 +60,7 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     requests: Requests | None = None
     """The table of requests, which shows the steps that were held or delayed."""
     loads: Sequence[ServedLoad] = ()
+    peak_abroad: PeakAbroad | None = None
     settlements: Sequence[Movement] = ()
     """The table of settlements: the obligations, and the rows that were only requested."""
     value_date: ValueDate = ValueDate()

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from chainsim.checks.money.books import Books
 from chainsim.results.tables.settlements.cap_use import share_ppm_up
+from chainsim.results.values.peak_abroad import PeakAbroad
 from chainsim.trace.records import Executed
 from consensus.messages import Request
 from nodes.ledger.values.codes import OK
@@ -24,6 +25,8 @@ class ShareAbroad(NamedTuple):
     known_ppm: int
     possible_ppm: int
     """The share if all holdings of unknown country are abroad too."""
+    reached: PeakAbroad | None = None
+    """The token and time of ``known_ppm``; None if that is zero."""
 
 
 class AbroadMeter:
@@ -37,7 +40,7 @@ class AbroadMeter:
         """The tokens whose holdings have changed since ``_peak`` was brought up to date."""
         self._repaid: Final[set[str]] = set()
         self._peak = ShareAbroad(0, 0)
-        self._height = 0
+        self._height = self._at_us = 0
         for (account, asset, _), amount in books.balances.items():
             if asset in books.securities:
                 self._post(account, asset, amount)
@@ -50,7 +53,7 @@ class AbroadMeter:
         if self._changed and record.sequence != self._height:
             self._peak = self._peak_so_far()
             self._changed.clear()
-        self._height = record.sequence
+        self._height, self._at_us = record.sequence, record.at_us
         # A repayment can take several blocks, and its last holder would seem to own everything.
         if receipt.type == "REDEEM" and receipt.code == OK:
             self._repaid.update(asset for asset, _ in receipt.minted)
@@ -77,10 +80,13 @@ class AbroadMeter:
         return owner.country if owner else UNKNOWN_COUNTRY
 
     def _peak_so_far(self) -> ShareAbroad:
-        shares = [self._peak, *map(self._present_share, self._changed - self._repaid)]
-        return ShareAbroad(
-            max(share.known_ppm for share in shares), max(share.possible_ppm for share in shares)
-        )
+        known_ppm, possible_ppm, reached = self._peak
+        for token in sorted(self._changed - self._repaid):
+            share = self._present_share(token)
+            possible_ppm = max(possible_ppm, share.possible_ppm)
+            if share.known_ppm > known_ppm:
+                known_ppm, reached = share.known_ppm, PeakAbroad(token=token, at_us=self._at_us)
+        return ShareAbroad(known_ppm, possible_ppm, reached)
 
     def _present_share(self, token: str) -> ShareAbroad:
         held = self._held[token]

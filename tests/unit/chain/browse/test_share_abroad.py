@@ -1,6 +1,7 @@
 """The figure ``share abroad``, with values worked out by hand."""
 
 import datetime
+import re
 from types import SimpleNamespace
 
 import pytest
@@ -8,6 +9,7 @@ import pytest
 import chainsim
 from chainsim.checks.money.books import Books
 from chainsim.results.tables.settlements.share_abroad import AbroadMeter
+from chainsim.results.values.peak_abroad import PeakAbroad
 from nodes.ledger.succession import opening_balances
 from nodes.ledger.values.receipts import Posting
 from scenarios.market.genesis import cheap_genesis
@@ -37,6 +39,11 @@ def test_the_figure_is_the_peak_of_any_token_rounded_up(limit, is_met):
     )
     run = chainsim.run(known_market(*steps, limit=limit))
     assert (run.summary.figures["share_abroad_ppm"], run.ok) == (333_334, is_met)
+    place = r"\(BILL at 2027-03-01 00:00:06\)"
+    [line] = [line for line in run.summary.expectations if "abroad" in line.name]
+    assert bool(re.search(place, line.shown.got)) != is_met
+    with pytest.raises(AssertionError, match=place):
+        run.check("share abroad < 1%")
 
 
 def test_a_holding_that_returns_within_its_block_is_no_peak():
@@ -48,8 +55,8 @@ def test_a_holding_that_returns_within_its_block_is_no_peak():
             Posting("elm/cash", "NOTE", "free", face),
         )
         receipt = SimpleNamespace(type="TRANSFER", postings=moved)
-        meter.on_receipt(SimpleNamespace(sequence=height), receipt, None)
-    assert meter.peak(0) == (100_000, 100_000)
+        meter.on_receipt(SimpleNamespace(sequence=height, at_us=height), receipt, None)
+    assert meter.peak(0) == (100_000, 100_000, PeakAbroad(token="NOTE", at_us=1))
     assert meter.peak(2) is None, "these books have seen neither block"
 
 
