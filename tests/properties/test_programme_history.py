@@ -234,7 +234,7 @@ class Changes:
             currency = body.get("currency") or recount.home
             return currency if body["rate_e4"] != recount.rates.get(currency) else None
         if type_ == "PRICE_FIX" and "metal" in body and recount.market:
-            price = recount.market.price_and_yield("GOLD")[0] or 0
+            price = recount.market_value("GOLD")[0] or 0
             return body["metal"] if body["price_e4"] != round(price * 10_000) else None
         return body.get("series") if type_ == "PRICE_FIX" else None
 

@@ -60,6 +60,12 @@ class Total(NamedTuple):
     """The last block of the change; 0 for the opening holdings."""
 
 
+def _may_change_value(body: tx.Body, data: Iterable[tuple[str, str]]) -> bool:
+    if isinstance(body, tx.OfferSettle):  # An offer sets its price only if it delivers something.
+        return ("settled", "0") not in data
+    return not isinstance(body, _ANNOUNCEMENTS)
+
+
 class MarketValues:
     """The tokens' values after the blocks that have been applied so far."""
 
@@ -88,7 +94,7 @@ class MarketValues:
 
     def apply(self, block: ValuedBlock) -> None:
         """Takes account of the next block that has any such contents."""
-        bodies = [body for body, _ in block.priced if not isinstance(body, _ANNOUNCEMENTS)]
+        bodies = [body for body, data in block.priced if _may_change_value(body, data)]
         if bodies or any(asset in self.prices.series for asset, _ in block.minted):
             self._continue_or_begin_change(block, bodies)
         for body, data in block.priced:
