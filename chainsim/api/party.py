@@ -28,7 +28,7 @@ from chainsim.support.exit_codes import Refused, require_real_nodes
 from chainsim.support.text.hints import GivesHints, raise_unknown_attribute
 from chainsim.support.user_warnings import warn_at_user_line
 from consensus.declaring.lookup import without_users_code
-from scenarios.loading.user_notation.verb_amounts import amounts_of, plain_amount
+from scenarios.files.quantities.market_amounts import amounts_of, plain_amount
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.units import UnitError, parse_duration
 from scenarios.verbs.names import Names

@@ -23,7 +23,7 @@ from typing import Any, Final, TextIO
 from chainsim.support import stopping
 from chainsim.support.exit_codes import Refused
 from chainsim.support.system.timers import GUARD_TIMER
-from consensus.declaring.lookup import guard_imports
+from consensus.declaring.lookup import guard_users_code
 
 TIMEOUT_VARIABLE: Final = "CHAINSIM_EXEC_TIMEOUT"
 TIMEOUT_S: Final = 10.0
@@ -223,4 +223,4 @@ def _import_guarded(resolve: Callable[[str, str], Any], name: str, kind: str) ->
 
 
 # Each process that loads or builds a scenario imports this module first, even a remote worker.
-guard_imports(_import_guarded)
+guard_users_code(_import_guarded, lambda *call: Guard().call(*call))

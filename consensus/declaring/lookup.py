@@ -56,17 +56,24 @@ DEFAULT: Final = "pbft"
 _ALLOWED: Final = ContextVar[Container[str] | None]("allowed", default=None)
 """The ``module:Name`` strings that may be imported at present; None allows all of them."""
 _import_guard: Callable[..., Any] = operator.call
+_call_guard: Callable[..., Any] = operator.call
 
 
-def guard_imports(guard: Callable[..., Any]) -> None:
-    """Route imports of users' modules through ``guard(function, name, kind)``.
+def guard_users_code(of_imports: Callable[..., Any], of_calls: Callable[..., Any]) -> None:
+    """Route imports of users' modules through ``of_imports(function, name, kind)``, and
+    ``call_users_code`` through ``of_calls(function, *arguments)``.
 
-    The guard must return ``function(name, kind)``. It can protect the process while the user's code
+    Each guard must return what the function does. It can protect the process while the user's code
     runs. That takes signals and streams, which this package must not use, so the caller supplies
     it.
     """
-    global _import_guard  # noqa: PLW0603
-    _import_guard = guard
+    global _import_guard, _call_guard
+    _import_guard, _call_guard = of_imports, of_calls
+
+
+def call_users_code[T](function: Callable[..., T], *arguments: object) -> T:
+    """Call a user's function, such as a method of a contract; see ``guard_users_code``."""
+    return cast("T", _call_guard(function, *arguments))
 
 
 @contextmanager
@@ -233,7 +240,7 @@ def import_named(name: str, kind: str) -> Any:
 
 def as_part_of_import(name: str, trial: Callable[[], str]) -> str:
     """Call ``trial``, which tries out the user's protocol ``name``, and return its result. It runs
-    under the same guard as an import (see ``guard_imports``)."""
+    under the same guard as an import (see ``guard_users_code``)."""
     return cast(str, _import_guard(lambda *_: trial(), name, "protocol"))
 
 

@@ -243,10 +243,10 @@ class Ledger:
         holding = self._state.values.get((kinds.BALANCE, account, asset)) or NO_BALANCE
         return holding.parts[PARTITIONS.index(partition)]
 
-    def reader(self) -> TxContext:
+    def reader(self, time_us: int = 0) -> TxContext:
         """Return a context in which the handlers' functions can read the state. Nothing commits the
-        context, so its writes are discarded."""
-        block = BlockScope(self.genesis, self._state, self.height, 0, None, self._protocol)
+        context, so its writes are discarded. ``time_us`` is the block time that it reports."""
+        block = BlockScope(self.genesis, self._state, self.height, time_us, None, self._protocol)
         return TxContext(block, None)
 
     def plain_payments[Order: PlainPayment](self) -> PlainPayments[Order]:

@@ -72,3 +72,8 @@ class Stream:
         pool = list(items)
         self.shuffle(pool)
         return pool[:count]
+
+
+def python_random(stream: Stream) -> random.Random:
+    """Python's own generator, seeded from ``stream``, for a user's code that expects one."""
+    return random.Random(stream.bits(256))

@@ -1,5 +1,5 @@
 """Lists the code of a user that a scenario names as ``module:Class``: a protocol, behaviours of
-Byzantine nodes, and checks."""
+Byzantine nodes, contracts, their flows of calls, and checks."""
 
 from collections.abc import Collection, Iterable
 
@@ -8,9 +8,10 @@ from nodes.byzantine import is_user_attack
 from scenarios.faults.byzantine import ByzantineFault
 from scenarios.schema import Scenario
 from scenarios.support import shell
+from scenarios.workload.calls import Calls
 
 type UsersCode = dict[str, str]
-"""Name of the code -> its kind: "protocol", "behaviour" or "check"."""
+"""Name of the code -> its kind: "protocol", "behaviour", "contract", "flow" or "check"."""
 
 
 def users_code(scenario: Scenario, drawn: Iterable[str] = ()) -> UsersCode:
@@ -23,6 +24,9 @@ def users_code(scenario: Scenario, drawn: Iterable[str] = ()) -> UsersCode:
     for behaviour in (*planned, *drawn):
         if is_user_attack(behaviour):
             code[behaviour] = "behaviour"
+    for table in (scenario.contracts or {}).values():
+        code[str(table.get("code"))] = "contract"
+    code |= {load.flow: "flow" for load in scenario.workload if isinstance(load, Calls)}
     return code | dict.fromkeys(scenario.expect.checks or (), "check")
 
 

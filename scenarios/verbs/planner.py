@@ -253,7 +253,7 @@ class Planner:
         amounts and accounts are spelt."""
         names, kind = self.names, VERBS[verb.kind]
         stated = tuple(getattr(verb, field) for field in kind.terms)
-        if kind.subject in ("SERIES", "ASSET"):
+        if kind.subject in ("SERIES", "ASSET", "CALL"):
             return verb.kind, verb.subject, stated
         if kind.subject != "AMOUNT":
             names.owner(verb.subject, verb.kind)  # An unknown name is an error, and no conflict.
@@ -279,6 +279,8 @@ class Planner:
         named = [name for name in (verb.from_, verb.to) if name]
         if kind.subject == "PARTY":
             named.append(verb.subject)
+        elif kind.subject == "CALL":
+            named.append(str(verb.by))
         return tuple(dict.fromkeys(self.names.owner(name, "") for name in named))
 
     def _newcomers(self, verb: Verb, expanded: list[Part]) -> tuple[str, ...]:

@@ -21,6 +21,7 @@ from typing import Final
 
 from scenarios.workload.auction import Auction
 from scenarios.workload.base import Submission, Workload
+from scenarios.workload.calls import Calls
 from scenarios.workload.commodity import Commodity
 from scenarios.workload.coupons import Coupons
 from scenarios.workload.days import Days
@@ -56,5 +57,6 @@ WORKLOADS: Final[dict[str, type[Workload]]] = {
     "evidence": EvidenceDesk,
     "market": Market,
     "requests": Requests,
+    "calls": Calls,
 }
 """The workload class for each ``kind`` in ``[[workload]]``."""

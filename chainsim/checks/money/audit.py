@@ -27,6 +27,7 @@ from chainsim.checks.money import (
     entitlements,
     halts,
     holder_limits,
+    holds,
     offers,
     queues,
     registers,
@@ -71,7 +72,7 @@ RULES: Final = {
     for check, rules in (
         (AUCTIONS, bids.RULES | auctions.RULES),
         (AUTHORITY, authority.RULES),
-        (CONSENT, consent.RULES | credit.RULES | queues.RULES),
+        (CONSENT, consent.RULES | credit.RULES | holds.RULES | queues.RULES),
         (DVP, dvp.RULES),
         (ELIGIBILITY, eligibility.RULES | holder_limits.RULES),
         (ENTITLEMENTS, entitlements.RULES),
@@ -202,7 +203,9 @@ class Audit:
     def _judge_request(self, record: Executed, request: Request, receipt: Receipt) -> None:
         books = self.books
         transaction = readable(request.operation, books.rules_version)
-        step = AuditStep(books, receipt, transaction.body if transaction else None)
+        moves_holds = receipt.code == "OK" and bool(books.genesis.contracts)
+        own = holds.without_movements(receipt) if moves_holds else receipt
+        step = AuditStep(books, own, transaction.body if transaction else None)
         check = RULES[type(transaction.body)][0] if transaction else CONSENT
         objections = self._objections(step, request, transaction)
         # The sender's used request numbers; None if this request uses up no number. Looked up
@@ -230,6 +233,15 @@ class Audit:
             numbering.used.add(request.number)
             numbering.highest = max(numbering.highest, request.number)
         self._book_postings(record, step, check)
+        if moves_holds:
+            self._judge_movements(record, step, receipt)
+
+    def _judge_movements(self, record: Executed, step: AuditStep, receipt: Receipt) -> None:
+        """Judge and book each movement of a contract's holds by itself."""
+        for part, objections in holds.movement_steps(step, receipt):
+            for objection in objections:
+                self._report(record, label(receipt), objection)
+            self._book_postings(record, part, CONSENT)
 
     def _objections(
         self, step: AuditStep, request: Request, transaction: Transaction | None

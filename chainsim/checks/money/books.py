@@ -41,6 +41,7 @@ from nodes.ledger.conventions.closed_days import ClosedDays
 from nodes.ledger.conventions.currencies import CURRENCIES
 from nodes.ledger.genesis import OPENING_ORDER, Genesis
 from nodes.ledger.transactions import DvpPropose
+from nodes.ledger.values.contract_records import HeldAmount
 from nodes.ledger.values.receipts import Receipt
 from nodes.ledger.values.records import Account, BalanceKey, Claim, Party, Series
 
@@ -156,6 +157,8 @@ class Books:
         self.full_freezes: Final[dict[tuple[str, str], set[tuple[str, str]]]] = {}
         """The freezes of a whole account, keyed (account, ""), or of all of a party's accounts,
         keyed ("", party). Each has the (authority, reference) of its orders."""
+        self.holds: Final = defaultdict[tuple[str, str], dict[int, HeldAmount]](dict)
+        """What contracts have reserved, by (account, asset) and the number of the hold."""
         self.trades: Final[dict[str, Trade]] = {}
         self.trades_from: Final = defaultdict[str, dict[str, Trade]](dict)
         """The live trades by the source account of either leg."""

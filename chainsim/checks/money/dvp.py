@@ -58,6 +58,8 @@ class DeliveryVersusPayment(MoneyProperty):
         for offer in self.books.offers.values():
             for account, placed in offer.orders.items():
                 expected[account, placed.asset] += placed.reserved
+        for holding, holds in self.books.holds.items():
+            expected[holding] += sum(held.amount for held in holds.values())
         for node, ledger in sorted(end.ledgers.items()):
             if node not in self.context.honest or ledger.height != self.books.counts["blocks"]:
                 continue

@@ -19,7 +19,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from chainsim.checks.base import Text, Words
-from chainsim.checks.money import coupon_books, dvp, eligibility, holder_limits, offers
+from chainsim.checks.money import coupon_books, dvp, eligibility, holder_limits, holds, offers
 from chainsim.checks.money.audit_step import (
     CONSENT,
     RESTRAINTS,
@@ -134,8 +134,8 @@ class Restraints(MoneyProperty):
 
 def _free_up(step: AuditStep, account: str, asset: str, amount: int, frozen: int = 0) -> Objections:
     """Make ``amount`` available for a freeze or seizure, as the ledger must: by cancelling the
-    trades and subscriptions that have reserved it. Yield an objection if the account still has too
-    little. ``frozen`` is the frozen balance, if the order may take that too."""
+    trades, subscriptions and holds that have reserved it. Yield an objection if the account still
+    has too little. ``frozen`` is the frozen balance, if the order may take that too."""
     is_short = step.balance(account, asset) + frozen < amount
     trades = step.books.trades_from[account].values() if is_short else ()
     for trade in sorted(trades, key=lambda trade: (trade.deadline_us, trade.id), reverse=True):
@@ -143,6 +143,7 @@ def _free_up(step: AuditStep, account: str, asset: str, amount: int, frozen: int
         if trade.accepted and gives and step.balance(account, asset) + frozen < amount:
             dvp.release(step, trade)
     offers.cancel_orders_to_free(step, account, asset, amount - frozen)
+    holds.end_holds(step, account, asset, amount - frozen)
     if step.balance(account, asset) + frozen < amount:
         yield Objection(RESTRAINTS, "{} doesn't have {}", account, step.books.shown(amount, asset))
     yield from eligibility.check_whole_units(step.books, asset, amount)

@@ -239,6 +239,7 @@ def _redeem_holding(step: AuditStep, security: Security, account: str) -> None:
     that were frozen, or reserved for a trade, become cash with the same restriction."""
     books, series = step.books, security.terms
     orders = books.orders.pop((account, series.id), {})
+    books.holds.pop((account, series.id), None)  # What contracts had reserved is paid out freely.
     faces = {partition: step.balance(account, series.id, partition) for partition in PARTITIONS}
     for partition, face in faces.items():
         step.post(account, series.id, -face, partition)

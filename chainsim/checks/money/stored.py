@@ -22,6 +22,7 @@ from chainsim.checks.money import terms
 from chainsim.checks.money.books import FOREIGN, Books
 from chainsim.checks.money.entries import Auction
 from chainsim.checks.money.programme_cap import miscount_problems
+from nodes.ledger.values.contract_records import serial_key
 from nodes.ledger.values.records import Stopped
 
 type Key = tuple[str, ...]
@@ -83,6 +84,7 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
     "frozen": lambda freeze: sorted((order.by, order.order) for order in freeze.orders),
     "frozen-coupons": lambda entry: [(it.key, it.amount, it.earned_by) for it in entry.coupons],
     "fx": attrgetter("rate_e4"),
+    "hold": lambda held: held,
     "holidays": attrgetter("dates"),
     "live-offer": str,
     "locks": lambda locks: dict(locks.lots),
@@ -113,6 +115,9 @@ FACTS: Final[dict[str, Callable[[Any], object]]] = {
 
 EXEMPT: Final = {
     "balance": "The check conservation compares each partition with the postings.",
+    "contract-row": "Only its contract knows its meaning; the check contracts executes that again.",
+    "owed": "A contract's debt moves nothing; the table of settlements follows its receipts.",
+    "serial": "It only numbers holds and debts.",
     "programme": "Its rounding is the ledger's choice, so its check allows a tolerance.",
     "recorded": "The ledger chooses when to save a holding; entitlements judges what it pays.",
     "income": "It is saved with a recorded holding; entitlements judges what it pays.",
@@ -211,6 +216,8 @@ def _expected_securities(books: Books, entries: Mapping[Key, Any]) -> Iterator[t
 
 
 def _expected_market(books: Books) -> Iterator[tuple[Key, object]]:
+    for holding, holds in books.holds.items():
+        yield from ((("hold", *holding, serial_key(n)), held) for n, held in holds.items())
     yield ("day",), books.today
     yield ("configuration",), books.members
     yield ("holidays",), tuple(sorted(books.closed.holidays.difference(books.genesis.holidays)))

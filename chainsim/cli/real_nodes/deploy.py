@@ -90,7 +90,7 @@ def command(
     """
     from chainsim.cli.real_nodes import recovery
     from chainsim.processes.deployed.deploy import deploy
-    from chainsim.processes.local.feasibility import ignored_hardware_note
+    from chainsim.processes.local.feasibility import ignored_hardware_note, refuse_contracts
     from nodes.ledger.versions import LATEST_RULES
     from scenarios.market.genesis import rules_version
 
@@ -118,6 +118,7 @@ def command(
         return
     loaded = load(scenario, overrides, new_network=True)
     require_internal(loaded.consensus.protocol, "deploy")
+    refuse_contracts(loaded)
     if flaws := recovery.known_flaws(rules_version(loaded)):
         raise Refused(
             f"genesis.rules_version: {flaws}. Leave it out to get the latest rules, or pass "

@@ -16,8 +16,9 @@ from nodes.ledger.conventions.currencies import OUNCES, commodity_unit
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.transactions import BODIES
 from scenarios.errors import did_you_mean, quoted
+from scenarios.files.quantities.market_amounts import unambiguous
 from scenarios.files.quantities.typed_amounts import TypedAmounts
-from scenarios.loading.user_notation.verb_amounts import bare_weight_doubt, unambiguous
+from scenarios.loading.user_notation.verb_amounts import bare_weight_doubt
 from scenarios.market.raw_genesis import RawGenesis
 from scenarios.syntax.minor_units import LATER_CODES
 from scenarios.values.money import (

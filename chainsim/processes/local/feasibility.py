@@ -43,11 +43,19 @@ class Impossible(Refused):
     """Real processes can't run the scenario; the message says why."""
 
 
+def refuse_contracts(scenario: Scenario) -> None:
+    """Raises ``Impossible`` if the scenario has contracts, which real nodes don't run."""
+    if scenario.contracts:
+        names = ", ".join(f"contracts.{id_}" for id_ in scenario.contracts)
+        raise Impossible(f"{names}: real nodes run no contracts; only a simulation does")
+
+
 def possible(scenario: Scenario, *, skip_faults: bool) -> Scenario:
     """Adapts a scenario to real processes, with real signatures. Simulation-only faults raise
     ``Impossible``, or are removed if ``skip_faults`` is set."""
     if obstacle := site_obstacle(scenario) or real_node_quorum_error(scenario):
         raise Impossible(obstacle)
+    refuse_contracts(scenario)
     if scenario.expect.specification:
         raise Impossible("expect.specification needs a simulation: remove it, or leave out --real")
     consensus = msgspec.structs.replace(scenario.consensus, signatures="ed25519")

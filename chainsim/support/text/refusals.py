@@ -18,6 +18,7 @@ REFUSALS: Final = {
     codes.E_CALENDAR: "the calendar did not cover that year",
     codes.E_CAP: "a limit of the ledger was reached",
     codes.E_CHAIN: "the request was signed for another chain",
+    codes.E_CONTRACT: "the contract refused it",
     codes.E_COUNTRY: "the holder's country was not allowed",
     codes.E_CURRENCY: "the amount was in the wrong currency or unit",
     codes.E_CUSTODY: "the rules on custodians did not allow it",

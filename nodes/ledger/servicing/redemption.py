@@ -25,6 +25,7 @@ from nodes.ledger.context import TxContext
 from nodes.ledger.instruments.schedule import redemption_day
 from nodes.ledger.servicing.coupons import credit, days_late
 from nodes.ledger.settlement import tax
+from nodes.ledger.settlement.contract_calls import end_holds
 from nodes.ledger.settlement.credit import repay_from_redemption
 from nodes.ledger.settlement.dvp import deliver_proceeds, end_proposals
 from nodes.ledger.settlement.entitlement import is_issuers
@@ -144,6 +145,7 @@ def face_owed(ctx: TxContext, series: Series, account: str) -> int:
 
 def _redeem_one(ctx: TxContext, series: Series, account: str) -> int:
     """Pay out and burn one holding; return the US cents that this frees of the issuance cap."""
+    end_holds(ctx, account, series.id, ctx.balance(account, series.id).reserved)
     held = ctx.balance(account, series.id)
     assert not (held.reserved and is_issuers(ctx, series, account)), "the ministry trades no debt"
     face = face_owed(ctx, series, account)

@@ -19,7 +19,9 @@ GROUPED: Final = frozenset(
         kinds.ACCOUNT,
         kinds.BALANCE,
         kinds.COLLATERAL,
+        kinds.CONTRACT_ROW,
         kinds.FREEZE,
+        kinds.HOLD,
         kinds.LIVE_OFFER,
         kinds.MARKET_CLAIMS,
         kinds.PARTY,
@@ -60,6 +62,7 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
     - claiming: the trades whose buyer has a claim to a coupon.
     - paying, collateral, commodity: the series with unpaid coupons, with terms as collateral, and
       of one commodity.
+    - rows, holds: the keys of a contract's table, and the holds on an asset of an account.
     - spellings: see ``_lower_case_index_entries``.
     """
     kind = key[0]
@@ -95,6 +98,10 @@ def groups_of(key: Key, value: object) -> tuple[tuple[Key, str], ...]:
         return ((("paying",), key[1]),)
     if kind == kinds.COLLATERAL:
         return ((("collateral",), key[1]),)
+    if kind == kinds.CONTRACT_ROW:
+        return ((("rows", key[1], key[2]), key[3]),)
+    if kind == kinds.HOLD:
+        return ((("holds", key[1], key[2]), key[3]),)
     return ()
 
 

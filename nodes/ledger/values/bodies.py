@@ -61,7 +61,7 @@ Trait = Literal[
 
 DealKind = Literal[
     "transfer", "seizure", "mint", "burn", "credit", "repayment", "coupon", "redemption", "netting",
-    "payment", "trade", "auction", "bid", "offer", "order", "none",
+    "payment", "trade", "auction", "bid", "offer", "order", "call", "none",
 ]  # fmt: skip
 """The kinds in the first row are complete with one receipt. A "payment" waits in the queue."""
 DealEffect = Literal["opens", "advances", "allots", "settles", "cancels", "expires"]

@@ -1,0 +1,20 @@
+"""The names with which you write a contract; see docs/guides/contracts.md."""
+
+from nodes.ledger.contracts.contract import Contract, PartyId, call, figure, invariant
+from nodes.ledger.contracts.debts import Debt
+from nodes.ledger.contracts.holds import Blocked, Hold
+from nodes.ledger.contracts.money import Money
+from nodes.ledger.contracts.tables import Table
+
+__all__ = [
+    "Blocked",
+    "Contract",
+    "Debt",
+    "Hold",
+    "Money",
+    "PartyId",
+    "Table",
+    "call",
+    "figure",
+    "invariant",
+]

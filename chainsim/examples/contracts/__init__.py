@@ -1,0 +1,1 @@
+"""Contracts to copy: an order book, a repo, and a transfer with a fee."""

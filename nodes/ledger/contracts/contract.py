@@ -1,0 +1,179 @@
+"""The base class of a user's contract, and the decorators that mark its methods."""
+
+import datetime
+from collections.abc import Callable, Mapping
+from typing import Final, Literal, NamedTuple, NewType, overload
+
+from nodes.ledger.context import TxContext
+from nodes.ledger.contracts import debts, holds
+from nodes.ledger.contracts.debts import Debt
+from nodes.ledger.contracts.holds import Hold, Payment
+from nodes.ledger.contracts.money import Money, minor_units, money_of
+from nodes.ledger.settlement.contract_calls import ContractCall
+from nodes.ledger.store.kinds import OWED
+from nodes.ledger.values.codes import E_CONTRACT, Refused
+from nodes.ledger.values.contract_records import serial_key
+
+PartyId = NewType("PartyId", str)
+"""The type of an argument or setting that names a party. A misspelt name is an error of the file."""
+
+MARK: Final = "_contract_mark"
+"""The attribute in which a decorator leaves its ``Mark`` on a method."""
+MAX_REASON_LENGTH: Final = 200
+
+
+class Mark(NamedTuple):
+    """The purpose of a contract's method."""
+
+    role: Literal["call", "invariant", "figure"]
+    unit: str = ""
+
+
+def call[Method](method: Method) -> Method:
+    """Marks a method that parties may call. Its annotations say how its arguments are read, and
+    what it returns goes into the receipt."""
+    setattr(method, MARK, Mark("call"))
+    return method
+
+
+def invariant[Method](method: Method) -> Method:
+    """Marks a method that must return a true value after every block. Validators don't run it."""
+    setattr(method, MARK, Mark("invariant"))
+    return method
+
+
+@overload
+def figure[Method](method: Method, /) -> Method: ...
+@overload
+def figure[Method](*, unit: str) -> Callable[[Method], Method]: ...
+def figure(method: object = None, /, *, unit: str = "") -> object:
+    """Marks a method that measures the contract. It returns ``Money``, a ``timedelta``, a number in
+    the given ``unit``, or None while there is nothing to measure."""
+
+    def mark[Method](marked: Method) -> Method:
+        setattr(marked, MARK, Mark("figure", unit))
+        return marked
+
+    return mark if method is None else mark(method)
+
+
+class Contract:
+    """The base class of your own contract.
+
+    Each call gets a new instance, so all that must last belongs in a ``Table``. Annotated class
+    attributes are *settings*, which a scenario may give. A refused call changes nothing. Any other
+    exception is a bug, and ends the run.
+    """
+
+    id: str
+    """The contract's name in the scenario."""
+    _ctx: TxContext
+    _call: ContractCall | None
+
+    def __init__(
+        self, ctx: TxContext, id_: str, settings: Mapping[str, object], body: ContractCall | None
+    ) -> None:
+        vars(self).update(settings, id=id_, _ctx=ctx, _call=body)
+
+    def __setattr__(self, name: str, value: object) -> None:
+        raise AttributeError(f"self.{name} would be lost after this call; keep it in a Table")
+
+    @property
+    def sender(self) -> PartyId:
+        """The party that signed this call."""
+        self._require_call("sender")
+        return PartyId(self._ctx.sender.id)
+
+    @property
+    def now(self) -> datetime.timedelta:
+        """The time of the block since the run began. The block's leader chooses it."""
+        return self._ctx.block.time_us * debts.MICROSECOND
+
+    @property
+    def today(self) -> datetime.date:
+        """The ledger's business day."""
+        return self._ctx.today_or_first()
+
+    def require(self, condition: object, reason: str) -> None:
+        """Refuses the whole call with ``E_CONTRACT`` unless ``condition`` is true."""
+        if not condition:
+            self._require_call("require")
+            raise Refused(E_CONTRACT, str(reason)[:MAX_REASON_LENGTH])
+
+    def rounded(self, amount: Money) -> Money:
+        """The amount as the ledger would move it: rounded down to the asset's smallest unit."""
+        return money_of(self._ctx, minor_units(self._ctx, amount), amount.asset)
+
+    def reserve(self, amount: Money) -> Hold:
+        """Reserves an amount of the sender in its own account, or refuses the call."""
+        travels = self._require_call("reserve").travel_hash is not None
+        minor = minor_units(self._ctx, amount)
+        return holds.reserve(self._ctx, self.id, amount.asset, minor, travels=travels)
+
+    def left(self, of: Hold | Debt) -> Money:
+        """What is left of a hold or a debt; zero once it has ended."""
+        if isinstance(of, Hold):
+            return money_of(self._ctx, holds.left(self._ctx, self.id, of), of.asset)
+        owed = debts.open_part(self._ctx, self.id, of)
+        return money_of(self._ctx, owed.amount if owed else 0, of.asset)
+
+    def release(self, hold: Hold) -> None:
+        """Gives what is left of a hold back to its owner."""
+        holds.release(self._ctx, self.id, hold)
+
+    def pay(self, hold: Hold, amount: Money, *, to: str, settles: Debt | None = None) -> None:
+        """Pays a party out of a hold, under all rules of a transfer; an amount that rounds to zero
+        does nothing. The payment counts towards the debt ``settles``. Raises ``Blocked``."""
+        payment = self._payment(hold, amount, to)
+        if payment.amount:
+            self._make(payment, settles=settles)
+
+    def trade(
+        self, goods: Hold, quantity: Money, cash: Hold, price: Money, *, settles: Debt | None = None
+    ) -> None:
+        """Exchanges ``quantity`` out of ``goods`` for the total ``price`` out of ``cash``, between
+        the owners of these holds: both legs or neither. Otherwise it is like ``pay``."""
+        if goods.asset == cash.asset:
+            raise ValueError(f"both holds of a trade are of {goods.asset}; use pay")
+        delivery = self._payment(goods, quantity, cash.owner)
+        self._make(delivery, self._payment(cash, price, goods.owner), settles=settles)
+
+    def owe(
+        self, debtor: str, creditor: str, amount: Money, *, due: datetime.timedelta | datetime.date
+    ) -> Debt:
+        """States that a party must pay another by a time like ``now``, or by the end of a day."""
+        minor = minor_units(self._ctx, amount)
+        return debts.owe(self._ctx, self.id, (debtor, creditor), amount.asset, minor, due)
+
+    def forgive(self, debt: Debt) -> None:
+        """Ends a debt that need not be paid any more."""
+        debts.end(self._ctx, self.id, debt, "cancelled")
+
+    def write_off(self, debt: Debt) -> None:
+        """Ends a debt that its debtor has failed to pay."""
+        debts.end(self._ctx, self.id, debt, "defaulted")
+
+    def on_hold_ended(self, hold: Hold, amount: Money) -> None:
+        """Called when a seizure, the freeze of an amount or a redemption has ended a hold, of which
+        ``amount`` was left. It may change tables and debts and release holds, but it has no sender
+        and can't refuse or pay."""
+
+    def _require_call(self, name: str) -> ContractCall:
+        if self._call is None:
+            raise RuntimeError(f"self.{name} works only in a method with @call")
+        return self._call
+
+    def _payment(self, hold: Hold, amount: Money, to: str) -> Payment:
+        minor = minor_units(self._ctx, amount)
+        if amount.asset != hold.asset:
+            raise ValueError(f"hold {hold.number} is of {hold.asset}, but the amount is {amount}")
+        return Payment(hold, to, minor)
+
+    def _make(self, *payments: Payment, settles: Debt | None) -> None:
+        self._require_call("pay or self.trade")
+        if settles is None:
+            holds.pay(self._ctx, self.id, *payments, settles=0)
+            return
+        rest = debts.after_payment(self._ctx, self.id, settles, payments[-1])
+        holds.pay(self._ctx, self.id, *payments, settles=settles.number)
+        self._ctx.put((OWED, serial_key(settles.number)), rest)

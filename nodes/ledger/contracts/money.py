@@ -1,0 +1,107 @@
+"""``Money``, with which a contract computes, and its conversion to the ledger's minor units."""
+
+from decimal import Decimal
+from typing import Final
+
+import msgspec
+from msgspec.structs import force_setattr
+
+from nodes.ledger.context import TxContext
+from nodes.ledger.conventions.currencies import commodity_unit, decimal_places_of
+from nodes.ledger.values.codes import E_CURRENCY, Refused
+
+type Factor = Decimal | int
+
+_INEXACT: Final = 'a float is inexact; write an int, or a Decimal such as Decimal("0.1")'
+
+
+class Money(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """An amount of a currency, of a bond's face value, or of a commodity in its unit:
+    ``Money(Decimal("99.50"), "USD")`` or ``Money(3_000_000, "BOND")``.
+
+    Amounts of one asset can be added, subtracted and compared, and a number can multiply or divide
+    them. The result keeps all its decimals until the ledger moves it, which rounds it down.
+    """
+
+    amount: Decimal
+    asset: str
+
+    def __post_init__(self) -> None:
+        force_setattr(self, "amount", _exact(self.amount))
+
+    def __str__(self) -> str:
+        return f"{self.amount:,f} {self.asset}"
+
+    def __bool__(self) -> bool:
+        return bool(self.amount)
+
+    def __neg__(self) -> Money:
+        return Money(-self.amount, self.asset)
+
+    def __add__(self, other: Money) -> Money:
+        return Money(self.amount + self._amount_of(other), self.asset)
+
+    def __radd__(self, other: int) -> Money:
+        """Lets ``sum`` begin with its default of 0."""
+        return self if other == 0 else NotImplemented
+
+    def __sub__(self, other: Money) -> Money:
+        return Money(self.amount - self._amount_of(other), self.asset)
+
+    def __mul__(self, factor: Factor) -> Money:
+        return Money(self.amount * _exact(factor), self.asset)
+
+    __rmul__ = __mul__
+
+    def __truediv__(self, divisor: Factor) -> Money:
+        return Money(self.amount / _exact(divisor), self.asset)
+
+    def __lt__(self, other: Money) -> bool:
+        return self.amount < self._amount_of(other)
+
+    def __le__(self, other: Money) -> bool:
+        return self.amount <= self._amount_of(other)
+
+    def __gt__(self, other: Money) -> bool:
+        return self.amount > self._amount_of(other)
+
+    def __ge__(self, other: Money) -> bool:
+        return self.amount >= self._amount_of(other)
+
+    def _amount_of(self, other: object) -> Decimal:
+        if not isinstance(other, Money):
+            raise TypeError(f"expected Money beside {self}, got {other!r}; use .amount for a number")
+        if other.asset != self.asset:
+            raise TypeError(f"{self} and {other} are of different assets")
+        return other.amount
+
+
+def _exact(number: object) -> Decimal:
+    if isinstance(number, float):
+        raise TypeError(_INEXACT)
+    if not isinstance(number, Decimal | int | str):
+        raise TypeError(f"expected an int or a Decimal, got {number!r}")
+    if not (exact := Decimal(number)).is_finite():
+        raise ValueError(f"expected a finite number, got {exact}")
+    return exact
+
+
+def minor_units(ctx: TxContext, money: Money) -> int:
+    """An amount in minor units. It is rounded down, so the parts of a hold never exceed it."""
+    if not isinstance(money, Money):
+        raise TypeError(f'expected Money, like Money(5, "USD"), got {money!r}')
+    return int(money.amount.scaleb(_decimal_places(ctx, money.asset)))
+
+
+def money_of(ctx: TxContext, minor: int, asset: str) -> Money:
+    """The inverse of ``minor_units``."""
+    return Money(Decimal(minor).scaleb(-_decimal_places(ctx, asset)), asset)
+
+
+def _decimal_places(ctx: TxContext, asset: str) -> int:
+    unit = asset
+    if asset not in ctx.genesis.currencies:
+        if (series := ctx.series(asset)) is None:
+            raise Refused(E_CURRENCY, f"{asset} is no currency or series of this chain")
+        unit = commodity_unit(series.metal, series.unit) or series.currency
+    return decimal_places_of(unit, dict(ctx.genesis.decimals))

@@ -1,0 +1,100 @@
+"""Calls the methods of a user's contract on behalf of the ledger, a check or an attack."""
+
+import inspect
+from collections.abc import Callable, Mapping
+from functools import cache
+from typing import Any, ClassVar, Final, get_origin, get_type_hints
+
+import msgspec
+
+from consensus.declaring.lookup import call_users_code
+from nodes.ledger.context import TxContext
+from nodes.ledger.contracts.contract import MARK, Contract, Mark
+from nodes.ledger.contracts.holds import Hold
+from nodes.ledger.contracts.money import money_of
+from nodes.ledger.contracts.tables import Table
+from nodes.ledger.settlement.contract_calls import ContractCall
+from nodes.ledger.values.codes import E_TERMS, Refused
+from nodes.ledger.values.contract_records import RESULT, EndedHold
+
+
+@cache
+def marked_methods(kind: type[Contract], role: str) -> dict[str, Mark]:
+    """A contract's calls, invariants or figures by name, in the order of their definition."""
+    names = dict.fromkeys(name for base in reversed(kind.__mro__) for name in vars(base))
+    marks = {name: getattr(getattr(kind, name, None), MARK, None) for name in names}
+    return {name: mark for name, mark in marks.items() if mark and mark.role == role}
+
+
+@cache
+def setting_types(kind: type[Contract]) -> dict[str, Any]:
+    """The type of each setting of a contract."""
+    return {
+        name: hint
+        for name, hint in get_type_hints(kind).items()
+        if name not in get_type_hints(Contract)
+        and not name.startswith("_")
+        and get_origin(hint) is not ClassVar
+        and not isinstance(getattr(kind, name, None), Table)
+    }
+
+
+@cache
+def arguments_type(kind: type[Contract], method: str) -> type[msgspec.Struct]:
+    """A struct with the parameters of a call as its fields."""
+    function = getattr(kind, method)
+    hints = get_type_hints(function)
+    fields: list[Any] = []
+    for parameter in list(inspect.signature(function).parameters.values())[1:]:
+        if parameter.name not in hints:
+            raise TypeError(f"{method} needs an annotation for its parameter {parameter.name}")
+        default = () if parameter.default is parameter.empty else (parameter.default,)
+        fields.append((parameter.name, hints[parameter.name], *default))
+    return msgspec.defstruct(method, fields, kw_only=True, forbid_unknown_fields=True)
+
+
+class ContractProgram:
+    """A contract's class with its id and settings. It is the ``Program`` that a ledger runs."""
+
+    def __init__(self, kind: type[Contract], id_: str, settings: Mapping[str, object]) -> None:
+        self.kind: Final = kind
+        self.id: Final = id_
+        self.settings: Final = settings
+
+    def instance(self, ctx: TxContext, body: ContractCall | None = None) -> Contract:
+        """The contract on the state of ``ctx``, within the call ``body`` if there is one."""
+        return self.kind(ctx, self.id, self.settings, body)
+
+    def arguments(self, body: ContractCall) -> dict[str, object]:
+        """The arguments of a call, with the types of its method. Refuses with E_TERMS."""
+        if body.method not in marked_methods(self.kind, "call"):
+            raise Refused(E_TERMS, f"{self.id} has no call {body.method}")
+        try:
+            given = msgspec.json.decode(body.arguments, type=arguments_type(self.kind, body.method))
+        except msgspec.DecodeError:  # Its text depends on the library, and receipts are hashed.
+            raise Refused(E_TERMS, f"wrong arguments for {self.id}.{body.method}") from None
+        return msgspec.structs.asdict(given)
+
+    def execute(self, ctx: TxContext, body: ContractCall) -> None:
+        """Run a call, and note its result in the receipt."""
+        arguments = self.arguments(body)
+        method = getattr(self.instance(ctx, body), body.method)
+        if (result := call_users_code(lambda: method(**arguments))) is not None:
+            ctx.note(RESULT, msgspec.json.encode(result, order="deterministic").decode())
+
+    def tell_of(self, ctx: TxContext, ended: EndedHold) -> None:
+        """Tell the contract that the transaction in ``ctx`` has ended one of its holds."""
+        hold = Hold(ended.hold, ctx.owner_of(ended.account).id, ended.account, ended.asset)
+        amount = money_of(ctx, ended.amount, ended.asset)
+        self._outside_a_call(self.instance(ctx).on_hold_ended, hold, amount)
+
+    def ask(self, ctx: TxContext, method: str) -> object:
+        """The value of an invariant or a figure on the state of ``ctx``."""
+        return self._outside_a_call(getattr(self.instance(ctx), method))
+
+    def _outside_a_call(self, method: Callable[..., object], *arguments: object) -> object:
+        try:
+            return call_users_code(method, *arguments)
+        except Refused as refusal:  # It must not pass for a refusal of the order or redemption.
+            error = RuntimeError(f"only a call can be refused, but this got {refusal.detail}")
+            raise error.with_traceback(refusal.__traceback__) from None

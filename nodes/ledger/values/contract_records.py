@@ -1,0 +1,111 @@
+"""What the state and the receipts record of users' contracts.
+
+A *hold* is an amount that a contract has reserved in its owner's account. A *debt* is a contract's
+statement that one party owes another an amount by a deadline. A receipt notes each *movement* of a
+hold and each change of a debt, so that it can be understood without the contract's code. Amounts
+are in minor units.
+"""
+
+import datetime
+from collections.abc import Iterable
+from typing import Final, Literal
+
+import msgspec
+
+MOVEMENT: Final = "movement"
+DEBT: Final = "debt"
+ENDED_HOLD: Final = "ended hold"
+"""The names under which a receipt's data has a ``Movement``, a ``DebtChange`` or an ``EndedHold``.
+Each may occur several times."""
+RESULT: Final = "result"
+"""The name under which a receipt's data has the JSON of the value that a call returned."""
+
+
+class DeployedContract(msgspec.Struct, frozen=True):
+    """A contract of the genesis."""
+
+    id: str
+    code: str
+    """Its class, as ``module:Class``."""
+    settings: str
+    """The settings that the scenario states, as a JSON object."""
+
+
+class HeldAmount(msgspec.Struct, frozen=True):
+    """The state's entry for a hold."""
+
+    contract: str
+    amount: int
+    has_travel_data: bool
+    """Whether the call that made the hold carried a hash for the travel rule."""
+
+
+class MovedLeg(msgspec.Struct, frozen=True, array_like=True):
+    """An amount that enters or leaves the hold with this number. It has two postings."""
+
+    hold: int
+    source: str
+    target: str
+    asset: str
+    amount: int
+
+
+class Movement(msgspec.Struct, frozen=True, array_like=True):
+    """One use of holds. A trade has two legs, the goods first, and any other movement has one."""
+
+    kind: Literal["reserve", "release", "pay", "trade"]
+    contract: str
+    legs: tuple[MovedLeg, ...]
+    settles: int = 0
+    """The number of the debt towards which the last leg counts; 0 for none."""
+
+
+class Owed(msgspec.Struct, frozen=True):
+    """The state's entry for a debt, until it is paid or ends otherwise."""
+
+    contract: str
+    debtor: str
+    creditor: str
+    """Like ``debtor``, the id of an account."""
+    asset: str
+    amount: int
+    """What is still owed."""
+    due_us: int | None
+    """The last block time at which a payment is on time, unless ``due_on`` is set."""
+    due_on: datetime.date | None
+    """The last business day on which a payment is on time."""
+
+
+class DebtChange(msgspec.Struct, frozen=True, array_like=True):
+    """The beginning of a debt, or its end without payment."""
+
+    kind: Literal["opens", "cancelled", "defaulted"]
+    number: int
+    owed: Owed
+
+
+class EndedHold(msgspec.Struct, frozen=True, array_like=True):
+    """A hold that an authority's order or a redemption has ended, with what was left of it."""
+
+    contract: str
+    hold: int
+    account: str
+    asset: str
+    amount: int
+
+
+def serial_key(number: int) -> str:
+    """The number of a hold or a debt as a part of its key, which sorts as the numbers do."""
+    return f"{number:012d}"
+
+
+def note_of(record: Movement | DebtChange | EndedHold) -> str:
+    """The text with which a receipt notes a record."""
+    return msgspec.json.encode(record).decode()
+
+
+def notes_in[Record](
+    data: Iterable[tuple[str, str]], name: str, kind: type[Record]
+) -> list[Record]:
+    """The records that a receipt's ``data`` has under ``name``, in their order."""
+    return [msgspec.json.decode(text, type=kind) for key, text in data if key == name]

@@ -1,0 +1,46 @@
+"""Writes the key of a row in a contract's table as a text that sorts as the key does."""
+
+from decimal import Context, Decimal
+from typing import Final
+
+type KeyPart = int | Decimal | str
+type RowKey = KeyPart | tuple[KeyPart, ...]
+
+_SEPARATOR: Final = "\x01"
+_NUMBER: Final = "n"
+_TEXT: Final = "t"
+"""The first letter of each part."""
+_DIGITS: Final = 20
+"""A number has at most this many digits before its decimal point, and as many after it."""
+_OFFSET: Final = 5 * 10 ** (2 * _DIGITS)
+"""Makes every scaled number positive, and gives all of them equally many digits."""
+_EXACT: Final = Context(prec=4 * _DIGITS)
+
+
+def key_text(key: RowKey) -> str:
+    """Raises ``TypeError`` or ``ValueError`` for a value that can't be a key."""
+    return _SEPARATOR.join(map(_part_text, key if isinstance(key, tuple) else (key,)))
+
+
+def _part_text(part: object) -> str:
+    if isinstance(part, str):
+        return _TEXT + part.replace("\x02", "\x02\x03").replace(_SEPARATOR, "\x02\x02")
+    if not isinstance(part, int | Decimal):
+        raise TypeError(f"a key is an int, a Decimal, a str or a tuple of those, got {part!r}")
+    scaled = _EXACT.scaleb(Decimal(part), _DIGITS)
+    if not -(10**_DIGITS) < part < 10**_DIGITS or scaled != int(scaled):
+        raise ValueError(f"a key has at most {_DIGITS} digits on each side of the point: {part}")
+    return f"{_NUMBER}{int(scaled) + _OFFSET}"
+
+
+def key_of(text: str) -> RowKey:
+    """The inverse of ``key_text``. A whole number becomes an ``int``."""
+    first, *others = map(_part_of, text.split(_SEPARATOR))
+    return (first, *others) if others else first
+
+
+def _part_of(text: str) -> KeyPart:
+    if text.startswith(_TEXT):
+        return text[1:].replace("\x02\x02", _SEPARATOR).replace("\x02\x03", "\x02")
+    number = _EXACT.normalize(_EXACT.scaleb(Decimal(int(text[1:]) - _OFFSET), -_DIGITS))
+    return int(number) if number == int(number) else number

@@ -1,0 +1,224 @@
+"""Loads the contracts of a scenario, and reads calls such as ``book.buy(face="5m USD BOND")``.
+
+A contract's annotations say how each setting and argument is read: ``Money`` as an amount of a
+verb, ``timedelta`` as a duration, and ``PartyId`` as a party's name. So a mistake is an error of
+the file, and the ledger gets only exact values.
+"""
+
+import datetime
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from decimal import Decimal
+from types import NoneType, UnionType
+from typing import Any, Final, Union, get_args, get_origin
+
+import msgspec
+
+from consensus.declaring.lookup import import_named, is_withheld
+from consensus.errors import ConfigurationError
+from nodes.ledger.contracts.contract import Contract, PartyId
+from nodes.ledger.contracts.money import Money
+from nodes.ledger.contracts.program import (
+    ContractProgram,
+    arguments_type,
+    marked_methods,
+    setting_types,
+)
+from nodes.ledger.conventions.currencies import decimal_places_of
+from nodes.ledger.genesis import Genesis
+from nodes.ledger.settlement.contract_calls import MAX_ARGUMENTS_LENGTH, PROGRAMS, ContractCall
+from nodes.ledger.values.contract_records import DeployedContract
+from scenarios.errors import ScenarioError, quoted, typo_hint
+from scenarios.files.quantities.market_amounts import amounts_of, plain_amount
+from scenarios.values.money import resolve_amount, unknown_asset_hint
+from scenarios.values.units import parse_duration
+from scenarios.verbs.call_text import parse_call
+from scenarios.verbs.names import Names
+from scenarios.verbs.spec import VerbError
+
+
+def load_program(deployed: DeployedContract, names: Names) -> ContractProgram:
+    """Import a contract, and let the ledgers of this process run it. Raises ``VerbError``, whose
+    field is ``code`` or a setting."""
+    kind = _contract_class(deployed.code)
+    types, stated = setting_types(kind), msgspec.json.decode(deployed.settings)
+    required = [name for name in types if not hasattr(kind, name)]
+    settings = _typed_values(stated, types, required, names, "setting")
+    program = PROGRAMS[deployed] = ContractProgram(kind, deployed.id, settings)
+    return program
+
+
+def load_programs(genesis: Genesis) -> dict[str, ContractProgram]:
+    """Load the contracts of a valid scenario, apart from those whose code is withheld."""
+    names = Names(genesis)
+    allowed = (each for each in genesis.contracts or () if not is_withheld(each.code))
+    return {deployed.id: load_program(deployed, names) for deployed in allowed}
+
+
+def contract_problems(genesis: Genesis) -> Iterator[ScenarioError]:
+    """Report the contracts that can't be imported, and their wrong settings."""
+    names = Names(genesis)
+    for deployed in genesis.contracts or ():
+        path = f"contracts.{deployed.id}"
+        if not deployed.id.isidentifier():
+            yield ScenarioError(path, "expected a name of letters, digits and _, like order_book")
+        elif genesis.rules_version < ContractCall.SINCE:
+            needed = f"contracts need rules version {ContractCall.SINCE}"
+            yield ScenarioError(path, f"{needed}; set genesis.rules_version to that, or schema = 6")
+        elif not is_withheld(deployed.code):
+            try:
+                load_program(deployed, names)
+            except VerbError as error:
+                yield ScenarioError(f"{path}.{error.field}", str(error))
+
+
+def _contract_class(code: str) -> type[Contract]:
+    if ":" not in code:
+        raise VerbError("code", 'expected the class of the contract, like "escrow:Escrow"')
+    try:
+        kind = import_named(code, "contract")
+    except ConfigurationError as error:
+        raise VerbError("code", str(error)) from None
+    if not (isinstance(kind, type) and issubclass(kind, Contract)):
+        raise VerbError("code", f"{code} is not a subclass of chainsim.contracts.Contract")
+    if not marked_methods(kind, "call"):
+        raise VerbError("code", f"{code} has no method with @call")
+    if kind.__init__ is not Contract.__init__:
+        raise VerbError("code", f"{code} can't have __init__; use settings and tables")
+    for name in dir(kind):
+        if name.startswith("on_") and not hasattr(Contract, name):
+            hint = typo_hint(name, ["on_hold_ended"])
+            raise VerbError("code", f"{code} has {name}, which chainsim never calls{hint}")
+    for role in ("call", "invariant", "figure"):
+        if taken := [name for name in marked_methods(kind, role) if hasattr(Contract, name)]:
+            raise VerbError("code", f"the {role} {taken[0]} hides self.{taken[0]}; rename it")
+    try:
+        setting_types(kind)
+        for method in marked_methods(kind, "call"):
+            msgspec.json.Decoder(arguments_type(kind, method))
+    except (NameError, TypeError) as error:
+        raise VerbError("code", f"can't read the annotations of {code}: {error}") from None
+    return kind
+
+
+class CallReader:
+    """Turns the calls of a scenario into transactions."""
+
+    def __init__(self, genesis: Genesis) -> None:
+        self._deployed: Final = {deployed.id: deployed for deployed in genesis.contracts or ()}
+        self._classes: Final[dict[str, type[Contract] | None]] = {}
+
+    def __call__(self, text: str, names: Names) -> ContractCall:
+        """Read a call. Raises ``VerbError`` for the field ``call``."""
+        id_, method, typed = parse_call(text)
+        if id_ not in self._deployed:
+            hint = typo_hint(id_, list(self._deployed)) or f"; add [contracts.{id_}] with its code"
+            raise VerbError("call", f"there is no contract {quoted(id_)}{hint}")
+        if kind := self._class(id_):
+            typed = _typed_arguments(kind, id_, method, typed, names)
+        arguments = msgspec.json.encode(typed, order="deterministic", enc_hook=str).decode()
+        if len(arguments) > MAX_ARGUMENTS_LENGTH:
+            problem = f"the arguments may have at most {MAX_ARGUMENTS_LENGTH:,} characters"
+            raise VerbError("call", problem)
+        return ContractCall(contract=id_, method=method, arguments=arguments)
+
+    def _class(self, id_: str) -> type[Contract] | None:
+        """A contract's class; None while a stored run is read, or if ``contract_problems`` reports
+        it. Such a plan is never executed."""
+        if id_ not in self._classes:
+            self._classes[id_] = None
+            with suppress(VerbError):
+                self._classes[id_] = _contract_class(self._deployed[id_].code)
+        return self._classes[id_]
+
+
+def _typed_arguments(
+    kind: type[Contract], id_: str, method: str, stated: Mapping[str, object], names: Names
+) -> dict[str, object]:
+    if method not in (known := list(marked_methods(kind, "call"))):
+        hint = typo_hint(method, known) or f"; it has {', '.join(known)}"
+        raise VerbError("call", f"{id_} has no call {quoted(method)}{hint}")
+    fields = msgspec.structs.fields(arguments_type(kind, method))
+    types = {field.name: field.type for field in fields}
+    required = [field.name for field in fields if field.required]
+    try:
+        return _typed_values(stated, types, required, names, "argument")
+    except VerbError as error:
+        raise VerbError("call", f"{id_}.{method}, {error.field}: {error}") from None
+
+
+def _typed_values(
+    stated: Mapping[str, object],
+    types: Mapping[str, Any],
+    required: list[str],
+    names: Names,
+    noun: str,
+) -> dict[str, object]:
+    """Convert settings or arguments to their types. Raises ``VerbError`` for a wrong one."""
+    for name in stated:
+        if name not in types:
+            hint = typo_hint(name, list(types)) or f"; known: {', '.join(types) or 'none'}"
+            raise VerbError(name, f"unknown {noun}{hint}")
+    for name in required:
+        if name not in stated:
+            raise VerbError(name, f"this {noun} is missing")
+    typed = {}
+    for name, value in stated.items():
+        try:
+            typed[name] = _typed(value, types[name], names)
+        except (ValueError, msgspec.ValidationError) as error:
+            raise VerbError(name, str(error)) from None
+    return typed
+
+
+def _typed(value: Any, hint: Any, names: Names) -> object:
+    """Convert one value as a user has written it. Raises ``ValueError`` or ``VerbError``."""
+    origin, inner = get_origin(hint), get_args(hint)
+    if origin in (Union, UnionType) and len(inner) == 2 and NoneType in inner:
+        other = inner[inner[0] is NoneType]
+        return None if value is None else _typed(value, other, names)
+    is_sequence = origin is list or (origin is tuple and inner[-1] is Ellipsis)
+    if is_sequence and isinstance(value, list | tuple):
+        return origin(_typed(item, inner[0], names) for item in value)
+    if reader := _READERS.get(hint):
+        return reader(value, names)
+    return msgspec.convert(value, hint)
+
+
+def _money(value: object, names: Names) -> Money:
+    if not isinstance(value, str):
+        raise ValueError(f'expected an amount with its asset, like "5 USD", got {value!r}')
+    plain = plain_amount(amounts_of(names), value, "")
+    amount = resolve_amount(plain, names.tokens, names.units)
+    if amount.asset not in names.currencies and amount.asset not in names.series:
+        hint = unknown_asset_hint(amount.asset, [*names.currencies, *names.series])
+        raise ValueError(f"unknown currency or series {quoted(amount.asset)}{hint}")
+    places = decimal_places_of(names.units.get(amount.asset, amount.asset), names.tokens)
+    return Money(Decimal(amount.minor).scaleb(-places), amount.asset)
+
+
+def _decimal(value: object, _names: Names) -> Decimal:
+    # The shortest text of a float is what the user wrote.
+    with suppress(ArithmeticError):
+        if not isinstance(value, bool) and (number := Decimal(str(value))).is_finite():
+            return number
+    raise ValueError(f"expected a number, got {value!r}")
+
+
+def _duration(value: object, _names: Names) -> datetime.timedelta:
+    return datetime.timedelta(microseconds=parse_duration(value))
+
+
+def _party(value: object, names: Names) -> str:
+    party = names.id_of(str(value))
+    if (owner := names.owner(party, "")) != party:
+        raise ValueError(f"{quoted(party)} is an account; name its owner, {owner}")
+    return party
+
+
+_READERS: Final[dict[object, Callable[[object, Names], object]]] = {
+    Money: _money,
+    Decimal: _decimal,
+    datetime.timedelta: _duration,
+    PartyId: _party,
+}

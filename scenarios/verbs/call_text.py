@@ -1,0 +1,54 @@
+"""Parses and writes the text of a contract's call, such as ``book.cancel(number=7)``."""
+
+import ast
+import datetime
+from collections.abc import Mapping
+from decimal import Decimal
+
+from scenarios.errors import quoted
+from scenarios.verbs.spec import VerbError
+
+
+def parse_call(text: str) -> tuple[str, str, dict[str, object]]:
+    """The contract, the method and the arguments of a call. Raises ``VerbError``."""
+    text = text.strip()
+    try:
+        match ast.parse(text, mode="eval").body:
+            case ast.Call(ast.Attribute(ast.Name(id_), method), [], keywords):
+                stated = {str(word.arg): _value(word.value, text) for word in keywords}
+                if len(stated) == len(keywords):
+                    return id_, method, stated
+    except SyntaxError, ValueError, TypeError, MemoryError, RecursionError:
+        pass
+    example = "book.buy(face='5m USD BOND', price=99.5)"
+    problem = f"expected a call with named arguments and quoted texts, like {example}"
+    raise VerbError("call", f"{problem}, got {quoted(text)}")
+
+
+def call_text(name: str, arguments: Mapping[str, object]) -> str:
+    """The text of a call of ``name``, such as "book.cancel", with the values of a program."""
+    stated = (f"{key}={_literal(value)!r}" for key, value in arguments.items())
+    return f"{name}({', '.join(stated)})"
+
+
+def _literal(value: object) -> object:
+    match value:
+        case list() | tuple():
+            return list(map(_literal, value))
+        case datetime.timedelta():
+            return f"{value // datetime.timedelta(microseconds=1)}us"
+        case None | int() | float() | str() | dict():
+            return value
+        case object(amount=Decimal() as amount, asset=str(asset)):  # a contract's ``Money``
+            # Beside a series, a number without a decimal point would count minor units.
+            return f"{amount:.1f} {asset}" if amount == int(amount) else f"{amount:f} {asset}"
+    return str(value)
+
+
+def _value(node: ast.expr, text: str) -> object:
+    if isinstance(node, ast.Name) and node.id in ("true", "false"):  # as in the rest of the file
+        return node.id == "true"
+    value = ast.literal_eval(node)
+    if isinstance(value, float):  # A float may have lost digits of what was written.
+        return Decimal("".join((ast.get_source_segment(text, node) or "").split()))
+    return value
