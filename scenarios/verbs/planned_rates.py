@@ -8,7 +8,7 @@ end in ``_e4`` are in ten-thousandths.
 
 from bisect import bisect_right, insort
 from functools import cached_property
-from operator import itemgetter
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from nodes.ledger.transactions import FxFixing
@@ -25,39 +25,56 @@ class Moment(NamedTuple):
     """Whether a verb's list is planned later, so that it follows other verbs of the same time."""
 
 
+class _Rate(NamedTuple):
+    """The home currency's rate from a moment on."""
+
+    moment: Moment
+    rate_e4: int
+    is_scripted: bool = False
+
+
+def _latest(rates: list[_Rate], moment: Moment) -> _Rate | None:
+    """The last of the sorted ``rates`` up to and including ``moment``."""
+    count = bisect_right(rates, moment, key=attrgetter("moment"))
+    return rates[count - 1] if count else None
+
+
 class PlannedRates:
     """The home currency's rates from the workloads, and from the verbs that are known so far."""
 
     def __init__(self, surroundings: Surroundings) -> None:
         self._surroundings: Final = surroundings
-        self._of_verbs: list[tuple[Moment, int]] = []
+        self._of_verbs: list[_Rate] = []
 
     def note(self, moment: Moment, per_usd_e4: int) -> None:
         """Take account of a ``fix`` of the home currency."""
-        insort(self._of_verbs, (moment, per_usd_e4), key=itemgetter(0))
+        insort(self._of_verbs, _Rate(moment, per_usd_e4), key=attrgetter("moment"))
 
     def forget_foreseen(self) -> None:
-        self._of_verbs = [rate for rate in self._of_verbs if not rate[0].is_foreseen]
+        self._of_verbs = [rate for rate in self._of_verbs if not rate.moment.is_foreseen]
 
     @cached_property
-    def _of_workloads(self) -> list[tuple[Moment, int]]:
-        surroundings, genesis = self._surroundings, self._surroundings.genesis
+    def _of_workloads(self) -> list[_Rate]:
+        surroundings, home = self._surroundings, self._surroundings.genesis.currency
+        fixings = sorted(surroundings.genesis.fx_fixes, key=attrgetter("date"))
         rates = [
-            (0, fix.rate_e4, fix.currency)
-            for fix in sorted(genesis.fx_fixes, key=lambda fix: fix.date)
+            _Rate(Moment(0, 0), fix.rate_e4) for fix in fixings if (fix.currency or home) == home
         ]
-        for at_us, sender, body, _ in surroundings.rate_fixings():
-            if isinstance(body, FxFixing) and surroundings.takes_fixing(at_us, sender, body.date):
-                rates.append((at_us, body.rate_e4, body.currency))
-        return [
-            (Moment(at_us, at_us), rate_e4)
-            for at_us, rate_e4, currency in sorted(rates, key=itemgetter(0))
-            if (currency or genesis.currency) == genesis.currency
-        ]
+        for at_us, sender, body, is_daily in surroundings.rate_fixings():
+            if not isinstance(body, FxFixing) or (body.currency or home) != home:
+                continue
+            if surroundings.takes_fixing(at_us, sender, body.date):
+                rates.append(_Rate(Moment(at_us, at_us), body.rate_e4, is_scripted=not is_daily))
+        return sorted(rates, key=attrgetter("moment"))
 
     def per_usd_e4(self, moment: Moment) -> int | None:
         """The units of the home currency for a US dollar; None if it has had no rate."""
-        for rates in (self._of_verbs, self._of_workloads):
-            if count := bisect_right(rates, moment, key=itemgetter(0)):
-                return rates[count - 1][1]
-        return None
+        fixed, other = _latest(self._of_verbs, moment), _latest(self._of_workloads, moment)
+        if fixed is None:
+            return other.rate_e4 if other else None
+        # A script's later fixing lasts until the next day, when `days` repeats the verb's rate.
+        if other and other.is_scripted and other.moment > fixed.moment:
+            today = self._surroundings.today
+            if today(other.moment.sent_us) == today(moment.sent_us):
+                return other.rate_e4
+        return fixed.rate_e4

@@ -211,6 +211,18 @@ def test_sales_and_daily_fixings_convert_a_dollar_price_at_the_latest_rate():
     assert prices == [*before_change, 6600 * 310, 6600 * 320, 9, 9, 9]
 
 
+def test_a_scripted_rate_after_a_fixed_one_converts_a_dollar_price_for_its_day():
+    body = {"date": date(2027, 3, 2), "rate": 320}
+    script = {
+        "kind": "script",
+        "steps": [{"at": "25s", "from": "cb", "tx": "FX_FIX", "body": body}],
+    }
+    steps = fix("6s", "EUR", per_usd=310), sale("30s", "GOLD"), sale("50s", "GOLD")
+    document = euro_market(*steps, workload=(DAYS, script))
+    assert cents_paid(document) == [4400_00 * 320, 4400_00 * 310]
+    assert planned(document, tx.FxFixing)[-1].rate_e4 == 310 * 10**4
+
+
 @pytest.mark.parametrize("workload", [(DAYS,), (DAYS, DAILY_GOLD)])
 def test_a_dollar_price_outlasts_a_fall_of_the_home_currency_and_an_issue(workload):
     steps = fix("6s", "EUR", per_usd=310), issue("7s", "GOLD"), fix("25s", "EUR", per_usd=333)
