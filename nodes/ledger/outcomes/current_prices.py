@@ -45,6 +45,10 @@ FOLLOWED_TYPES: Final = frozenset(
     ("DAY_OPEN", "HOLIDAYS_ADD", "FX_FIX", "RATE_FIX", "SERIES_DEFINE", *PRICING_TYPES)
 )
 """The transaction types that ``CurrentPrices.note`` needs; it ignores all others."""
+FIXING_BODIES: Final = (tx.FxFixing, tx.PriceFixing, tx.RateFixing)
+"""Those among them that set a price, an exchange rate or a floating coupon's rate."""
+ANNOUNCING_BODIES: Final = (tx.SeriesDefine, tx.AuctionOpen, tx.OfferOpen)
+"""Those among them that change no value yet."""
 
 
 def priced_name(series: Series) -> str:

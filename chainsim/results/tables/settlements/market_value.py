@@ -29,15 +29,17 @@ from consensus.messages import Request
 from nodes.ledger import transactions as tx
 from nodes.ledger.genesis import Genesis
 from nodes.ledger.instruments.pricing import round_half_up
-from nodes.ledger.outcomes.current_prices import FOLLOWED_TYPES, CurrentPrices
+from nodes.ledger.outcomes.current_prices import (
+    ANNOUNCING_BODIES,
+    FIXING_BODIES,
+    FOLLOWED_TYPES,
+    CurrentPrices,
+)
 from nodes.ledger.values.codes import OK
 from nodes.ledger.values.receipts import Receipt
 
 MAX_FIXING_GAP_US: Final = 10_000_000
 """The longest time between two blocks of one change. It leaves room for slow blocks."""
-_FIXINGS: Final = (tx.FxFixing, tx.PriceFixing, tx.RateFixing)
-_ANNOUNCEMENTS: Final = (tx.SeriesDefine, tx.AuctionOpen, tx.OfferOpen)
-"""The transactions that ``CurrentPrices`` follows although they change no value yet."""
 
 
 class ValuedBlock(NamedTuple):
@@ -63,7 +65,7 @@ class Total(NamedTuple):
 def _may_change_value(body: tx.Body, data: Iterable[tuple[str, str]]) -> bool:
     if isinstance(body, tx.OfferSettle):  # An offer sets its price only if it delivers something.
         return ("settled", "0") not in data
-    return not isinstance(body, _ANNOUNCEMENTS)
+    return not isinstance(body, ANNOUNCING_BODIES)
 
 
 class MarketValues:
@@ -112,7 +114,7 @@ class MarketValues:
 
     def _continue_or_begin_change(self, block: ValuedBlock, bodies: Sequence[tx.Body]) -> None:
         opens_day = any(isinstance(body, tx.DayOpen) for body in bodies)
-        has_fixing = any(isinstance(body, _FIXINGS) for body in bodies)
+        has_fixing = any(isinstance(body, FIXING_BODIES) for body in bodies)
         is_soon = self._fixed_us is not None and block.time_us - self._fixed_us <= MAX_FIXING_GAP_US
         fixes_again = has_fixing and self._newly_fixed(bodies[0]) in self._fixed
         if opens_day or fixes_again or not (has_fixing and is_soon):
