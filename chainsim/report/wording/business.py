@@ -27,6 +27,7 @@ NOUNS: Final[dict[Kind, str]] = {
     "burn": "withdrawal",
     "payment": "queued payment",
     "transfer": "transfer",
+    "debt": "debt",
 }
 """The noun for each kind of business."""
 CASH_ISSUE: Final = "cash issue"

@@ -20,7 +20,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from chainsim.results.comparison.causes import Causes
-from chainsim.results.comparison.harm import Match, business_key, harms
+from chainsim.results.comparison.harm import Match, business_key, harms, step_key
 from chainsim.results.tables.settlements.movement import Lateness, Leg, Movement, Plan
 from chainsim.results.tables.settlements.table import SettlementTable
 from chainsim.results.values.changes import Cause, merge_causes
@@ -45,6 +45,8 @@ class Join:
         """If ``causes`` is None, the rows are compared, but no difference gets a cause."""
         # An account that only the run without faults has opened still belongs to its owner.
         table = replace(table, accounts={**baseline.accounts, **table.accounts})
+        if table.steps:
+            table = _with_planned_payments(table, baseline)
         self._causes: Final = causes
         self._normal_wait: Final = table.normal_wait
         self._owner: Final = table.owner
@@ -232,17 +234,33 @@ def _as_failure(row: Movement) -> Movement:
     return replace(row, outcome="unsold" if row.kind == "auction" else "failed", ending=ending)
 
 
+def _with_planned_payments(table: SettlementTable, baseline: SettlementTable) -> SettlementTable:
+    """Link each unpaid debt to the last step that pays it without faults. Only that run can show
+    which call this is, since the plan doesn't know what a contract does."""
+    steps = {step_key(step): step for step in table.steps}
+    paying = {}
+    for twin in baseline.rows:
+        if twin.kind == "debt" and twin.plan.step is not None:
+            step = steps.get(step_key(baseline.steps[twin.plan.step]))
+            paying[business_key(twin, 0), twin.debtor] = step
+
+    def linked(row: Movement) -> Movement:
+        is_unpaid = row.kind == "debt" and row.settled_us is None
+        if is_unpaid and (step := paying.get((business_key(row, 0), row.debtor))):
+            return replace(row, plan=replace(row.plan, step=step.step, at_us=step.due_us))
+        return row
+
+    return replace(table, rows=list(map(linked, table.rows)))
+
+
 def _keyed_rows(table: SettlementTable) -> Iterator[tuple[Hashable, Row]]:
     """Yields each row with a key that is equal in both runs. Request numbers would not do, since
     faults can change them."""
     seen = Counter[Hashable]()
     for row in table.rows:
-        step = row.plan.origin and row.plan.origin.plan
-        name = (
-            (step.at_us, step.party, step.operation)
-            if step
-            else (row.kind, row.series, row.reference)
-        )
+        name = step_key(row.plan.origin) or (row.kind, row.series, row.reference)
+        if row.is_of_contract:  # One call may both pay an account and open a debt to it.
+            name = (name, row.kind, row.asset)
         for account in row.amounts:
             seen[name, account] += 1
             yield (name, account, seen[name, account]), (row, account)

@@ -4,15 +4,17 @@ It compares a run with its *baseline*, the same run without faults. Each settlem
 its counterpart in the baseline is its *twin*. Comparing single rows would overstate the harm: if a
 fault makes one bank miss an auction and another bank buys the bonds instead, nothing stays unsold.
 
-So rows are grouped into *businesses*: a whole auction or offer, a whole coupon or redemption, or
-else a single row. The harm is the amount by which a business settles less, or less on time, than
-in the baseline. Sales are measured in face value, so a worse price doesn't count as harm.
+So rows are grouped into *businesses*: a whole auction or offer, a whole coupon or redemption, the
+debts that one call opened, or else a single row. The harm is the amount by which a business settles
+less, or less on time, than in the baseline. Sales are measured in face value, so a worse price
+doesn't count as harm.
 """
 
 from collections.abc import Hashable, Iterable, Sequence
 from fractions import Fraction
 from typing import Final, NamedTuple
 
+from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.values.money.obligations import FAILURES
 from chainsim.results.values.money.totals import Breach
@@ -143,8 +145,17 @@ def _breach(row: Movement) -> Breach | None:
 
 def business_key(row: Movement, position: int) -> Hashable:
     """Identifies a row's business; a row that is a business by itself goes by its ``position``."""
+    if row.kind == "debt":  # The faults may change the parts in which it is paid.
+        return row.kind, row.reference, row.asset, step_key(row.plan.origin)
     kind = _BUSINESSES.get(row.kind)
     return (kind, row.series, row.reference) if kind else position
+
+
+def step_key(request: RequestRow | None) -> Hashable:
+    """Identifies a planned step in both runs; None for any other request. Its position would not
+    do, since faults can add steps."""
+    step = request and request.plan
+    return (step.at_us, step.party, step.operation) if step else None
 
 
 def _size(row: Movement, account: str) -> int:

@@ -28,6 +28,7 @@ GROUNDS: Final[dict[Ground, str]] = {
     "missed-offer": "the offer had closed",
     "no-bid-accepted": "no bid was accepted",
     "winners-missing": "winning bids were missing",
+    "written-off": "the contract wrote it off unpaid",
 }
 TWO_SIDED: Final = ("trade", "buy-back")
 """The kinds of settlement in which the payee must deliver too, so that either side may fail."""

@@ -83,6 +83,8 @@ class Turns:
 
 def senders_of(table: SettlementTable, row: Movement, account: str) -> Senders:
     """The parties whose requests the settlement ``row`` needs. A trade needs both sides."""
+    if row.kind == "debt":  # Its origin only opened it.
+        return () if row.plan.at_us is None else ((table.owner(row.debtor), row.plan.at_us),)
     request = row.plan.origin or row.plan.order
     if request is None or request.plan is None:
         return ()

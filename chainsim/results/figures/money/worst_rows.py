@@ -138,7 +138,7 @@ def _is_routine(total: Total) -> bool:
 
 def _shared_reference(row: Movement) -> str:
     """The reference by which to group a row; "" for kinds in which each row has its own."""
-    return "" if row.kind in ("trade", "payment", "claim") else row.reference
+    return "" if row.kind in ("trade", "payment", "claim", "transfer") else row.reference
 
 
 def _total(group: Sequence[Movement], day_us: int) -> Total:

@@ -140,7 +140,7 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     kind: Kind
     series: str = ""
     reference: str = ""
-    """The coupon's number, or the id of the auction, offer, trade or queued payment."""
+    """The coupon's number, or the id of the auction, offer, trade, queued payment or contract."""
     debtor: str = ""
     """The account that pays in all rows."""
     creditor: str = ""
@@ -155,6 +155,8 @@ class Movement(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Whether the rows are obligations; a transfer or a bid is only requested."""
     is_binding: bool = True
     """False for an obligation that the scenario planned, but that never arose on the ledger."""
+    is_of_contract: bool = False
+    """Whether a user's contract made the movement. One request can make many of those."""
     is_urgent: bool = False
     """Whether this is a queued payment that goes before its payer's ordinary ones."""
     due: Due = Due()

@@ -20,6 +20,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.money.settlements import Reconciliation
 from chainsim.checks.suite import CheckSuite
+from chainsim.results.history.request_log import RequestRow
 from chainsim.results.tables.requests.table import Requests
 from chainsim.results.tables.settlements.cap_use import CapMeter
 from chainsim.results.tables.settlements.credit import CreditMeter
@@ -33,7 +34,12 @@ from chainsim.results.tables.settlements.rows.attempts import (
     unopened_day_payouts,
 )
 from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
-from chainsim.results.tables.settlements.rows.planned import Trades, linked, missing_rows
+from chainsim.results.tables.settlements.rows.planned import (
+    Trades,
+    linked,
+    linked_to_calls,
+    missing_rows,
+)
 from chainsim.results.tables.settlements.rows.random_trades import void_limited_trades
 from chainsim.results.tables.settlements.rows.register import Register
 from chainsim.results.tables.settlements.rows.requested import Requested
@@ -84,6 +90,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     """The scenario's end or, if the run was cut short, the run's."""
     sales_us: Mapping[str, int] = {}
     """When each auction or offer was planned to settle."""
+    steps: Sequence[RequestRow] = ()
+    """The plan, to which ``Plan.step`` refers; empty unless contracts have made rows."""
     accounts: Mapping[str, Account] = {}
     planned_accounts: Mapping[str, Account] = {}
     """The accounts that moves were to open, even if they did not."""
@@ -119,7 +127,8 @@ class SettlementTable(msgspec.Struct, frozen=True, kw_only=True, dict=True):
     lent: Mapping[tuple[str, str], int] = {}
     """The draws of credit less the repayments, by (account, currency)."""
     moves: Sequence[Leg] = ()
-    """Investors' transfers to their new custodians, which don't count as settlements."""
+    """Transfers that change no owner, and so are no settlements: investors' moves, and what parties
+    pay or sell to themselves through a contract."""
     opening: Mapping[BalanceKey, int] = {}
     """The balances of genesis."""
     closing: Mapping[BalanceKey, int] = {}
@@ -251,6 +260,14 @@ class SettlementLog:
         origins = {request.digest: request for request in (*unplanned, *steps) if request.digest}
         # Collect the rows: first those that the ledger has, then those that only the plan has.
         accepted = self._accepted_rows(requests.end_us, deadlines, ended)
+        of_contracts = []
+        if (
+            books.genesis.contracts
+        ):  # The plan can't tell what a call will move, so it adds nothing.
+            of_contracts = list(
+                linked_to_calls((row for row in accepted if row.is_of_contract), origins)
+            )
+            accepted = [row for row in accepted if not row.is_of_contract]
         known = {row.opened_by for row in accepted if row.opened_by}
         others = [step for step in steps if step.digest not in known]
         payouts = (step for step in steps if step.type in ("COUPON_PAY", "REDEEM") and step.code)
@@ -279,12 +296,14 @@ class SettlementLog:
             rows=[
                 deadlines.judge(blocking.with_refusal_cause(attempts.planned(trades.followed(row))))
                 for row in filter(wanted, rows)
-            ],
+            ]
+            + [deadlines.judge(row) for row in filter(wanted, of_contracts)],
             clock=clock,
             normal_wait=self.normal_wait,
             until_us=max(deadlines.until_us, deadlines.foresees_us),
             end_us=max(requests.end_us, self._scenario.duration if is_idle else 0),
             sales_us=planned_sale_times_us(steps),
+            steps=steps if of_contracts else (),
             accounts=books.accounts,
             planned_accounts=blocking.planned_accounts,
             restrictions_us=dict(blocking.restrictions_us),
@@ -298,7 +317,7 @@ class SettlementLog:
             liquidity=dict(self.liquidity.peaks),
             credit=self._credit_days(requests.end_us, is_idle),
             lent=dict(self.credit.lent),
-            moves=self._requested.moves,
+            moves=[*self._requested.moves, *self.register.contracts.own_legs],
             opening=self._opening,
             closing=books.balances,
         )
@@ -380,7 +399,8 @@ class SettlementLog:
         deadlines = self._deadlines(requests, is_idle)
         known = {row.opened_by: row for row in self._accepted_rows(requests.end_us, deadlines)}
         for row in table.rows:
-            if row.ending or not (step := row.plan.origin) or row.outcome == "unsold":
+            step = None if row.kind == "debt" else row.plan.origin  # No origin pays its own debt.
+            if row.ending or not step or row.outcome == "unsold":
                 yield row
                 continue
             step = requests.later.get((step.client, step.ticket), step)

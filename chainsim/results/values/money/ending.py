@@ -23,6 +23,7 @@ Failure = Literal[
     "no-bid-accepted",
     "winners-missing",
     "unsold",
+    "written-off",
 ]
 Excuse = Literal[
     "repeat",
@@ -38,6 +39,7 @@ Excuse = Literal[
     "excluded",
     "not-due",
     "only-without-faults",
+    "forgiven",
 ]
 """The endings of rows that were not meant to settle, and so are void."""
 
@@ -52,6 +54,8 @@ _PHRASES: Final[dict[Failure | Excuse, str]] = {
     "no-bid-accepted": "no bid was accepted",
     "winners-missing": "winning bids were missing",
     "unsold": "unsold",
+    "written-off": "written off",
+    "forgiven": "forgiven",
     "cancelled": "cancelled",
     "planned-cancellation": "planned to be cancelled",
     "planned-refusal": "meant to be refused",

@@ -30,6 +30,7 @@ Kind = Literal[
     "mint",
     "burn",
     "seizure",
+    "debt",
 ]
 """The kind of a row of the table of settlements, and when the row is due.
 
@@ -53,6 +54,10 @@ Kind = Literal[
   due or held up only if it is late or fails, also in ``final by value date``. ``mean_delay`` and
   the obligations count every refund.
 - ``claim``: A coupon that a seller passes on in cash. It is due when the trade settles.
+- ``debt``: What a contract says that one party owes another, due at the time or by the end of the
+  day that it states. Each paid part is a row, and so is the rest. The payment or trade that pays it
+  has no other row. A contract's other payments and trades are a ``transfer`` or a ``trade``, due at
+  the end of the day for which their call is planned. Their ``reference`` is the contract.
 """
 
 Outcome = Literal["unpaid", "failed", "unsold", "late", "open", "on-time", "unplanned", "void"]
@@ -61,18 +66,18 @@ Outcome = Literal["unpaid", "failed", "unsold", "late", "open", "on-time", "unpl
 - ``on-time``: The first honest validator executed it by its due time. It is also *delayed* if it
   settled more than ``block_interval`` plus ``request_timeout`` after the start of its wait.
 - ``late``: It settled after its due time.
-- ``failed``: It was refused, never sent, expired, lapsed, missed its offer, or was cancelled by a
-  third party. ``reason`` says which.
+- ``failed``: It was refused, never sent, expired, lapsed, missed its offer, was written off, or was
+  cancelled by a third party. ``reason`` says which.
 - ``unpaid``: It is unsettled and overdue when the run ends, or it is a coupon or redemption whose
   payment was refused.
 - ``unsold``: The auction accepted no bid, was not allotted by its settlement date, or sold less
   than planned because bids that would have won did not reach the ledger in time (they *missed* the
   auction).
 - ``open``: It is neither settled nor past due when the run ends.
-- ``void``: It was not meant to settle: a losing bid, a trade that its own parties cancel, or a step
-  with the ``expect_code`` of a refusal. A bid that missed its auction is void too, because the
-  unsold bonds count instead. So is a draw of ``trades`` that a limit on holders refuses, or that
-  then lacks its proceeds.
+- ``void``: It was not meant to settle: a losing bid, a trade that its own parties cancel, a debt
+  that is forgiven, or a step with the ``expect_code`` of a refusal. A bid that missed its auction
+  is void too, because the unsold bonds count instead. So is a draw of ``trades`` that a limit on
+  holders refuses, or that then lacks its proceeds.
 - ``unplanned``: An attacking client made this payment, so it moved money without being due.
 """
 

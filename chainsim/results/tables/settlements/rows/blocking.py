@@ -216,8 +216,8 @@ class Blocking:
         if not self._has_orders or row.settled_us is not None or row.is_void:
             return row
         code = row.ending.code if row.ending else ""
-        # A queued payment or trade waits silently, so it can be blocked without an error code.
-        is_queued = row.kind == "payment" or row.paid_by in self._dvp_match_digests
+        # A debt, or a queued payment or trade, waits silently, so it can be blocked without a code.
+        is_queued = row.kind in ("payment", "debt") or row.paid_by in self._dvp_match_digests
         orders = {}
         for account in row.amounts:
             order = None

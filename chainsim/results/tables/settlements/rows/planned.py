@@ -9,7 +9,7 @@ obligation. An *excused* or *void* row was never meant to settle, so it doesn't 
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from msgspec.structs import replace
@@ -20,6 +20,7 @@ from chainsim.results.tables.settlements.movement import Movement, Plan
 from chainsim.results.tables.settlements.rows.intentions import Intentions, refusal_of
 from chainsim.results.tables.settlements.rows.requested import REQUESTING, requested_movement
 from chainsim.results.values.money.ending import Ending
+from consensus.types import Digest
 from scenarios.plan.order import body_of
 from scenarios.plan.refusal_causes import TOO_LATE
 
@@ -33,10 +34,23 @@ def linked(row: Movement, origin: RequestRow | None) -> Movement:
     counts from the time at which that request was due."""
     if origin is None:
         return row
-    settles = origin.plan is not None and row.kind != "allotment"
+    settles = origin.plan is not None and row.kind not in ("allotment", "debt")
     plan = Plan(origin, origin.step, origin.due_us) if settles else Plan(origin)
     due = row.due if row.due.requested_us is None else replace(row.due, requested_us=origin.due_us)
     return replace(row, plan=plan, due=due)
+
+
+def linked_to_calls(
+    rows: Iterable[Movement], requests: Mapping[Digest, RequestRow]
+) -> Iterator[Movement]:
+    """Yields the rows of contracts, linked to the ``requests`` that made them. The wait for a debt
+    counts from the step that paid it, and not from the one that opened it."""
+    for row in rows:
+        step = requests.get(row.paid_by) if row.kind == "debt" and row.settled_us else None
+        made = linked(row, requests.get(row.opened_by))
+        if step and step.plan:
+            made = replace(made, plan=replace(made.plan, step=step.step, at_us=step.due_us))
+        yield made
 
 
 def missing_rows(

@@ -1,8 +1,9 @@
 """Follows the chain and derives every obligation, as a row of the table of settlements.
 
-An obligation is a coupon, redemption, allotment, agreed trade or queued payment. Its row is a
-``Movement``, whose *ending* says whether it settled, expired or was cancelled, and when. An *offer*
-is an issuer's sale or buy-back, in which investors' orders reserve what they would give.
+An obligation is a coupon, redemption, allotment, agreed trade, queued payment or contract's debt.
+Its row is a ``Movement``, whose *ending* says whether it settled, expired or was cancelled, and
+when. An *offer* is an issuer's sale or buy-back, in which investors' orders reserve what they would
+give.
 
 Holdings, entitlements and allotments come from ``Books``, the copy of the ledger's state that the
 money checks (the *audit*) keep. Receipts tell when each obligation ended; ``_HANDLERS`` has a
@@ -24,6 +25,7 @@ from chainsim.checks.suite import CheckSuite
 from chainsim.results.tables.settlements.movement import Movement
 from chainsim.results.tables.settlements.rows import deals, issuer, offers
 from chainsim.results.tables.settlements.rows.blocking import Blocking
+from chainsim.results.tables.settlements.rows.contracts import ContractRows
 from chainsim.results.values.money.ending import Ending
 from chainsim.trace.records import Executed
 from consensus.messages import Request
@@ -51,6 +53,7 @@ class Register:
         self._checks: Final = [c for c in suite.checks if isinstance(c, SettledObligations)]
         self._planned_us: Final = planned_us
         self.blocking: Final = Blocking(books)
+        self.contracts: Final = ContractRows(books)
         self.opened: Final[dict[date, int]] = {}
         """When the ledger opened each business day."""
         self._today: date | None = None
@@ -91,15 +94,33 @@ class Register:
         handler = self._HANDLERS.get(receipt.type) if receipt.code == "OK" else None
         # A round of netting settles payments even if they cancel out and leave no postings.
         moves = receipt.postings or receipt.type == NETTING
-        if not handler and (receipt.type in WITHOUT_OBLIGATION or not moves):
+        has_notes = self._books.genesis.contracts and receipt.code == "OK" and receipt.data
+        if not (handler or has_notes) and (receipt.type in WITHOUT_OBLIGATION or not moves):
             return
         # Use the time of execution: a block's timestamp may precede an outage that delayed it.
         self._now_us, self._cash = record.at_us, Cash()
         self._request = request.digest if request else b""
         if handler:
             handler(self, receipt, transaction_body_of(request) if request else None)
+        if has_notes:
+            self._follow_contracts(receipt)
         for check in self._checks:
             check.compare(record, receipt, self._cash)
+
+    def _follow_contracts(self, receipt: Receipt) -> None:
+        """Record what contracts did in a call, or in answer to a seizure or a redemption."""
+        own_legs = self.contracts.own_legs
+        known, legs = len(own_legs), []
+        for row in self.contracts.ended_by(receipt, self._request, self._now_us):
+            self._end(row, row.ending or _SETTLED)
+            for account in row.amounts:
+                if not row.is_owed:
+                    legs.extend(row.legs(account))
+                elif row.ending == _SETTLED and (delivery := row.delivery(account)):
+                    legs.append(delivery)  # ``_end`` has counted only the debt's own cash.
+        for leg in (*legs, *own_legs[known:]):
+            if leg.asset in self._books.genesis.currencies:
+                self._cash.pay(*leg)
 
     def _requested_us(self) -> int:
         """The planned time of the request being processed, which may precede its execution."""
@@ -119,6 +140,7 @@ class Register:
             ),
             (self._with_deadline_and_orders(row) for _, row in self._trades.values()),
             map(self._with_deadline_and_orders, self._payments.values()),
+            map(self.blocking.with_blocking_orders, self.contracts.open_debts()),
         ]
         return [row for group in groups for row in group if row.amounts]
 

@@ -1,0 +1,107 @@
+"""Builds the rows of the table of settlements for what users' contracts pay, trade and are owed.
+
+The rows (``Movement``) come from the notes of receipts, so they need no contract's code. A payment
+or a trade settles as its call executes, and is no obligation. A *debt* is one: a contract has
+stated who must pay what by when. Each paid part of a debt is a row, in place of the payment or
+trade that paid it, and so is the rest. A debt's rows therefore always add up to its amount.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from chainsim.checks.money.books import Books
+from chainsim.results.tables.settlements.movement import Due, Goods, Leg, Movement
+from chainsim.results.tables.settlements.rows import deals
+from chainsim.results.values.money.ending import Ending
+from chainsim.support.text.amounts import unit_of
+from consensus.types import Digest
+from nodes.ledger.values import contract_records as records
+from nodes.ledger.values.receipts import Receipt
+
+_SETTLED: Final = Ending("settled")
+_UNPAID_ENDINGS: Final = {"cancelled": Ending("forgiven"), "defaulted": Ending("written-off")}
+
+
+class ContractRows:
+    """Reads the receipts of a chain with contracts, and keeps track of the open debts."""
+
+    def __init__(self, books: Books) -> None:
+        self._books: Final = books
+        self._debts: Final[dict[int, tuple[records.Owed, Digest]]] = {}
+        """By number: what is left of each open debt, and the request that opened it."""
+        self.own_legs: Final[list[Leg]] = []
+        """What parties paid or sold to themselves. It changes no owner, so it gets no row."""
+
+    def open_debts(self) -> Iterator[Movement]:
+        """Yield a row for what is left of each open debt."""
+        for owed, request in self._debts.values():
+            yield self._unpaid(owed, request)
+
+    def ended_by(self, receipt: Receipt, request: Digest, at_us: int) -> Iterator[Movement]:
+        """Yield the rows that a successful receipt ends, each with its ending. ``at_us`` is the
+        time of its execution. One call may open a debt and pay it, so the notes' order matters."""
+        for name, note in receipt.data:
+            if name == records.DEBT:
+                change = msgspec.json.decode(note, type=records.DebtChange)
+                if change.kind == "opens":
+                    self._debts[change.number] = change.owed, request
+                else:
+                    row = self._unpaid(*self._debts.pop(change.number))
+                    yield replace(row, ending=_UNPAID_ENDINGS[change.kind])
+            elif name == records.MOVEMENT:
+                movement = msgspec.json.decode(note, type=records.Movement)
+                if movement.kind in ("pay", "trade"):
+                    yield from self._settled(movement, request, at_us)
+
+    def _settled(self, movement: records.Movement, request: Digest, at_us: int) -> list[Movement]:
+        books = self._books
+        legs = [Leg(leg.source, leg.target, leg.asset, leg.amount) for leg in movement.legs]
+        payer, payee = books.accounts.get(legs[0].source), books.accounts.get(legs[0].target)
+        if payer and payee and payer.owner == payee.owner and not movement.settles:
+            self.own_legs.extend(legs)
+            return []
+        if movement.kind == "trade" and legs[1].asset not in books.securities:
+            rows = [self._trade(*legs, at_us)]
+        else:  # A row's price is cash, so a trade that is paid in securities is two deliveries.
+            rows = [deals.immediate(books, "transfer", leg, at_us) for leg in legs]
+        rows = [replace(row, opened_by=request, ending=_SETTLED) for row in rows]
+        if movement.settles:
+            rows[-1] = self._paid_part(rows[-1], movement.settles, legs[-1].amount)
+        return [replace(row, reference=movement.contract, is_of_contract=True) for row in rows]
+
+    def _trade(self, delivery: Leg, cash: Leg, at_us: int) -> Movement:
+        security = self._books.securities.get(delivery.asset)
+        unit = unit_of(security.terms) if security else delivery.asset
+        return replace(
+            deals.immediate(self._books, "trade", cash, at_us),
+            series=delivery.asset,
+            goods=Goods({cash.target: delivery.amount}, unit, {cash.target: delivery}),
+        )
+
+    def _paid_part(self, payment: Movement, number: int, amount: int) -> Movement:
+        """Deduct ``amount`` from a debt, and turn the row of its payment into a row of the debt."""
+        owed, request = self._debts[number]
+        if amount < owed.amount:
+            self._debts[number] = replace(owed, amount=owed.amount - amount), request
+        else:
+            del self._debts[number]
+        return _as_debt(payment, owed, request)
+
+    def _unpaid(self, owed: records.Owed, request: Digest) -> Movement:
+        leg = Leg(owed.debtor, owed.creditor, owed.asset, owed.amount)
+        return _as_debt(deals.immediate(self._books, "debt", leg), owed, request)
+
+
+def _as_debt(row: Movement, owed: records.Owed, opened_by: Digest) -> Movement:
+    return replace(
+        row,
+        kind="debt",
+        reference=owed.contract,
+        is_owed=True,
+        is_of_contract=True,
+        due=Due(owed.due_on, owed.due_us),
+        opened_by=opened_by,
+    )
