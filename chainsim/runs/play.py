@@ -19,7 +19,7 @@ from msgspec.structs import replace
 
 from chainsim.checks.base import CheckResult
 from chainsim.checks.context import RunEnd
-from chainsim.checks.suite import SPECIFICATION, CheckSuite, default_check_names
+from chainsim.checks.suite import CONTRACTS, SPECIFICATION, CheckSuite, default_check_names
 from chainsim.results.history import final_state
 from chainsim.results.measurement import Measurement, Reading
 from chainsim.results.values.spans import NEVER_US
@@ -130,6 +130,8 @@ class Play(Setup):
         # its own genesis, which may hold assets that the scenario doesn't mention.
         audited = genesis is not None or has_assets(scenario)
         usual = default_check_names(self.context.protocol, has_assets=audited) if has_checks else ()
+        if has_checks and self.genesis.contracts:
+            usual = (*usual, *CONTRACTS)
         wants_specification = scenario.expect.specification and has_checks and is_simulated
         if wants_specification and has_specification(scenario):
             further = (*further, SPECIFICATION)

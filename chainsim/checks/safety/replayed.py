@@ -10,15 +10,11 @@ from chainsim.checks.safety.divergence import receipt_difference
 from chainsim.trace.records import Executed
 from nodes.block import Block
 from nodes.ledger.execution import Ledger
+from nodes.ledger.values.receipts import BlockOutcome
 
 
-class Replayed(ChainProperty):
-    """Checks that execution results depend only on the genesis and the blocks."""
-
-    name = "replay-from-genesis"
-    phrase = "the ledger's record does not lead to the state that validators hold"
-    doubts_ownership = True  # a violation makes it uncertain who owns what
-    kind = "safety"
+class Reexecution(ChainProperty):
+    """Base class of checks that execute the run's chain on a ledger of their own."""
 
     def __init__(self, context: CheckContext) -> None:
         super().__init__(context)
@@ -35,16 +31,20 @@ class Replayed(ChainProperty):
         ledger = self._ledger
         while ledger is not None and ledger.height + 1 in self._waiting:
             record, block = self._waiting.pop(ledger.height + 1)
-            self._execute(ledger, record, block)
+            outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
+            self._time_us = outcome.time_us
+            self.after_block(ledger, record, block, self._difference(outcome, block))
 
-    def _execute(self, ledger: Ledger, record: Executed, block: Block) -> None:
-        outcome = ledger.execute_block(record.sequence, self._time_us, block.batch)
-        self._time_us = outcome.time_us
+    def after_block(
+        self, ledger: Ledger, record: Executed, block: Block, difference: Text | None
+    ) -> None:
+        """Judge a block that ``ledger`` has just executed. ``difference`` says how the outcome
+        differs from that of the validators, if it does."""
+        raise NotImplementedError
+
+    def _difference(self, outcome: BlockOutcome, block: Block) -> Text | None:
         if difference := receipt_difference(outcome, block, self.shown):
-            self.fail_at(
-                record, Text("from genesis the block gives other receipts: {}", difference)
-            )
-            return
+            return Text("from genesis the block gives other receipts: {}", difference)
         header = block.header
         for what, got, expected in (
             ("time", outcome.time_us, header.time_us),
@@ -54,9 +54,23 @@ class Replayed(ChainProperty):
             ("reply root", outcome.reply_root, block.reply_root),
         ):
             if got != expected:
-                message = Text("from genesis the block gives another {}", what)
-                self.fail_at(record, message)
-                return
+                return Text("from genesis the block gives another {}", what)
+        return None
+
+
+class Replayed(Reexecution):
+    """Checks that execution results depend only on the genesis and the blocks."""
+
+    name = "replay-from-genesis"
+    phrase = "the ledger's record does not lead to the state that validators hold"
+    doubts_ownership = True  # a violation makes it uncertain who owns what
+    kind = "safety"
+
+    def after_block(
+        self, ledger: Ledger, record: Executed, block: Block, difference: Text | None
+    ) -> None:
+        if difference:
+            self.fail_at(record, difference)
 
     def empty(self) -> str:
         """The reason why there was nothing to check, or an empty string."""

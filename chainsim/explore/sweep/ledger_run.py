@@ -23,7 +23,7 @@ from chainsim.checks.context import CheckContext, LedgerStatus, RunEnd
 from chainsim.checks.money.stored import state_differences
 from chainsim.checks.safety.exactly_once import ExactlyOnce
 from chainsim.checks.safety.replayed import Replayed
-from chainsim.checks.suite import RANKS, CheckSuite
+from chainsim.checks.suite import CONTRACTS, RANKS, CheckSuite
 from chainsim.checks.users import UsersCheck
 from chainsim.explore.generate.market.accusations import byzantine_validator
 from chainsim.explore.generate.market.disorder import drawn_out
@@ -181,6 +181,8 @@ class _Run:
             genesis=genesis,
         )
         names = (*CHECKS, Replayed.name) if self._snapshot_ppm else CHECKS
+        if genesis.contracts:
+            names = (*names, *CONTRACTS)
         self.suite: Final = CheckSuite(context, (*names, *(scenario.expect.checks or ())))
         Register(self.suite)  # feeds the check ``obligations``
         self.coverage: Final = Transactions()

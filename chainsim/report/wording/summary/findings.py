@@ -21,7 +21,7 @@ MAX_FAILURES: Final = 3
 """The number of failed checks that the rows explain."""
 NAME_CELLS: Final = 40
 """The maximum width of a list of validators, in terminal columns."""
-_BUILT_IN: Final = {check.name for check in RANKS} - {"claims", "invariant"}
+_BUILT_IN: Final = {check.name for check in RANKS} - {"claims", "contracts", "invariant"}
 """The names of the checks whose rules are chainsim's own. The other checks test a user's rules."""
 
 
